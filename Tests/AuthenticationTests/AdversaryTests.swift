@@ -3,7 +3,7 @@ import Testing
 @testable import Authentication
 
 /// "Whatever is accepted was sent by that sender to that receiver in that session of both, at most
-/// once": with somebody on the wire who has everything but the key.
+/// once", even if an adversary controls the network and lacks only the key.
 @Suite("An adversary")
 struct AdversaryTests {
     #if DEBUG
@@ -12,7 +12,7 @@ struct AdversaryTests {
         static let seeds = UInt64(0)..<5_000
     #endif
 
-    @Test("nothing is accepted that was not sent so, in this life of both, and nothing twice")
+    @Test("only genuine datagrams from the current session are accepted, and only once")
     func safety() {
         for seed in Self.seeds {
             var world = AdversaryWorld(seed: seed, peers: seed % 2 == 0 ? 2 : 3)
@@ -22,7 +22,7 @@ struct AdversaryTests {
         }
     }
 
-    @Test("whatever was done to it, one request gets through with one extra round trip at most")
+    @Test("after any attack, a request gets through with at most one extra round trip")
     func recovery() {
         for seed in Self.seeds {
             var world = AdversaryWorld(seed: seed, peers: 2)
@@ -34,7 +34,7 @@ struct AdversaryTests {
         }
     }
 
-    @Test("a flood of all that was ever said keeps no restarted peer out")
+    @Test("replaying all past traffic does not lock out a restarted peer")
     func flood() {
         for seed in Self.seeds.prefix(20) {
             var world = AdversaryWorld(seed: seed, peers: 2)
@@ -49,7 +49,7 @@ struct AdversaryTests {
         }
     }
 
-    @Test("a session that runs is not disturbed: what is delivered in time is believed at once")
+    @Test("attacks do not disturb an established session: timely datagrams are accepted at once")
     func noDisturbance() {
         for seed in Self.seeds {
             var world = AdversaryWorld(seed: seed, peers: 2)

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Challenges")
 struct ChallengeTests {
-    @Test("a recorded opening costs one answer that is no longer, and the running session nothing")
+    @Test("a replayed opening gets one reply of no greater size and leaves the session intact")
     func replayedOpening() {
         var (one, two) = (Peer(1), Peer(2))
         let opening = one.sign(1, to: two)
@@ -21,7 +21,7 @@ struct ChallengeTests {
         }
     }
 
-    @Test("a challenge is taken once, and only by the life that it is for")
+    @Test("a challenge is accepted once, and only by the incarnation that it was sent to")
     func replayedChallenge() {
         var (one, two) = (Peer(1), Peer(2))
         let challenge = two.receive(one.sign(1, to: two), from: one).reply
@@ -32,7 +32,7 @@ struct ChallengeTests {
         #expect(one.receive(challenge, from: two) == Reception(.dropped(.replayed)))
     }
 
-    @Test("what another life challenged is worth nothing once a session runs")
+    @Test("a challenge from an earlier incarnation is dropped once a session is established")
     func heldBackChallenge() {
         var (one, two) = (Peer(1), Peer(2))
         let opening = one.sign(1, to: two)
@@ -57,14 +57,14 @@ struct ChallengeTests {
         }
     }
 
-    @Test("nothing is challenged that is shorter than the challenge would be")
+    @Test("a datagram that is shorter than a challenge is not challenged")
     func tooShort() {
         var (one, two) = (Peer(1), Peer(2))
         let bytes = one.authenticator.signed(Array(#"{"v":1}"#.utf8), to: 2)
         #expect(two.receive(bytes, from: one) == Reception(.dropped(.replayed)))
     }
 
-    @Test("a session is challenged once in 50 ms, and each other one, too")
+    @Test("each session is challenged at most once every 50 ms")
     func limit() {
         var two = Peer(2)
         let openings = (1...4).map { opening(ofLife: $0, to: two) }
@@ -76,7 +76,7 @@ struct ChallengeTests {
         #expect(openings.map { count($0, 50) } == [1, 1, 1, 1])
     }
 
-    @Test("recordings of many old sessions, sent again all the time, keep no restarted peer out")
+    @Test("constant replays of many old sessions do not lock out a restarted peer")
     func flood() {
         var (one, two) = (Peer(1), Peer(2))
         let old = (1...40).map { opening(ofLife: $0, to: two) }
@@ -88,7 +88,7 @@ struct ChallengeTests {
         }
     }
 
-    /// The first datagram of a life of peer 1.
+    /// The first datagram from an incarnation of peer 1.
     private func opening(ofLife life: UInt64, to two: Peer) -> [UInt8] {
         var one = Peer(1, life: life)
         return one.sign(1, to: two)
@@ -96,7 +96,7 @@ struct ChallengeTests {
 }
 
 extension Authenticator {
-    /// A signed datagram of this value; the value itself stays as it is.
+    /// Signs a datagram without mutating the authenticator.
     fileprivate func signed(_ datagram: [UInt8], to peer: UInt64) -> [UInt8] {
         var copy = self
         return copy.sign(datagram, to: peer, at: .zero) ?? []

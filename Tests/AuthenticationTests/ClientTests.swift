@@ -18,7 +18,7 @@ struct ClientTests {
     }
     private struct Missing: Error {}
 
-    @Test("a question is fresh once it repeats a challenge, and then once only")
+    @Test("a query is fresh if it echoes a challenge, but only the first time it arrives")
     func challenged() throws {
         var (client, peer) = (client(), Peer(2))
         let first = client.sign(question(1))
@@ -37,7 +37,7 @@ struct ClientTests {
         #expect(again == .signed(try asker(again)))
     }
 
-    @Test("after one challenge, all that a client signs is fresh: in any order, and each once")
+    @Test("after one challenge, each signed query is fresh exactly once, in any order")
     func session() throws {
         var (client, peer) = (client(), Peer(2))
         let challenge = peer.challenge(try asker(peer.receive(query: client.sign(question(1)))))
@@ -55,7 +55,7 @@ struct ClientTests {
         }
     }
 
-    @Test("an answer is believed if it is the peer's, and to one of the last 128 questions")
+    @Test("a reply is accepted only if the peer signed it for one of the last 128 queries")
     func answers() throws {
         var (client, peer) = (client(), Peer(2))
         let first = try asker(peer.receive(query: client.sign(question(1))))
@@ -77,7 +77,7 @@ struct ClientTests {
         #expect(other.receive(answer) == .dropped(.replayed))
     }
 
-    @Test("a question counts only at the peer that it is for, and with a key that is in use")
+    @Test("a query is valid only at its intended peer, and only with a current key")
     func binding() {
         var client = client()
         var (two, three, other) = (Peer(2, of: 3), Peer(3, of: 3), Peer(2, keys: KeyRing(of: 1)))
@@ -91,7 +91,7 @@ struct ClientTests {
     }
 
     @Test(
-        "a challenge is worth nothing after ten seconds, or for another client, or after a restart")
+        "a challenge is invalid after ten seconds, after a restart, or for another client")
     func expiry() throws {
         for (time, life, isFresh) in [(9_999, 0, true), (10_000, 0, false), (0, 1, false)] {
             var (client, peer) = (client(), Peer(2))
@@ -108,7 +108,7 @@ struct ClientTests {
         #expect(two.receive(try #require(challenge)) == .dropped(.replayed))
     }
 
-    @Test("a client is challenged once in 50 ms, and 256 challenges are open at most")
+    @Test("a client is challenged at most once every 50 ms, with at most 256 challenges open")
     func limits() throws {
         var peer = Peer(2)
         var clients = (0..<257).map { client(UInt64($0)) }
@@ -126,7 +126,7 @@ struct ClientTests {
         for verdict in verdicts[1...] { #expect(verdict == .fresh(try asker(verdict))) }
     }
 
-    @Test("other keys close what was challenged before")
+    @Test("changing the keys invalidates open challenges")
     func rotation() throws {
         var (client, peer) = (client(), Peer(2))
         let challenge = peer.challenge(try asker(peer.receive(query: client.sign(question(1)))))

@@ -5,7 +5,7 @@ import Testing
 /// The test vectors of the article "How datagrams are signed".
 @Suite("The test vectors of the documentation")
 struct DocumentedVectorsTests {
-    @Test("each direction has the key that is told")
+    @Test("each direction has the documented key")
     func keys() {
         let parties: [(Direction.Party, Direction.Party, String)] = [
             (
@@ -26,7 +26,7 @@ struct DocumentedVectorsTests {
         }
     }
 
-    /// Who signed for whom, and the datagram.
+    /// A signed datagram with its sender and receiver.
     struct Vector: Sendable {
         let sender: Direction.Party
         let receiver: Direction.Party
@@ -34,7 +34,7 @@ struct DocumentedVectorsTests {
     }
 
     @Test(
-        "each datagram has the signature that is told",
+        "each datagram has the documented signature",
         arguments: [
             Vector(
                 sender: .peer(1), receiver: .peer(2),

@@ -15,7 +15,7 @@ struct HMACTests {
     }
 
     @Test(
-        "the test cases of RFC 4231 have their codes",
+        "the test cases of RFC 4231 produce the expected codes",
         arguments: [
             Case(
                 number: 1, key: [UInt8](repeating: 0x0b, count: 20),

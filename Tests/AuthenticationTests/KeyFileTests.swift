@@ -11,7 +11,7 @@ struct KeyFileTests {
         try KeyFile.keys(in: Array(text.utf8), mode: mode)
     }
 
-    @Test("one key a line; blank lines and those that begin with # are ignored")
+    @Test("the file has one key per line; blank lines and lines that begin with # are ignored")
     func keys() throws {
         let other = String(repeating: "f", count: 64)
         let text = "# the first signs\n\n\(line)\n   \n#\(line)\n\(other)"
@@ -25,7 +25,7 @@ struct KeyFileTests {
         #expect(try read(line) == read(" \(line.uppercased())\t\r\n"))
     }
 
-    @Test("what a new key is printed as is read as that key")
+    @Test("a printed key is read back as the same key")
     func generated() throws {
         let bytes = Array(UInt8(0)..<32)
         let text = KeyFile.line(of: bytes)
@@ -65,7 +65,7 @@ struct KeyFileTests {
         #expect(error?.description == description)
     }
 
-    @Test("four keys are taken, a fifth is refused with its line")
+    @Test("four keys are accepted, and a fifth is refused with its line number")
     func count() throws {
         let four = (0..<4).map { KeyFile.line(of: [UInt8](repeating: $0, count: 32)) }
         let text = four.joined(separator: "\n") + "\n"
@@ -78,7 +78,7 @@ struct KeyFileTests {
     }
 
     @Test(
-        "a file that others than its owner and group may read or write is refused, its type aside",
+        "a world-readable or world-writable file is refused",
         arguments: [
             (0o100600, true), (0o100640, true), (0o100660, true), (0o100400, true),
             (0o100644, false), (0o100604, false), (0o100602, false),
@@ -95,7 +95,7 @@ struct KeyFileTests {
         }
     }
 
-    @Test("whatever the file holds, it gives keys or an error, and no error repeats it")
+    @Test("any content yields keys or an error, and errors never quote the content")
     func anything() {
         var chance = SplitMix64(seed: 1)
         let alphabet = Array("0123456789abcdefABCDEF#\n\r \tgZ".utf8) + [0, 0x80, 0xff]

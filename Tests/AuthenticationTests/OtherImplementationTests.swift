@@ -4,8 +4,10 @@ import Testing
 
 @Suite("Another implementation")
 struct OtherImplementationTests {
-    /// Messages of all lengths up to four blocks and some of many more, and keys of all lengths up
-    /// to two blocks: other ones each time.
+    /// Random messages of every length up to four blocks, plus some longer ones, with keys of every
+    /// length up to two blocks.
+    ///
+    /// The bytes differ on each run.
     private static let script = """
         import hashlib, hmac, os
         os.set_blocking(1, True)
@@ -15,7 +17,7 @@ struct OtherImplementationTests {
                   hmac.new(k, m, 'sha256').hexdigest())
         """
 
-    @Test("Python's hashlib and hmac say the same of random bytes, where there is a Python")
+    @Test("Python's hashlib and hmac give the same results on random bytes, if Python is installed")
     func python() throws {
         guard let lines = try lines(ofPython: Self.script) else {
             print("skipped: there is no python3 with hashlib on this machine")

@@ -3,9 +3,9 @@ import Testing
 @testable import Authentication
 import Raft
 
-@Suite("The window of counters")
+@Suite("The replay window")
 struct ReplayWindowTests {
-    @Test("each counter is taken once, in whatever order, as long as it is within the window")
+    @Test("each counter within the window is accepted once, in any order")
     func model() {
         for seed in UInt64(0)..<20 {
             var chance = SplitMix64(seed: seed)
@@ -28,7 +28,7 @@ struct ReplayWindowTests {
         }
     }
 
-    @Test("the oldest counter that can still be taken is 127 below the highest")
+    @Test("the oldest acceptable counter is 127 below the highest")
     func edge() {
         var window = ReplayWindow()
         window.take(1_000)
@@ -41,7 +41,7 @@ struct ReplayWindowTests {
         #expect(!window.isFresh(873))
     }
 
-    @Test("a leap leaves nothing of what was before, and zero is nobody's")
+    @Test("a large jump clears the window, and zero is not a fresh counter")
     func leap() {
         var window = ReplayWindow()
         window.take(1)

@@ -2,9 +2,9 @@ import Testing
 
 @testable import Authentication
 
-@Suite("Rotation of keys")
+@Suite("Key rotation")
 struct RotationTests {
-    @Test("a key is exchanged in a running cluster, one peer after the other, without a gap")
+    @Test("a key can be rotated one peer at a time without interrupting traffic")
     func rotation() {
         var (one, two) = (Peer(1, keys: KeyRing(of: 1)), Peer(2, keys: KeyRing(of: 1)))
         meet(&one, &two)
@@ -22,7 +22,7 @@ struct RotationTests {
             two.replaceKeys(ring)
             #expect(isTalking())
         }
-        // Who removes a key begins anew: one extra round trip.
+        // Removing a key starts a new session, which costs one extra round trip.
         one.replaceKeys(KeyRing(of: 2))
         #expect(isTalking(extra: 2))
         #expect(isTalking())
@@ -51,7 +51,7 @@ struct RotationTests {
         #expect(exchange(one.sign(3, to: two), from: &one, to: &two, at: 100).believed == [3])
     }
 
-    @Test("what was signed with a key that was removed is not believed, even in a running session")
+    @Test("a datagram signed with a removed key is rejected, even in an established session")
     func removed() {
         var (one, two) = (Peer(1, keys: KeyRing(of: 1)), Peer(2, keys: KeyRing(of: 1, 2)))
         meet(&one, &two)
@@ -60,11 +60,11 @@ struct RotationTests {
             two.receive(one.sign(1, to: two), from: one) == Reception(.dropped(.unauthenticated)))
     }
 
-    @Test("an attacker with a removed key cannot have used up the counters of a session")
+    @Test("removing a stolen key restores a session whose counters an attacker used up")
     func exhausted() {
         var (one, two) = (Peer(1, keys: KeyRing(of: 1, 2)), Peer(2, keys: KeyRing(of: 1, 2)))
         meet(&one, &two)
-        // The thief signs the last counter that there is, in the name of peer 1.
+        // The thief signs the highest counter in peer 1's name.
         let bytes = one.sign(1, to: two)
         guard let seen = Signature(endOf: bytes)?.claims else { return }
         var claims = seen

@@ -6,7 +6,7 @@ import Raft
 @Suite("SHA-256")
 struct SHA256Tests {
     @Test(
-        "the examples of FIPS 180-4 have the digests that are published",
+        "the examples of FIPS 180-4 produce the published digests",
         arguments: [
             ("abc", "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"),
             (
@@ -23,7 +23,7 @@ struct SHA256Tests {
         #expect("\(SHA256.digest(of: Array(message.utf8)))" == digest)
     }
 
-    @Test("a million times the letter a, in pieces of a thousand")
+    @Test("a million letters a, hashed in chunks of a thousand, produce the published digest")
     func million() {
         let piece = [UInt8](repeating: UInt8(ascii: "a"), count: 1_000)
         var hash = SHA256()
@@ -34,7 +34,7 @@ struct SHA256Tests {
     }
 
     @Test(
-        "all short and all long messages of the NIST CAVP have their digests",
+        "the NIST CAVP short and long messages produce the published digests",
         arguments: [("SHA256ShortMsg", 65), ("SHA256LongMsg", 64)])
     func cavp(name: String, count: Int) throws {
         let vectors = try ResponseFile(name).vectors
@@ -50,8 +50,8 @@ struct SHA256Tests {
         static let checkpoints = 100
     #endif
 
-    /// Each is the last of a thousand digests, and the seed of the next.
-    @Test("the checkpoints of the NIST CAVP Monte Carlo message are reached, all when optimised")
+    /// Each checkpoint is the last of a thousand digests and seeds the next checkpoint.
+    @Test("the NIST CAVP Monte Carlo checkpoints match (only the first four in debug builds)")
     func monteCarlo() {
         var seed = [UInt8](hex: "6d1e72ad03ddeb5de891e572e2396f8da015d899ef0e79503152d6010a3fe691")
         let checkpoints = [
@@ -71,7 +71,7 @@ struct SHA256Tests {
         }
     }
 
-    @Test("a message has one digest, in whatever pieces it comes, and copies go on by themselves")
+    @Test("the digest does not depend on chunking, and copies of a hasher are independent")
     func pieces() {
         var chance = SplitMix64(seed: 1)
         for length in [0, 1, 55, 56, 63, 64, 65, 119, 120, 128, 300] {

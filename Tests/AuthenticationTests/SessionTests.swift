@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Sessions")
 struct SessionTests {
-    @Test("two peers meet with one extra round trip, and with none afterwards, in either direction")
+    @Test("a session takes one extra round trip to set up, and none afterwards in either direction")
     func meeting() {
         var (one, two) = (Peer(1), Peer(2))
         let first = exchange(one.sign(1, to: two), from: &one, to: &two)
@@ -20,7 +20,7 @@ struct SessionTests {
         }
     }
 
-    @Test("two peers that speak at once meet as fast, and nothing that they said is lost")
+    @Test("two peers that open a session simultaneously take no longer and lose nothing")
     func simultaneousMeeting() {
         var (one, two) = (Peer(1), Peer(2))
         var toOne = [two.sign(2, to: one)]
@@ -45,7 +45,7 @@ struct SessionTests {
         #expect(exchange(two.sign(4, to: one), from: &two, to: &one).carried == 1)
     }
 
-    @Test("all that was said before the first answer is said again, in its order")
+    @Test("the challenged datagram and all later ones are resent in order")
     func severalOpenings() {
         var (one, two) = (Peer(1), Peer(2))
         let openings = (1...5).map { one.sign($0, to: two) }
@@ -56,7 +56,7 @@ struct SessionTests {
         for bytes in again.replies { #expect(two.receive(bytes, from: one).verdict == .accepted) }
     }
 
-    @Test("what was said more than a second ago is not said again, however often it was since")
+    @Test("a datagram first sent over a second ago is not resent, even if it was resent since")
     func oldOpenings() {
         var (one, two) = (Peer(1), Peer(2))
         meet(&one, &two)
@@ -71,7 +71,7 @@ struct SessionTests {
         #expect(rest.map(sequence(of:)) == [1_100])
     }
 
-    @Test("a peer that was restarted is believed after one extra round trip, and believes")
+    @Test("after a restart, one extra round trip restores the session in both directions")
     func restart() {
         for restarted in 1...3 {
             var (one, two) = (Peer(1), Peer(2))
@@ -85,7 +85,7 @@ struct SessionTests {
         }
     }
 
-    @Test("a datagram is believed once, however often and late it comes")
+    @Test("a datagram is accepted only once, however late it is replayed")
     func replay() {
         var (one, two) = (Peer(1), Peer(2))
         meet(&one, &two)
@@ -110,7 +110,7 @@ struct SessionTests {
         #expect(two.receive(sent[0], from: one).verdict == .dropped(.replayed))
     }
 
-    @Test("nothing that was said to an earlier life of the receiver is believed")
+    @Test("datagrams sent to an earlier incarnation of the receiver are not accepted")
     func receiverRestarted() {
         var (one, two) = (Peer(1), Peer(2))
         meet(&one, &two)
@@ -127,7 +127,7 @@ struct SessionTests {
     }
 
     @Test(
-        "nothing that an earlier life of the sender said is believed, and no challenge of it taken")
+        "a past incarnation's datagram is challenged, and the new one drops the challenge")
     func senderRestarted() {
         var (one, two) = (Peer(1), Peer(2))
         meet(&one, &two)
@@ -140,7 +140,7 @@ struct SessionTests {
         #expect(exchange(one.sign(2, to: two), from: &one, to: &two).carried == 1)
     }
 
-    @Test("a counter is taken only once the tag was found right")
+    @Test("a counter is consumed only after the tag is verified")
     func forgedCounter() {
         var (one, two) = (Peer(1), Peer(2))
         meet(&one, &two)
@@ -153,7 +153,7 @@ struct SessionTests {
         #expect(two.receive(bytes, from: one).verdict == .accepted)
     }
 
-    @Test("what is forged in an unknown session is not even challenged")
+    @Test("a forged datagram in an unknown session is not even challenged")
     func forgedOpening() throws {
         var (one, two) = (Peer(1), Peer(2))
         var forged = one.sign(1, to: two)
@@ -188,7 +188,7 @@ struct SessionTests {
         #expect(one.receive(one.sign(1, to: two), from: two).verdict == .dropped(.unauthenticated))
     }
 
-    @Test("without a common key nobody is believed, nor challenged")
+    @Test("without a shared key, a datagram is neither accepted nor challenged")
     func otherKey() {
         var (one, two) = (Peer(1), Peer(2, keys: KeyRing(of: 1)))
         #expect(

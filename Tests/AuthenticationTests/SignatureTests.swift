@@ -17,13 +17,13 @@ struct SignatureTests {
         Signature.append(claims, to: datagram, keyID: key.id, using: code)
     }
 
-    @Test("it is the last member, and has the very bytes that the documentation shows")
+    @Test("the signature is the last JSON member and matches the documented bytes")
     func layout() {
         #expect(signed(datagram(17)).text == documentedDatagram)
         #expect(signed(datagram(17)).count == datagram(17).count + 100)
     }
 
-    @Test("what was signed is found again, and its tag is right")
+    @Test("a signature's claims round-trip, and its tag verifies")
     func roundTrip() throws {
         let signature = try #require(Signature(endOf: signed(datagram(1))))
         #expect(signature.claims == claims)
@@ -31,7 +31,7 @@ struct SignatureTests {
         #expect(signature.isMade(with: code))
     }
 
-    @Test("a session that is not known yet is sixteen zeros")
+    @Test("an unknown session is encoded as sixteen zeros")
     func noReceiver() throws {
         var claims = claims
         claims.receiver = nil
@@ -53,7 +53,7 @@ struct SignatureTests {
         #expect(try #require(Signature(endOf: bytes)).claims == claims)
     }
 
-    @Test("white space that pads a datagram gives way to the signature, and is not signed")
+    @Test("the signature replaces padding, and padding is not signed")
     func padding() throws {
         let bytes = signed(question(1))
         #expect(bytes.count == 512)
@@ -66,7 +66,7 @@ struct SignatureTests {
         #expect(signed(long).count == datagram(1).count + 100)
     }
 
-    @Test("no bit of a signed datagram can be changed")
+    @Test("flipping any bit invalidates the signature")
     func everyBit() {
         let bytes = signed(datagram(1))
         for bit in 0..<(bytes.count * 8) {
@@ -77,7 +77,7 @@ struct SignatureTests {
         }
     }
 
-    @Test("no shorter and no longer datagram is a signed one")
+    @Test("truncating or extending a datagram invalidates the signature")
     func everyLength() {
         let bytes = signed(datagram(1))
         for count in 0..<bytes.count {
@@ -88,7 +88,7 @@ struct SignatureTests {
         #expect(Signature(endOf: bytes + [0]) == nil)
     }
 
-    @Test("a tag of another length, of capital digits or of none is no signature")
+    @Test("a signature with a missing, uppercase or wrong-length tag is not parsed")
     func shapes() {
         let text = signed(datagram(1)).text
         let tag = text.suffix(34).dropLast(2)
@@ -108,7 +108,7 @@ struct SignatureTests {
         }
     }
 
-    @Test("any mixture of pieces of signed datagrams is read or refused, and none is believed")
+    @Test("spliced and mutated datagrams never trap, and only genuine ones verify")
     func fuzz() {
         #if DEBUG
             let rounds = 5_000

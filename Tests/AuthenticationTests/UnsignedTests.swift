@@ -4,14 +4,14 @@ import Testing
 
 @Suite("Unsigned datagrams")
 struct UnsignedTests {
-    @Test("they are refused unless the configuration says otherwise, and believed then")
+    @Test("unsigned datagrams are refused unless the configuration accepts them")
     func policy() {
         var (strict, lenient) = (Peer(2), Peer(2, unsigned: .accepted))
         #expect(strict.receive(datagram(1), from: 1) == Reception(.dropped(.unauthenticated)))
         #expect(lenient.receive(datagram(1), from: 1) == Reception(.acceptedUnsigned))
     }
 
-    @Test("who believes unsigned datagrams believes no signature that is wrong or old")
+    @Test("a lenient peer still rejects forged and replayed signatures")
     func lenient() {
         var (one, two) = (Peer(1, unsigned: .accepted), Peer(2, unsigned: .accepted))
         meet(&one, &two)
@@ -23,14 +23,14 @@ struct UnsignedTests {
         #expect(two.receive(bytes, from: one).verdict == .dropped(.replayed))
     }
 
-    @Test("a lenient and a strict peer believe each other")
+    @Test("a lenient peer and a strict peer accept each other's datagrams")
     func mixed() {
         var (one, two) = (Peer(1, unsigned: .accepted), Peer(2))
         meet(&one, &two)
         #expect(exchange(two.sign(1, to: one), from: &two, to: &one).believed == [1])
     }
 
-    @Test("a peer without keys believes a lenient one, and refuses a strict one")
+    @Test("a peer without keys can tell a strict sender from a lenient one")
     func unkeyed() {
         var (strict, lenient, other) = (Peer(1), Peer(1, unsigned: .accepted), Peer(2))
         let claimed = ClaimedSignature(endOf: strict.sign(1, to: other))

@@ -2,9 +2,9 @@ import Testing
 
 @testable import Authentication
 
-@Suite("What is signed ahead")
+@Suite("Wills, which are signed in advance")
 struct WillTests {
-    @Test("it is believed however much was said since it was signed, and the rest after it")
+    @Test("a will stays valid after later traffic and does not invalidate that traffic")
     func late() throws {
         var (one, two) = (Peer(1), Peer(2))
         meet(&one, &two)
@@ -18,7 +18,7 @@ struct WillTests {
         #expect(two.receive(last, from: one).verdict == .accepted)
     }
 
-    @Test("it is believed once, and none that was signed before it")
+    @Test("a will is accepted once and invalidates earlier wills")
     func once() throws {
         var (one, two) = (Peer(1), Peer(2))
         meet(&one, &two)
@@ -30,7 +30,7 @@ struct WillTests {
         #expect(two.receive(wills[2], from: one).verdict == .accepted)
     }
 
-    @Test("it is worth nothing once either end was restarted")
+    @Test("a will is invalid after its receiver restarts, but survives its sender's restart")
     func restarted() throws {
         for isReceiver in [false, true] {
             var (one, two) = (Peer(1), Peer(2))
@@ -45,7 +45,7 @@ struct WillTests {
         }
     }
 
-    @Test("one of a life that has a successor by now is not believed")
+    @Test("a will is not accepted once its restarted sender has a new session")
     func afterSuccessor() throws {
         var (one, two) = (Peer(1), Peer(2))
         meet(&one, &two)
@@ -56,7 +56,7 @@ struct WillTests {
         #expect(two.receive(will, from: one, at: 100).verdict == .challenged)
     }
 
-    @Test("there is none for a peer that has not answered yet, or that there is not")
+    @Test("a will cannot be signed for an unknown peer, or for one without a session")
     func none() {
         var (one, two) = (Peer(1), Peer(2))
         let wills = [one.signAhead(1, to: two), one.signAhead(1, to: Peer(3, of: 3))]
@@ -66,7 +66,7 @@ struct WillTests {
         #expect(will != nil)
     }
 
-    @Test("how many sessions there were says when to sign it again")
+    @Test("the session count shows when a will must be signed again")
     func count() {
         var (one, two) = (Peer(1), Peer(2))
         #expect(one.authenticator.sessionCount(with: 2) == 0)

@@ -1,9 +1,9 @@
 @testable import Authentication
 import Raft
 
-/// A few peers, and somebody who hears all that they send and decides what arrives.
+/// A few peers, and an adversary that sees all their traffic and controls delivery.
 struct AdversaryWorld {
-    /// What is known of a signed datagram from the side that signed it.
+    /// The true sender and receiver of a signed datagram.
     private struct Origin {
         let sender: UInt64
         let receiver: UInt64
@@ -24,14 +24,14 @@ struct AdversaryWorld {
     private var ring = KeyRing(of: 0)
     private var time = 0
     private var sequence = 0
-    /// Everything that was ever on the wire, and wills that were given away.
+    /// Every datagram ever sent, including wills.
     private var recorded: [Recorded] = []
-    /// Who signed what, by the bytes without padding.
+    /// The origin of each datagram, keyed by its unpadded bytes.
     private var origins: [[UInt8]: Origin] = [:]
-    /// What each life has accepted: whole datagrams, and what they say.
+    /// The datagrams and sequence numbers that each incarnation has accepted.
     private var accepted: Set<[UInt8]> = []
     private var acceptedSequences: Set<[UInt64]> = []
-    /// The life of the sender of what each life accepted last, by receiver and sender.
+    /// The sender incarnation last accepted, keyed by receiver, its incarnation, and sender.
     private var latestLife: [[UInt64]: UInt64] = [:]
 
     init(seed: UInt64, peers count: UInt64) {
@@ -41,7 +41,7 @@ struct AdversaryWorld {
         for id in 1...count { peers.append(Peer(id, of: count, life: lives[Int(id) - 1])) }
     }
 
-    /// Something that happens: to the peers, or by the adversary.
+    /// Performs a random action of a peer or of the adversary.
     mutating func step() {
         time += Int.random(in: 0...30, using: &chance)
         switch Int.random(in: 0..<20, using: &chance) {
@@ -54,7 +54,7 @@ struct AdversaryWorld {
         }
     }
 
-    /// Any recorded datagram, as it was or changed, from anywhere to anybody.
+    /// Replays a random recorded datagram, possibly mutated or misdirected.
     mutating func attack() {
         guard let recorded = recorded.randomElement(using: &chance) else { return }
         var bytes = recorded.bytes
@@ -75,7 +75,7 @@ struct AdversaryWorld {
         deliver(bytes, from: sender, to: receiver)
     }
 
-    /// Everything that was ever on the wire comes at once, and what follows from it arrives.
+    /// Replays every recorded datagram at once and delivers the replies.
     mutating func flood() {
         for old in recorded {
             for reply in deliver(old.bytes, from: old.sender, to: old.receiver) {
@@ -84,9 +84,9 @@ struct AdversaryWorld {
         }
     }
 
-    /// Sends something new and carries all that follows from it without delay.
+    /// Sends a new datagram and delivers all resulting datagrams without delay.
     ///
-    /// - Returns: How many datagrams were carried until it was accepted.
+    /// - Returns: The number of deliveries until the datagram was accepted.
     mutating func recoveryCarries(
         from sender: UInt64, to receiver: UInt64, after pause: Int = 100
     ) -> Int {
@@ -125,7 +125,7 @@ extension AdversaryWorld {
         record(bytes, from: sender, to: receiver)
     }
 
-    /// A new life that remembers nothing; time goes back as well, as after a reboot.
+    /// Restarts a peer with no state and sometimes resets the clock, as a reboot does.
     mutating func restart(_ id: UInt64) {
         lives[Int(id) - 1] += 1
         peers[Int(id) - 1] = Peer(
@@ -159,7 +159,7 @@ extension AdversaryWorld {
 
 // The wire.
 extension AdversaryWorld {
-    /// One of the last few datagrams, as it was.
+    /// Delivers one of the last few datagrams unchanged.
     private mutating func deliverLatest() {
         guard let next = recorded.suffix(3).randomElement(using: &chance) else { return }
         deliver(next.bytes, from: next.sender, to: next.receiver)
@@ -174,7 +174,7 @@ extension AdversaryWorld {
         return reception.replies.map { record($0, from: receiver, to: sender) }
     }
 
-    /// The end of one datagram after the beginning of another.
+    /// Splices the end of another datagram onto these bytes.
     private mutating func recombined(_ bytes: [UInt8]) -> [UInt8] {
         let other = recorded.randomElement(using: &chance)?.bytes ?? bytes
         let count = [34, 101, 47, 64].randomElement(using: &chance) ?? 34

@@ -3,13 +3,13 @@ import Testing
 @testable import Authentication
 import Raft
 
-/// One life of a peer, with chance of its own.
+/// One incarnation of a peer, with its own random number generator.
 struct Peer {
     let id: UInt64
     private(set) var authenticator: Authenticator
     private var chance: SplitMix64
 
-    /// A peer of a cluster of so many, with the ids from 1 on.
+    /// A peer in a cluster with the ids `1...count`.
     init(
         _ id: UInt64, of count: UInt64 = 2, life: UInt64 = 0, keys: KeyRing = KeyRing(of: 0),
         unsigned: UnsignedPolicy = .refused, cluster: String = "demo"
@@ -51,9 +51,9 @@ struct Peer {
     }
 }
 
-/// Carries datagrams to and fro until nobody has anything to say: who said what was believed.
+/// Relays datagrams between two peers until neither has more to send.
 ///
-/// - Returns: The datagrams that were believed, by their `seq`, and how many were carried.
+/// - Returns: The `seq` of each accepted datagram, and the number of datagrams relayed.
 func exchange(
     _ first: [UInt8], from one: inout Peer, to other: inout Peer, at time: Int = 0
 ) -> (believed: [Int], carried: Int) {
@@ -74,11 +74,11 @@ func exchange(
 }
 
 extension Reception {
-    /// What has to be sent, where it is one datagram; nothing otherwise.
+    /// The reply if there is exactly one; otherwise empty.
     var reply: [UInt8] { replies.count == 1 ? replies[0] : [] }
 }
 
-/// Lets two peers meet: each believes the other from then on.
+/// Establishes a session between two peers in both directions.
 func meet(_ one: inout Peer, _ other: inout Peer, at time: Int = 0) {
     let there = exchange(one.sign(900_001, to: other), from: &one, to: &other, at: time)
     let back = exchange(other.sign(900_002, to: one), from: &other, to: &one, at: time)

@@ -1,7 +1,6 @@
 import POSIX
 
-/// What a Python script writes to its standard output, line by line; nothing if there is no Python
-/// here, or none that can run it.
+/// The lines that a Python script prints; `nil` if Python is missing or the script fails.
 func lines(ofPython script: String) throws -> [String]? {
     var pipe = try Pipe()
     let reader = pipe.takeReader()
@@ -11,7 +10,7 @@ func lines(ofPython script: String) throws -> [String]? {
     return output.text.split(separator: "\n").map(String.init)
 }
 
-/// Starts it; this process's copy of the pipe's end is closed by that.
+/// Starts the script and closes this process's copy of the write end.
 private func python(
     _ script: String, writingTo writer: consuming FileDescriptor
 ) throws -> ChildProcess {

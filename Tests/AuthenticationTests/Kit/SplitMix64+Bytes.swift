@@ -1,7 +1,6 @@
 import Raft
 
 extension SplitMix64 {
-    /// This many bytes.
     mutating func bytes(_ count: Int) -> [UInt8] {
         (0..<count).map { _ in UInt8.random(in: 0...255, using: &self) }
     }
