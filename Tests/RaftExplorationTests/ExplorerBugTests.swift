@@ -2,9 +2,9 @@
 import RaftExploration
 import Testing
 
-@Suite("The explorer finds planted bugs, and tells the shortest story of each")
+@Suite("The explorer finds planted bugs and reports the shortest trace for each")
 struct ExplorerBugTests {
-    /// The steps that lead to what a bug breaks, and then what that is; none if it is not found.
+    /// The steps that lead to a violation, then the violation; empty if none is found.
     private func story(
         of bug: Explorer.Transition, _ bounds: Explorer.Bounds = Explorer.Bounds(peers: 2, terms: 1)
     ) -> [String] {
@@ -12,7 +12,7 @@ struct ExplorerBugTests {
         return story.lines + story.violations
     }
 
-    @Test("a peer forgets its vote in a crash")
+    @Test("finds a peer that forgets its vote in a crash")
     func forgottenVote() {
         let bug = Explorer.Transition(start: { id, membership, timing, saved, log, snapshot, now in
             let forgotten = saved.withoutVote
@@ -28,7 +28,7 @@ struct ExplorerBugTests {
             ])
     }
 
-    @Test("the peer that gets the order of a dead leader leads the same term")
+    @Test("finds a peer that takes over from a dead leader in the same term")
     func orderOfTheDead() {
         let bug = Explorer.Transition(handle: { node, event, now in
             if case .received(.timeoutNow(let order), _, _) = event, order.term == node.durable.term
@@ -51,7 +51,7 @@ struct ExplorerBugTests {
             ])
     }
 
-    @Test("a peer that saves nothing forgets in a crash what it has said")
+    @Test("finds a peer that saves nothing")
     func unsaved() {
         let bug = Explorer.Transition(handle: { node, event, now in
             let output = Explorer.Transition.shipped.handle(&node, event, now)
@@ -68,7 +68,7 @@ struct ExplorerBugTests {
             ])
     }
 
-    @Test("a peer forgets its entries in a crash")
+    @Test("finds a peer that forgets its entries in a crash")
     func forgottenEntries() {
         let bug = Explorer.Transition(start: { id, membership, timing, saved, _, _, now in
             Explorer.Transition.shipped.start(id, membership, timing, saved, Log(), nil, now)
@@ -84,7 +84,7 @@ struct ExplorerBugTests {
         #expect(story.last == "peer 1 leads term 2 without entry 1 of term 1, which is committed")
     }
 
-    @Test("a voter votes for every candidate")
+    @Test("finds a voter that votes for every candidate")
     func secondVote() {
         let bug = Explorer.Transition(handle: { node, event, now in
             if case .received(.requestVote(let request), _, _) = event, !request.isPreVote,
@@ -104,7 +104,7 @@ struct ExplorerBugTests {
             ])
     }
 
-    @Test("a candidate takes a refusal for a vote")
+    @Test("finds a candidate that counts a refusal as a vote")
     func refusalTakenForVote() {
         let bug = Explorer.Transition(handle: { node, event, now in
             var event = event
@@ -141,7 +141,7 @@ struct ExplorerBugTests {
                 """)
     }
 
-    @Test("a voter takes its vote back, but only from a leader that has long been silent")
+    @Test("finds a voter that withdraws its vote after the leader falls silent")
     func voteTakenBackAfterSilence() {
         let bug = Explorer.Transition(handle: { node, event, now in
             if case .received(.requestVote(let request), _, _) = event, !request.isPreVote,
@@ -161,7 +161,7 @@ struct ExplorerBugTests {
             ])
     }
 
-    @Test("a candidate gives its vote back, but only when its election timer runs out")
+    @Test("finds a candidate that withdraws its own vote when its election timer expires")
     func voteGivenBackByTimer() {
         let bug = Explorer.Transition(handle: { node, event, now in
             let before = node.role

@@ -1,9 +1,9 @@
 @testable import RaftExploration
 import Testing
 
-@Suite("What the explorer leaves out hides nothing")
+@Suite("The explorer's reductions hide nothing")
 struct ExplorerReductionTests {
-    @Test("the peers come into the same states together, whether anything is left out or not")
+    @Test("the same combinations of peer states are reached with and without reductions")
     func sameCombinations() {
         let bounds = Explorer.Bounds(peers: 2, terms: 1)
         let exploration = Exploration(bounds)
@@ -11,8 +11,8 @@ struct ExplorerReductionTests {
         #expect(exploration.combinations == plain.combinations(in: exploration.minimization))
     }
 
-    /// CI compares more with the optimized program.
-    @Test("a date in common for instants that are due together leads to as many states")
+    /// CI compares larger bounds with the release build.
+    @Test("sharing one date among instants that are due together gives the same number of states")
     func commonDates() {
         let bounds = Explorer.Bounds(peers: 2, terms: 1, crashes: 1)
         var allDates = bounds
@@ -22,7 +22,7 @@ struct ExplorerReductionTests {
         #expect(common.minimization.stateClasses == thorough.minimization.stateClasses)
     }
 
-    @Test("who led a term is remembered until nobody can come to lead it any more")
+    @Test("a term's leader is remembered until no other peer can still win that term")
     func formerLeader() throws {
         let relation = Exploration(Explorer.Bounds(peers: 2, terms: 2)).search.relation
         let automaton = relation.automaton
@@ -65,7 +65,7 @@ private struct Exploration {
         #expect(outcome == .exhausted)
     }
 
-    /// Which classes of states the peers are in at the same time, after how many crashes.
+    /// The reachable combinations of state classes, each with its crash count.
     var combinations: Set<[Int]> {
         Set(
             (0..<search.table.count).map { number in
@@ -75,7 +75,7 @@ private struct Exploration {
     }
 }
 
-/// Goes through every order of events of two peers with nothing merged, forgotten or answered at once.
+/// Explores every order of events for two peers, without any reduction.
 private struct PlainSearch {
     private struct World: Hashable {
         /// The state of the first peer and that of the second.
@@ -120,7 +120,7 @@ private struct PlainSearch {
         }
     }
 
-    /// Which classes of states the peers are in at the same time, after how many crashes.
+    /// The reachable combinations of state classes, each with its crash count.
     func combinations(in minimization: Explorer.StateMinimization) -> Set<[Int]> {
         Set(
             worlds.map { world in

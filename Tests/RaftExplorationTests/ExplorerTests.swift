@@ -4,7 +4,7 @@ import Testing
 
 @Suite("The explorer goes through every order of events")
 struct ExplorerTests {
-    @Test("three peers and one term are exhausted, and nothing is wrong")
+    @Test("an exhaustive search of three peers and one term finds no violation")
     func smallBounds() {
         let report = Explorer.explore(Explorer.Bounds(peers: 3, terms: 1))
         #expect(report.end == .exhausted)
@@ -18,13 +18,13 @@ struct ExplorerTests {
         #expect(report.end == .exhausted)
     }
 
-    @Test("a dead leader's order, whenever and wherever it arrives, makes no second leader")
+    @Test("a dead leader's order never creates a second leader, whenever it arrives")
     func will() {
         let report = Explorer.explore(Explorer.Bounds(peers: 2, terms: 2, crashes: 1))
         #expect(report.end == .exhausted)
     }
 
-    @Test("a peer loses its disk at any moment, and votes twice in no term")
+    @Test("a peer never votes twice in a term, whenever it loses its disk")
     func lostDisk() {
         let report = Explorer.explore(Explorer.Bounds(peers: 2, terms: 1, wipes: 1))
         #expect(report.end == .exhausted)
@@ -56,7 +56,7 @@ struct ExplorerTests {
         #expect(report.progress.states == 2)
     }
 
-    @Test("it stops when it is asked to")
+    @Test("the explorer stops on request")
     func stopped() {
         let report = Explorer.explore(Explorer.Bounds(peers: 2, terms: 1)) { $0.states == 0 }
         #expect(report.end == .stopped)
@@ -68,7 +68,7 @@ struct ExplorerTests {
         #expect(Explorer.explore(bounds) == Explorer.explore(bounds))
     }
 
-    @Test("what chance draws makes no difference, for how long anything takes is left open")
+    @Test("random draws do not affect the result, because durations are abstracted away")
     func blindToChance() {
         let lucky = Explorer.Transition(handle: { node, event, now in
             var chance = Luck()
@@ -78,7 +78,7 @@ struct ExplorerTests {
         #expect(Explorer.explore(bounds, of: lucky) == Explorer.explore(bounds))
     }
 
-    /// Draws another number than the explorer does.
+    /// Returns a different number from the explorer's own generator.
     private struct Luck: RandomNumberGenerator {
         func next() -> UInt64 { 0xDEAD_BEEF_CAFE_F00D }
     }
