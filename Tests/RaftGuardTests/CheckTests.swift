@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftGuard
 
-@Suite("The check of the command's health")
+@Suite("The command's health check")
 struct CheckTests {
     private let plan = GuardPlan(
         check: CheckPlan(
@@ -16,7 +16,7 @@ struct CheckTests {
         return story
     }
 
-    /// The check that is due at this time, with this end.
+    /// Runs the check that is due at `time` and ends it with `end`.
     private func check(
         _ story: inout GuardStory, at time: UInt64, _ end: ProcessEnd
     ) -> [GuardAction] {
@@ -25,14 +25,14 @@ struct CheckTests {
         return story.happens(.taskEnded(.check, end))
     }
 
-    @Test("it comes after each interval; the first that passes is told, and no other")
+    @Test("the check runs at each interval, and only the first pass is reported")
     func passing() {
         var story = started()
         #expect(check(&story, at: 100, .status(0)) == [.report(.checked(.passing))])
         #expect(check(&story, at: 200, .status(0)) == [])
     }
 
-    @Test("failures during the grace do not count; so many in a row end the command")
+    @Test("failures in the grace period are ignored, and enough in a row stop the command")
     func failing() {
         var story = started()
         #expect(check(&story, at: 100, .status(1)) == [])
@@ -51,7 +51,7 @@ struct CheckTests {
                 == [.report(.ended(Term(7), CommandEnd(.signal(9), because: .check)))])
     }
 
-    @Test("one that passes in between begins the count anew")
+    @Test("a passing check resets the failure count")
     func row() {
         var story = started()
         story.passes(to: 50)
@@ -63,7 +63,7 @@ struct CheckTests {
                 == [.report(.checked(.failing(inARow: 1, .ended(.status(1)))))])
     }
 
-    @Test("one that the kernel does not let go of fails again with each interval")
+    @Test("a check that is stuck in the kernel fails again at each interval")
     func lingering() {
         var story = started()
         _ = check(&story, at: 100, .status(0))
@@ -76,7 +76,7 @@ struct CheckTests {
         #expect(story.time(of: .terminateAll) == 450)
     }
 
-    @Test("one that takes too long is killed and has failed, whatever its status")
+    @Test("a check that times out is killed and fails, whatever its exit status")
     func timeout() {
         var story = started()
         _ = check(&story, at: 100, .status(0))
@@ -87,7 +87,7 @@ struct CheckTests {
         #expect(story.happens(.taskEnded(.check, .status(0))) == [])
     }
 
-    @Test("one that cannot be started has failed, and not for taking too long")
+    @Test("a check that cannot start is reported as a start failure, not a timeout")
     func unstartable() {
         var story = started()
         _ = check(&story, at: 100, .status(0))
@@ -98,7 +98,7 @@ struct CheckTests {
                 == [.report(.checked(.failing(inARow: 1, .couldNotStart(errno: 11))))])
     }
 
-    @Test("one that ends after the command says nothing any more")
+    @Test("a check that ends after the command is ignored")
     func late() {
         var story = started()
         story.passes(to: 100)

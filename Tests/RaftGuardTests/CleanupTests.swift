@@ -18,14 +18,14 @@ struct CleanupTests {
         return story
     }
 
-    @Test("it runs when nothing is left of the command, which is told; the end only after it")
+    @Test("the clean-up runs once all processes are gone, and the end is reported after it")
     func order() {
         var story = afterEnd()
         #expect(story.subject.isBusy)
         #expect(story.happens(.taskEnded(.cleanup, .status(0))) == [ended])
     }
 
-    @Test("one that fails, or cannot be started, is told of, and the end all the same")
+    @Test("a clean-up that fails or cannot start is reported, and so is the command's end")
     func failure() {
         var story = afterEnd()
         #expect(
@@ -37,7 +37,7 @@ struct CleanupTests {
                 == [.report(.cleanupFailed(.couldNotStart(errno: 12))), ended])
     }
 
-    @Test("after a lost guard's command it runs at once, and nothing is started before its end")
+    @Test("a replacement guard cleans up at once and starts nothing until that is done")
     func afterLostGuard() {
         var story = GuardStory(GuardPlan(hasCleanup: true), cleaningUpAfter: Term(6))
         #expect(story.deeds.map(\.action) == [.spawn(.cleanup, Term(6))])
@@ -46,7 +46,7 @@ struct CleanupTests {
         story.runs(until: 1_000)
     }
 
-    @Test("one that hangs then is killed after 10 s")
+    @Test("a replacement guard kills a hung clean-up after 10 s")
     func hangsAfterLostGuard() {
         var story = GuardStory(GuardPlan(hasCleanup: true), cleaningUpAfter: Term(6))
         story.passes(to: 10_000)
@@ -62,7 +62,7 @@ struct CleanupTests {
         #expect(story.deeds.map(\.action) == [.report(.ready)])
     }
 
-    @Test("it has its share of the lease, and is killed 10 ms before that ends")
+    @Test("the clean-up gets a share of the lease and is killed 10 ms before the lease expires")
     func lease() {
         var story = GuardStory(GuardPlan(hasCleanup: true))
         story.runs(until: 300)
@@ -89,7 +89,7 @@ struct CleanupTests {
         return story
     }
 
-    @Test("one that was killed is still there until nothing is left of it; the end waits for that")
+    @Test("the end is not reported until all processes of a killed clean-up are gone")
     func dying() {
         var story = killedCleanup()
         #expect(story.happens(.taskEnded(.cleanup, .signal(9))) == [])
@@ -100,7 +100,7 @@ struct CleanupTests {
         #expect(!story.subject.isBusy)
     }
 
-    @Test("a will does not say that all has ended while a clean-up that was killed is there")
+    @Test("the will does not release the lease while a killed clean-up lingers")
     func will() {
         var story = killedCleanup()
         story.happens(.daemonDied)
@@ -111,7 +111,7 @@ struct CleanupTests {
         #expect(story.sent.dropFirst() == ["395: free to 2", "430: free to 3"])
     }
 
-    @Test("without a daemon it does not outlive its guard, however long the lease is")
+    @Test("after the daemon dies, the clean-up is killed before the guard exits")
     func afterDeath() {
         var story = afterEnd(leaseUntil: 3_000)
         story.passes(to: 100)
@@ -121,7 +121,7 @@ struct CleanupTests {
         #expect(story.happens(.descendantsGone).last == .exit)
     }
 
-    @Test("it is killed after 10 s, though the lease goes on")
+    @Test("the clean-up is killed after 10 s, even if the lease is still valid")
     func limit() {
         var story = afterEnd()
         for time in stride(from: UInt64(0), through: 12_000, by: 500) {

@@ -18,7 +18,7 @@ struct CommandTests {
         #expect(story.time(of: .killAll) == 290)
     }
 
-    @Test("an extension moves both; an older one that comes late moves nothing")
+    @Test("an extension postpones both signals, and a stale extension changes nothing")
     func extensions() {
         var story = GuardStory()
         story.runs(until: 300)
@@ -29,7 +29,7 @@ struct CommandTests {
         #expect(story.time(of: .killAll) == 390)
     }
 
-    @Test("after SIGTERM for the lease, an extension does not move the kill")
+    @Test("once lease expiry has triggered SIGTERM, an extension does not postpone SIGKILL")
     func lateExtension() {
         var story = GuardStory()
         story.runs(until: 300)
@@ -39,7 +39,7 @@ struct CommandTests {
         #expect(story.time(of: .killAll) == 290)
     }
 
-    @Test("told to stop, the command gets SIGTERM at once and SIGKILL when its grace is over")
+    @Test("a stop order sends SIGTERM at once and SIGKILL after the grace period")
     func graceful() {
         var story = GuardStory()
         story.runs(until: 300)
@@ -48,7 +48,7 @@ struct CommandTests {
         #expect(story.time(of: .killAll) == 200)
     }
 
-    @Test("its grace does not outlast the lease, nor does a later order lengthen it")
+    @Test("the grace period does not outlast the lease, and a later order does not extend it")
     func graceAndLease() {
         var story = GuardStory()
         story.runs(until: 300)
@@ -63,7 +63,7 @@ struct CommandTests {
         #expect(other.time(of: .killAll) == 200)
     }
 
-    @Test("while it is told to stop, the lease may go on: its grace is longer than a lease")
+    @Test("lease extensions let the grace period last longer than one lease")
     func leaseDuringGrace() {
         var story = GuardStory()
         story.runs(until: 300)
@@ -76,7 +76,7 @@ struct CommandTests {
         #expect(story.time(of: .killAll) == 900)
     }
 
-    @Test("a command that has ended is reported only when nothing is left of it")
+    @Test("a command's end is reported only once all its processes are gone")
     func descendants() {
         var story = GuardStory()
         story.runs(until: 300)
@@ -87,7 +87,7 @@ struct CommandTests {
         #expect(story.subject.deadline == nil)
     }
 
-    @Test("what does not end is killed again and again, less and less often")
+    @Test("surviving processes are killed repeatedly, with a backoff")
     func again() {
         var story = GuardStory()
         story.runs(until: 300)
@@ -98,7 +98,7 @@ struct CommandTests {
         #expect((15...20).contains(story.deeds.count { $0.action == .killAll }))
     }
 
-    @Test("what is still there a second after it was killed is told, once")
+    @Test("a process that survives SIGKILL for a second is reported once")
     func lingering() {
         var story = GuardStory()
         story.runs(until: 300)
@@ -109,7 +109,7 @@ struct CommandTests {
         #expect(story.happens(.descendantsGone) == [end(.status(3), .itself)])
     }
 
-    @Test("why it ended is told: by itself, its lease, an order")
+    @Test("the report says whether the command ended by itself, by lease expiry or by order")
     func reasons() {
         for (reason, prepare) in [
             (CommandEnd.Reason.lease, { $0.passes(to: 295) }),
@@ -124,7 +124,7 @@ struct CommandTests {
         }
     }
 
-    @Test("a lease that is nearly over starts nothing")
+    @Test("the command is not started if the lease is about to expire")
     func tooLate() {
         var story = GuardStory()
         story.passes(to: 241)
@@ -133,7 +133,7 @@ struct CommandTests {
         #expect(!story.subject.isBusy)
     }
 
-    @Test("of two starts only the first is obeyed while a command runs")
+    @Test("a second start order is ignored while a command runs")
     func onlyOne() {
         var story = GuardStory()
         story.runs(until: 300)
@@ -146,7 +146,7 @@ struct CommandTests {
                 == [.spawn(.command, Term(8))])
     }
 
-    @Test("a command that cannot be started is told with the system's reason, whatever it is")
+    @Test("a failure to start the command is reported with its errno")
     func cannotStart() {
         var story = GuardStory()
         story.ordered(.start(Term(7), leaseUntil: instant(300)))
@@ -156,7 +156,7 @@ struct CommandTests {
         #expect(!story.subject.isBusy)
     }
 
-    @Test("whom the system does not let the guard kill is told")
+    @Test("a process that the guard is not permitted to kill is reported")
     func refused() {
         var story = GuardStory()
         story.runs(until: 300)

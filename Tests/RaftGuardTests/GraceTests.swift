@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftGuard
 
-@Suite("The grace of a command and of everything that it has started")
+@Suite("The grace period of a command and its descendants")
 struct GraceTests {
     private func end(
         _ exit: ProcessEnd, _ reason: CommandEnd.Reason, leavingOthers: Bool = false
@@ -19,7 +19,7 @@ struct GraceTests {
         return story
     }
 
-    @Test("when a shell dies of SIGTERM, the service that it has started has its time")
+    @Test("a service keeps its grace period when its wrapper shell dies of SIGTERM")
     func wrapper() {
         var story = stopping()
         story.passes(to: 1)
@@ -31,7 +31,7 @@ struct GraceTests {
         #expect(!story.subject.isBusy)
     }
 
-    @Test("what is left when the grace is over is killed, and the end is told after that")
+    @Test("remaining processes are killed after the grace period, and then the end is reported")
     func graceOver() {
         var story = stopping()
         story.happens(.taskEnded(.command, .signal(15)))
@@ -40,7 +40,7 @@ struct GraceTests {
         #expect(story.happens(.descendantsGone) == [end(.signal(15), .ordered)])
     }
 
-    @Test("what is left is killed 10 ms before the lease ends, however long the grace is")
+    @Test("remaining processes are killed 10 ms before the lease expires, even with grace left")
     func leaseOver() {
         var story = GuardStory()
         story.runs(until: 300)
@@ -50,7 +50,7 @@ struct GraceTests {
         #expect(story.killedOutright == [290])
     }
 
-    @Test("what is left has its time as well when the lease is the reason, or a failed check")
+    @Test("remaining processes also get a grace period after lease expiry or a failed check")
     func otherReasons() {
         var lease = GuardStory()
         lease.runs(until: 300)
@@ -67,14 +67,14 @@ struct GraceTests {
         #expect(sick.killedOutright == [250])
     }
 
-    @Test("a command that ends by itself takes everything along at once")
+    @Test("if the command exits by itself, its descendants are killed at once")
     func byItself() {
         var story = GuardStory()
         story.runs(until: 1_000)
         #expect(story.happens(.taskEnded(.command, .status(1))) == [.killAll])
     }
 
-    @Test("the daemon dies while a service has its grace: it is killed at once")
+    @Test("if the daemon dies during the grace period, the service is killed at once")
     func daemonDies() {
         var story = stopping()
         story.happens(.taskEnded(.command, .signal(15)))
@@ -90,7 +90,7 @@ struct GraceTests {
                 == [.report(.cleaning(Term(7))), .spawn(.cleanup, Term(7))])
     }
 
-    @Test("a main process that lets its workers finish is asked alone, then what it has left")
+    @Test("a plan can signal the main process first, and the other processes after it exits")
     func mainFirst() {
         var story = GuardStory(GuardPlan(stopsMainFirst: true))
         story.runs(until: 1_000)
@@ -102,7 +102,7 @@ struct GraceTests {
         #expect(story.happens(.descendantsGone) == [end(.status(0), .ordered)])
     }
 
-    @Test("a check that runs is killed with the order to stop: it would only hold up the end")
+    @Test("a stop order kills a running check, which would only delay the end")
     func check() {
         var story = GuardStory(GuardPlan(check: CheckPlan(interval: .milliseconds(100))))
         story.runs(until: 1_000)
@@ -110,7 +110,7 @@ struct GraceTests {
         #expect(story.ordered(.stop(by: instant(500))) == [.terminateAll, .kill(.check)])
     }
 
-    @Test("a program that goes into the background is told from one that has done its work")
+    @Test("a program that daemonizes is distinguished from one that has finished")
     func background() {
         var story = GuardStory()
         story.runs(until: 1_000)
@@ -123,7 +123,7 @@ struct GraceTests {
         }
     }
 
-    @Test("every second it looks whether a signal has stopped the command; only news is told")
+    @Test("the guard checks every second for a suspended command and reports only changes")
     func stopped() {
         var story = GuardStory()
         story.runs(until: 10_000)

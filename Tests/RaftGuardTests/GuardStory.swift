@@ -17,13 +17,13 @@ struct GuardStory {
         var description: String { "\(at): \(action)" }
     }
 
-    /// A guard that has just begun; after a lost one, if there is something to clean up.
+    /// A new guard, which must clean up after a lost guard if `term` is given.
     init(_ plan: GuardPlan = GuardPlan(), cleaningUpAfter term: Term? = nil) {
         subject = Guard(plan)
         happens(.begun(cleaningUpAfter: term))
     }
 
-    /// Lets something happen now, and yields what it brings about at once.
+    /// Feeds an input to the guard and returns the immediate actions.
     @discardableResult
     mutating func happens(_ input: GuardInput) -> [GuardAction] {
         let actions = subject.handle(input, at: instant(now))
@@ -49,7 +49,7 @@ struct GuardStory {
         now = end
     }
 
-    /// A command that runs in term 7 under a lease until then.
+    /// Starts a command in term 7 with a lease that ends at `until`.
     mutating func runs(until: UInt64) {
         #expect(
             ordered(.start(Term(7), leaseUntil: instant(until)))
@@ -61,10 +61,10 @@ struct GuardStory {
 
     private var hasExited: Bool { deeds.last?.action == .exit }
 
-    /// When it did something of this kind first.
+    /// When the guard first took this action.
     func time(of action: GuardAction) -> UInt64? { deeds.first { $0.action == action }?.at }
 
-    /// When it killed everybody.
+    /// The times at which the guard killed all processes.
     var killedOutright: [UInt64] { deeds.filter { $0.action == .killAll }.map(\.at) }
 
     /// What it sent, and when.
@@ -81,8 +81,9 @@ struct GuardStory {
 func instant(_ milliseconds: UInt64) -> Instant { Instant(microseconds: milliseconds * 1_000) }
 
 extension Will {
-    /// "free" to one peer now and 5 ms later, from that instant on and if the command has ended,
-    /// else "wait"; and 40 ms later the same to another.
+    /// A will for peer 2 at 0 and 5 ms, and for peer 3 at 40 ms.
+    ///
+    /// It says "free" from `freeFrom` on if the command has ended, and "wait" otherwise.
     static func example(freeFrom: UInt64 = 0) -> Will {
         let versions = [
             Version(Array("free".utf8), validFrom: instant(freeFrom), needsEnd: true),

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftGuard
 
-@Suite("Lines between the daemon and its guard")
+@Suite("The line protocol between the daemon and its guard")
 struct LineTests {
     static let will = Will([
         Will.Message(
@@ -55,7 +55,7 @@ struct LineTests {
         #expect(lines.take(report.bytes) == [report])
     }
 
-    @Test("a stream cut anywhere says the same", arguments: 1...7)
+    @Test("a stream decodes the same however it is split", arguments: 1...7)
     func cut(size: Int) {
         let bytes = Self.orders.flatMap(\.bytes)
         var lines = GuardLines<GuardOrder>()
@@ -66,7 +66,7 @@ struct LineTests {
         #expect(read == Self.orders)
     }
 
-    @Test("a line that does not end is not obeyed")
+    @Test("an unterminated line is not decoded")
     func unfinished() {
         for order in Self.orders {
             var lines = GuardLines<GuardOrder>()
@@ -75,7 +75,7 @@ struct LineTests {
     }
 
     @Test(
-        "a line that makes no sense says nothing, and the next one counts",
+        "a malformed order is skipped, and the next line is read",
         arguments: [
             "", "go", "start", "start 7", "start 7 8 9", "start -1 8",
             "extend 18446744073709551616",
@@ -89,7 +89,7 @@ struct LineTests {
     }
 
     @Test(
-        "a report that makes no sense says nothing",
+        "a malformed report is skipped",
         arguments: [
             "started 7", "started 7 4294967296", "ended 7 itself", "ended 7 boredom status:0",
             "ended 7 itself status:", "ended 7 itself status:1:2", "ended 7 itself core:1",
@@ -101,7 +101,7 @@ struct LineTests {
         #expect(lines.take(Array("\(line)\nready\n".utf8)) == [.ready])
     }
 
-    @Test("the status is that of a shell: 128 and the number of the signal")
+    @Test("as in a shell, death by a signal gives the status 128 plus the signal number")
     func statusOfShell() {
         #expect(ProcessEnd.status(126).statusOfShell == 126)
         #expect(ProcessEnd.signal(9).statusOfShell == 137)
@@ -111,7 +111,7 @@ struct LineTests {
 @Suite("The signal that asks a command to end")
 struct StopSignalTests {
     @Test(
-        "it is named as Docker names it, or by its number",
+        "a signal is given by name, as in Docker, or by number",
         arguments: [
             ("SIGQUIT", UInt32(3), "SIGQUIT"), ("quit", 3, "SIGQUIT"), ("3", 3, "SIGQUIT"),
             ("SIGWINCH", 28, "SIGWINCH"), ("31", 31, "SIGSYS"), ("SIGRTMIN+3", 37, "SIGRTMIN+3"),
@@ -126,7 +126,7 @@ struct StopSignalTests {
     }
 
     @Test(
-        "one that the system does not have, or that ends nothing, is refused",
+        "an unknown signal, or one that only suspends or resumes a process, is refused",
         arguments: [
             "", "0", "-3", "32", "65", "TERMINATE", "SIG", "SIGSTOP", "19", "SIGCONT", "SIGTSTP",
             "RTMIN+31", "RTMIN-1", "RTMAX+1", "SIGRTMIN+",

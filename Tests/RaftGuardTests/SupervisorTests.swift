@@ -13,7 +13,7 @@ struct SupervisorTests {
 
     private let next = GuardSupervisor.Action.start(cleaningUpAfter: nil)
 
-    /// One whose guard has said at 1 ms that it watches.
+    /// A supervisor whose guard reported ready at 1 ms.
     private func supervisor(
         _ orders: GuardOrder..., hasCleanup: Bool = false
     ) -> GuardSupervisor {
@@ -26,7 +26,7 @@ struct SupervisorTests {
     }
 
     @Test(
-        "a guard that is gone is replaced, and hears the will first; the server knows before that")
+        "a lost guard is reported, then replaced, and the new guard gets the will first")
     func replaced() {
         var supervisor = supervisor(start, will)
         #expect(supervisor.handle(.guardLost, at: instant(5)) == [.killGuard, .clear])
@@ -37,7 +37,7 @@ struct SupervisorTests {
         #expect(supervisor.deadline == nil)
     }
 
-    @Test("a will that is written while there is no guard is the next one's")
+    @Test("a will written while there is no guard goes to the next guard")
     func willBetweenGuards() {
         var supervisor = supervisor(start)
         _ = supervisor.handle(.guardLost, at: instant(5))
@@ -46,7 +46,7 @@ struct SupervisorTests {
         #expect(supervisor.handle(.clockAdvanced, at: instant(5)) == [next, .tell(will)])
     }
 
-    @Test("the guard after a lost one cleans up after its command, if that had not been done yet")
+    @Test("a replacement guard runs the clean-up if it is still outstanding")
     func cleansUp() {
         func next(_ reports: GuardReport...) -> [GuardSupervisor.Action] {
             var supervisor = supervisor(start, hasCleanup: true)
@@ -64,7 +64,7 @@ struct SupervisorTests {
         #expect(next(.ready) == [self.next], "another guard has done it")
     }
 
-    @Test("a daemon that is to end waits for that clean-up too, for two seconds at most")
+    @Test("shutdown waits up to two seconds for a replacement guard's clean-up")
     func cleansUpOnTheWayOut() {
         var supervisor = supervisor(start, hasCleanup: true)
         _ = supervisor.handle(.guardLost, at: instant(5))
@@ -78,7 +78,7 @@ struct SupervisorTests {
         #expect(supervisor.hasLeft)
     }
 
-    @Test("a daemon that is to end does not wait where no guard can be started for the clean-up")
+    @Test("shutdown does not wait for the clean-up if no guard can be started")
     func cannotCleanUpOnTheWayOut() {
         var supervisor = supervisor(start, hasCleanup: true)
         _ = supervisor.handle(.guardLost, at: instant(5))
@@ -88,7 +88,7 @@ struct SupervisorTests {
         #expect(supervisor.hasLeft)
     }
 
-    @Test("a guard that is lost within a second after its start is not followed at once")
+    @Test("a replacement guard that dies within a second is not replaced at once")
     func diesAgain() {
         var supervisor = supervisor()
         for time: UInt64 in [5, 6] {
@@ -100,7 +100,7 @@ struct SupervisorTests {
     }
 
     @Test(
-        "what a guard leaves behind is killed until it has ended; no other guard is started before")
+        "a lost guard's processes are killed repeatedly, and no new guard starts meanwhile")
     func clearing() {
         var supervisor = supervisor(start)
         #expect(supervisor.handle(.guardLost, at: instant(0)) == [.killGuard, .clear])
@@ -110,7 +110,7 @@ struct SupervisorTests {
         }
     }
 
-    @Test("an order to start that crosses the end of a guard is not for the next one")
+    @Test("a start order that races with a guard's death is not passed to the next guard")
     func crossing() {
         var supervisor = supervisor(start)
         _ = supervisor.handle(.guardLost, at: instant(5))
@@ -123,14 +123,14 @@ struct SupervisorTests {
         #expect(supervisor.handle(.order(start), at: instant(6)) == [.tell(start)])
     }
 
-    @Test("a guard that stands still is replaced like one that is gone")
+    @Test("a hung guard is replaced like a lost one")
     func standsStill() {
         var supervisor = supervisor(start)
         #expect(supervisor.handle(.clockAdvanced, at: instant(295)) == [.killCommand])
         #expect(supervisor.handle(.clockAdvanced, at: instant(795)) == [.killGuard, .clear])
     }
 
-    @Test("where none can be started, it tries every second, and says so once for each reason")
+    @Test("a failed guard start is retried every second and reported once per reason")
     func cannotStart() {
         var supervisor = supervisor()
         _ = supervisor.handle(.guardLost, at: instant(0))
@@ -145,7 +145,7 @@ struct SupervisorTests {
             #expect(supervisor.handle(.clockAdvanced, at: now) == [next])
             #expect(supervisor.handle(.cannotStart(reason), at: now) == said)
         }
-        // One that works settles that.
+        // A successful start resets the reported reason.
         for input in [.clockAdvanced, .report(.ready), .guardLost, .cleared] as [Input] {
             _ = supervisor.handle(input, at: instant(3_000))
         }
@@ -155,7 +155,7 @@ struct SupervisorTests {
                 == [.reportProblem("clone: memory")])
     }
 
-    @Test("on the way out the guard is told to quit, and is not signalled if it does")
+    @Test("at shutdown, the guard is told to quit and is not killed before it exits")
     func quits() {
         var supervisor = supervisor()
         #expect(
@@ -168,7 +168,7 @@ struct SupervisorTests {
     }
 
     @Test(
-        "one that does not quit is ended two seconds after the lease, and its remains a second later"
+        "a guard that does not quit is killed 2 s after the lease and abandoned 1 s later"
     )
     func doesNotQuit() {
         var supervisor = supervisor()

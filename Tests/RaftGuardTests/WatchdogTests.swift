@@ -3,9 +3,9 @@ import Testing
 
 @testable import RaftGuard
 
-@Suite("A guard that stands still")
+@Suite("A hung guard")
 struct WatchdogTests {
-    /// What is known of a guard that was ordered at 0 ms to start a command, whose lease ends at 300 ms.
+    /// A watchdog whose guard was ordered at 0 ms to start a command, with a lease until 300 ms.
     private func watchdog(_ orders: GuardOrder...) -> LeaseWatchdog {
         var watchdog = LeaseWatchdog(at: instant(0))
         watchdog.note(.ready, at: instant(0))
@@ -16,7 +16,7 @@ struct WatchdogTests {
 
     private let ended = GuardReport.ended(Term(7), CommandEnd(.status(0), because: .lease))
 
-    @Test("the daemon kills the command itself 5 ms before the lease ends, as it was told last")
+    @Test("the daemon kills the command itself 5 ms before the extended lease expires")
     func lease() {
         var watchdog = watchdog(.extend(until: instant(400)), .extend(until: instant(350)))
         #expect(watchdog.deadline == instant(395))
@@ -24,7 +24,7 @@ struct WatchdogTests {
         #expect(watchdog.advance(at: instant(395)) == .killCommand)
     }
 
-    @Test("the daemon kills the command itself 100 ms after its grace, and replaces the guard")
+    @Test("the daemon kills the command 100 ms after the grace period, then replaces the guard")
     func grace() {
         var watchdog = watchdog(
             .extend(until: instant(9_000)), .stop(by: instant(100)), .stop(by: instant(150)))
@@ -34,7 +34,7 @@ struct WatchdogTests {
         #expect(watchdog.advance(at: instant(700)) == .replaceGuard)
     }
 
-    @Test("near the end of the lease it kills every millisecond, for one kill may miss something")
+    @Test("at lease expiry the daemon kills every millisecond, because one kill can miss a process")
     func killsAgain() {
         var watchdog = watchdog()
         for time: UInt64 in stride(from: 295, to: 795, by: 1) {
@@ -46,7 +46,7 @@ struct WatchdogTests {
     }
 
     @Test(
-        "a clean-up that has begun at the end of the grace has its ten seconds, and is not killed")
+        "a clean-up that starts after the grace period gets its full ten seconds")
     func cleanup() {
         var watchdog = watchdog(.extend(until: instant(20_000)), .stop(by: instant(100)))
         watchdog.note(.cleaning(Term(7)), at: instant(101))
@@ -56,7 +56,7 @@ struct WatchdogTests {
         #expect(watchdog.advance(at: instant(10_701)) == .replaceGuard)
     }
 
-    @Test("so has one that begins after the daemon had to kill the command")
+    @Test("a clean-up gets ten seconds even if the daemon had to kill the command")
     func lateCleanup() {
         var watchdog = watchdog(.extend(until: instant(9_000)), .stop(by: instant(100)))
         #expect(watchdog.advance(at: instant(200)) == .killCommand)
@@ -65,7 +65,7 @@ struct WatchdogTests {
         #expect(watchdog.deadline == instant(10_302))
     }
 
-    @Test("a clean-up ends with the lease; no later lease spares it then")
+    @Test("a clean-up is killed at lease expiry, and a late extension does not save it")
     func cleanupEnds() {
         var watchdog = watchdog(.stop(by: instant(100)))
         watchdog.note(.cleaning(Term(7)), at: instant(101))
@@ -84,7 +84,7 @@ struct WatchdogTests {
         #expect(watchdog.advance(at: instant(9_000)) == .nothing)
     }
 
-    @Test("one that reports the end late is not replaced")
+    @Test("a guard that reports the end late is not replaced")
     func late() {
         var watchdog = watchdog()
         #expect(watchdog.advance(at: instant(295)) == .killCommand)
@@ -92,7 +92,7 @@ struct WatchdogTests {
         #expect(watchdog.deadline == nil)
     }
 
-    @Test("one that has not started the command after five seconds is replaced: the lease goes on")
+    @Test("a guard that does not start the command in five seconds is replaced, despite a lease")
     func notStarted() {
         var watchdog = watchdog(.extend(until: instant(9_000)))
         #expect(watchdog.deadline == instant(5_000))
@@ -102,7 +102,7 @@ struct WatchdogTests {
         #expect(cleaning.deadline == instant(15_000))
     }
 
-    @Test("one that has started the command is left alone as long as the lease goes on")
+    @Test("a guard that has started the command is left alone while the lease lasts")
     func started() {
         var watchdog = watchdog(.extend(until: instant(9_000)))
         watchdog.note(.started(Term(7), process: 812), at: instant(3))
@@ -110,7 +110,7 @@ struct WatchdogTests {
         #expect(watchdog.advance(at: instant(8_994)) == .nothing)
     }
 
-    @Test("one that does not say within five seconds that it watches is replaced")
+    @Test("a guard that does not report ready within five seconds is replaced")
     func notReady() {
         var watchdog = LeaseWatchdog(at: instant(0))
         #expect(watchdog.deadline == instant(5_000))
@@ -118,7 +118,7 @@ struct WatchdogTests {
         #expect(watchdog.advance(at: instant(5_000)) == .replaceGuard)
     }
 
-    @Test("nothing was ordered: nothing is awaited")
+    @Test("there is no deadline without a start order")
     func idle() {
         var watchdog = LeaseWatchdog(at: instant(0))
         watchdog.note(.ready, at: instant(1))

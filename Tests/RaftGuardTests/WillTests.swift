@@ -15,7 +15,7 @@ struct WillTests {
     }
 
     @Test(
-        "the will is sent at once, each message at its times; then the socket goes, and the guard")
+        "the guard sends the will on schedule, then closes the socket and exits")
     func times() {
         var story = story()
         story.happens(.daemonDied)
@@ -25,13 +25,13 @@ struct WillTests {
         #expect(story.time(of: .exit) == 140)
     }
 
-    @Test("without a will the socket goes at once, and the guard")
+    @Test("without a will, the guard closes the socket and exits at once")
     func nothing() {
         var story = story(Will())
         #expect(story.happens(.daemonDied) == [.closeSocket, .exit])
     }
 
-    @Test("the command is killed first, and the lease is free when nothing is left of it")
+    @Test("the command is killed first, and the lease is released once its processes are gone")
     func command() {
         var story = story(runsCommand: true)
         #expect(story.happens(.daemonDied) == [.killAll])
@@ -42,7 +42,7 @@ struct WillTests {
         #expect(story.sent == ["103: free to 2", "108: free to 2", "143: free to 3"])
     }
 
-    @Test("a lease is not called free while the command lives, or something of it")
+    @Test("the lease is not released while any process of the command is alive")
     func survivor() {
         var story = story(runsCommand: true)
         story.happens(.daemonDied)
@@ -52,7 +52,7 @@ struct WillTests {
         #expect(story.time(of: .exit) == 1_000)
     }
 
-    @Test("a lease that somebody was told of is not called free before it has run out")
+    @Test("a lease that was reported to a client is not released before it expires")
     func told() {
         var story = story(.example(freeFrom: 104))
         story.happens(.daemonDied)
@@ -60,7 +60,7 @@ struct WillTests {
         #expect(story.sent == ["100: wait to 2", "105: free to 2", "140: free to 3"])
     }
 
-    @Test("a later will takes the place of the one before, and an empty one revokes")
+    @Test("a new will replaces the previous will, and an empty will revokes it")
     func revoked() {
         var story = story()
         story.ordered(.will(Will()))
@@ -80,7 +80,7 @@ struct WillTests {
         #expect(story.sent == ["100: new to 9"])
     }
 
-    @Test("a dead daemon's orders are not obeyed, and starts nothing")
+    @Test("orders that arrive after the daemon's death are ignored")
     func after() {
         var story = story()
         story.happens(.daemonDied)
@@ -90,7 +90,7 @@ struct WillTests {
         #expect(story.sent.count == 3)
     }
 
-    @Test("told to quit, the command ends in its own time while the lease lasts; then the will")
+    @Test("on quit, the command may exit gracefully within the lease, and then the will is sent")
     func quit() {
         var story = GuardStory()
         story.ordered(.will(.example()))
@@ -104,7 +104,7 @@ struct WillTests {
         #expect(story.time(of: .exit) == 55)
     }
 
-    @Test("told to quit, a command that does not end is killed before its lease runs out")
+    @Test("on quit, a command that does not exit is killed before its lease expires")
     func quitKills() {
         var story = GuardStory()
         story.runs(until: 300)
@@ -113,7 +113,7 @@ struct WillTests {
         #expect(story.time(of: .killAll) == 290)
     }
 
-    @Test("with a clean-up the will waits for it, but not for longer than 100 ms")
+    @Test("the will waits up to 100 ms for the clean-up")
     func cleanup() {
         var story = GuardStory(GuardPlan(hasCleanup: true))
         story.ordered(.will(.example()))
@@ -134,7 +134,7 @@ struct WillTests {
         #expect(slow.sent == ["100: wait to 2"])
     }
 
-    @Test("it never outlives its daemon by more than a second, whatever it cannot kill")
+    @Test("the guard exits within a second of its daemon, even if processes survive")
     func bounded() {
         var story = story(runsCommand: true)
         story.happens(.daemonDied)
@@ -142,7 +142,7 @@ struct WillTests {
         #expect(story.time(of: .exit) == 1_000)
     }
 
-    @Test("asleep it wants nothing")
+    @Test("an idle guard has no deadline")
     func asleep() {
         #expect(story().subject.deadline == nil)
     }
