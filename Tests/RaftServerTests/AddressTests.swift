@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Addresses of peers that have names")
+@Suite("Resolving the host names of peers")
 struct AddressTests {
     private static let named = ServerSettings.Peer(
         id: NodeID(2), address: "two.example:7001", endpoint: nil)
@@ -16,7 +16,7 @@ struct AddressTests {
         rig.take(.started(Startup(at: Rig.endpoint(1))))
     }
 
-    @Test("a name is looked up from the first moment, an address never")
+    @Test("a name is looked up at startup, and a literal address never is")
     func first() {
         var rig = rig()
         start(&rig)
@@ -25,7 +25,7 @@ struct AddressTests {
         #expect(rig.actions.lookups.isEmpty, "the first one was not answered")
     }
 
-    @Test("until it is known, nothing is sent there and nobody speaks from there")
+    @Test("nothing is sent to a peer or accepted from it until its name resolves")
     func unknown() {
         var rig = rig()
         start(&rig)
@@ -56,7 +56,7 @@ struct AddressTests {
         #expect(rig.messages(of: "nameUnknown").isEmpty)
     }
 
-    @Test("a name that nobody knows is said, and asked for again ever more rarely, up to 5 s")
+    @Test("an unknown name is logged and retried with a backoff of up to 5 s")
     func again() {
         var rig = rig()
         start(&rig)
@@ -76,7 +76,7 @@ struct AddressTests {
         #expect(asked == [0, 1_000, 3_000, 7_000, 12_000, 17_000])
     }
 
-    @Test("while nobody leads, the name of a silent peer is looked up every second")
+    @Test("while there is no leader, a silent peer's name is looked up every second")
     func needed() {
         var rig = rig()
         start(&rig)
@@ -91,7 +91,7 @@ struct AddressTests {
         #expect(asked == [1_000, 2_000, 3_000, 4_000, 5_000, 6_000])
     }
 
-    @Test("the name of a peer that is heard is left alone; of a silent one it is looked up soon")
+    @Test("a peer's name is looked up again only when the peer falls silent")
     func silence() {
         var rig = rig()
         start(&rig)
@@ -108,7 +108,7 @@ struct AddressTests {
         #expect(rig.server.node.leader == NodeID(2))
     }
 
-    /// A rig whose others both have names, and were where they always are.
+    /// A rig whose two other peers have names that resolved to their usual addresses.
     private func named() -> Rig {
         let three = ServerSettings.Peer(
             id: NodeID(3), address: "three.example:7001", endpoint: nil)
@@ -118,7 +118,7 @@ struct AddressTests {
         return rig
     }
 
-    @Test("a host that is gone leaves its address to another: who speaks from there is that one")
+    @Test("a peer can take over the address of a host that is gone")
     func reused() {
         var rig = named()
         rig.heartbeat(from: 2)
@@ -129,7 +129,7 @@ struct AddressTests {
         #expect(rig.server.node.leader == NodeID(3))
     }
 
-    @Test("a peer that is heard keeps its address, though another one's name is said to have it")
+    @Test("a live peer keeps its address even if another peer's name resolves to it")
     func remembered() {
         var rig = named()
         rig.heartbeat(from: 3)
@@ -138,7 +138,7 @@ struct AddressTests {
         #expect(rig.server.node.durable.term == Term(6))
     }
 
-    @Test("a configured address is the peer's own for good, though it is silent")
+    @Test("a peer keeps its configured address even while it is silent")
     func configured() {
         var rig = rig()
         start(&rig)
@@ -150,7 +150,7 @@ struct AddressTests {
         }
     }
 
-    @Test("a socket of IPv4 uses the IPv4 address of a name, one of IPv6 the first")
+    @Test("an IPv4 socket uses a name's IPv4 address, and an IPv6 socket uses the first address")
     func families() {
         let six = Endpoint(.ipv6(high: 0x2001_0DB8_0000_0000, low: 2), port: 7_001)
         for (family, destination) in [(Endpoint.Family.ipv4, Rig.endpoint(2)), (.ipv6, six)] {
@@ -167,7 +167,7 @@ struct AddressTests {
 @Suite("An address and a port")
 struct EndpointTests {
     @Test(
-        "addresses are written as people write them",
+        "addresses are printed in standard notation",
         arguments: [
             (Endpoint(.ipv4(0x0A00_0001), port: 7_001), "10.0.0.1:7001"),
             (Endpoint(.ipv6(high: 0, low: 1), port: 1), "[::1]:1"),
@@ -189,7 +189,7 @@ struct EndpointTests {
         #expect("\(endpoint)" == text)
     }
 
-    @Test("loopback is 127.0.0.0/8 and ::1, and not what only looks like it")
+    @Test("only 127.0.0.0/8 and ::1 are loopback addresses")
     func loopback() {
         #expect(Endpoint(.ipv4(0x7F00_0001), port: 1).isLoopback)
         #expect(Endpoint(.ipv4(0x7FFF_FFFF), port: 1).isLoopback)

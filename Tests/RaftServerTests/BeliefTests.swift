@@ -4,9 +4,9 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Who is believed")
+@Suite("Which datagrams a server accepts")
 struct BeliefTests {
-    @Test("a heartbeat from where its sender is configured is believed")
+    @Test("a heartbeat from its sender's configured address is accepted")
     func peer() {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -14,7 +14,7 @@ struct BeliefTests {
         #expect(rig.sent.map(\.to) == [2])
     }
 
-    @Test("a valid vote of peer 3 from peer 2's address changes nothing and counts as a stranger's")
+    @Test("peer 3's vote request from peer 2's address is dropped as a stranger's")
     func anotherPeersAddress() {
         var rig = Rig()
         let before = rig.server.node
@@ -25,7 +25,7 @@ struct BeliefTests {
         #expect(rig.dropped(.stranger) == "1")
     }
 
-    @Test("so does one from a peer's host and another port")
+    @Test("a message from a peer's host but another port is dropped as a stranger's")
     func anotherPort() {
         var rig = Rig()
         let before = rig.server.node
@@ -43,7 +43,7 @@ struct BeliefTests {
         #expect(rig.dropped(.misaddressed) == "1")
     }
 
-    @Test("demo2 is another cluster, and so is dem", arguments: ["demo2", "dem", "Demo"])
+    @Test("the cluster name must match exactly", arguments: ["demo2", "dem", "Demo"])
     func otherCluster(_ name: String) {
         var rig = Rig()
         let before = rig.server.node
@@ -52,7 +52,7 @@ struct BeliefTests {
         #expect(rig.dropped(.otherCluster) == "1")
     }
 
-    @Test("what is cut off, no JSON, or an answer that nobody asked for is counted by its reason")
+    @Test("truncated datagrams, invalid JSON and unsolicited replies are counted by reason")
     func nonsense() {
         var rig = Rig()
         rig.take(.datagram(ArrivedDatagram([123], from: Rig.endpoint(2), isTruncated: true)))
@@ -66,7 +66,7 @@ struct BeliefTests {
         #expect(rig.metric("raft_datagrams_received_total") == "3")
     }
 
-    @Test("all that is given to the system to send is counted, and so are replies to clients")
+    @Test("every sent datagram is counted, including replies to clients")
     func sent() {
         var rig = Rig()
         var given = 0
@@ -80,7 +80,7 @@ struct BeliefTests {
         #expect(rig.metric("raft_datagrams_sent_total") == "4")
     }
 
-    @Test("an IPv4 peer is known to a socket of IPv6 as well, which sees it in other clothes")
+    @Test("an IPv6 socket recognizes an IPv4 peer by its mapped address")
     func mapped() {
         var rig = Rig(reaching: .ipv6)
         rig.heartbeat(from: 2, at: .mapped(ipv4: 0x0A00_0002, port: 7_001))
@@ -88,7 +88,7 @@ struct BeliefTests {
         #expect(rig.actions.datagrams.map(\.destination) == [Rig.endpoint(2)])
     }
 
-    @Test("datagrams that are refused are summed up once a minute, by source and reason")
+    @Test("refused datagrams are summarized once a minute, by source and reason")
     func summary() {
         var rig = Rig()
         for port in UInt16(1)...5 {
@@ -108,7 +108,7 @@ struct BeliefTests {
         #expect(rig.messages(of: "datagramsRefused").count == 1)
     }
 
-    @Test("datagrams that are refused all the time are summed up each minute")
+    @Test("a steady stream of refused datagrams gets a summary every minute")
     func steadySummary() {
         var rig = Rig()
         for _ in 1...9 {
@@ -131,7 +131,7 @@ struct BeliefTests {
         #expect(line.hasSuffix(", 12 from elsewhere"))
     }
 
-    @Test("a flood of strangers is no longer looked at; a peer's heartbeat is")
+    @Test("a flood from strangers is throttled, but a peer's heartbeat gets through")
     func flood() {
         var rig = Rig()
         for _ in 1...1_000 { _ = rig.ask(.state) }
@@ -144,7 +144,7 @@ struct BeliefTests {
         #expect(rig.state() == nil)
     }
 
-    @Test("2,000 queries a second are looked at, however they are spaced")
+    @Test("the budget for strangers allows a burst plus 2,000 queries a second")
     func budget() {
         var budget = StrangerBudget(at: .zero)
         let taken = (1...25_000).count { query in
@@ -162,7 +162,7 @@ struct BeliefTests {
         }
     }
 
-    @Test("a flood of queries in a peer's name is no longer answered; its heartbeat is heard")
+    @Test("a flood of queries from a peer's address is throttled, but its heartbeat gets through")
     func floodInAName() {
         var rig = Rig()
         for _ in 1...1_000 { _ = rig.ask(.state, from: Rig.endpoint(2)) }
@@ -172,7 +172,7 @@ struct BeliefTests {
     }
 }
 
-@Suite("What the network sends back")
+@Suite("Delivery errors from the network")
 struct RefusalTests {
     @Test("a refused datagram to the leader is a hint that its process is gone")
     func leader() {
@@ -183,7 +183,7 @@ struct RefusalTests {
         #expect(rig.metric("raft_datagrams_unsent_total", ",reason=\"refused\"") == "1")
     }
 
-    @Test("fifty clients ask and close at once; nobody suspects the leader")
+    @Test("fifty clients that close their sockets early do not cast suspicion on the leader")
     func clients() {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -199,7 +199,7 @@ struct RefusalTests {
     }
 
     @Test(
-        "whatever else is not delivered is counted by its reason", arguments: SendFailure.allCases)
+        "other delivery failures are counted by reason", arguments: SendFailure.allCases)
     func undelivered(_ failure: SendFailure) {
         var rig = Rig()
         let before = rig.server.node

@@ -6,9 +6,9 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Keys of clients")
+@Suite("Client keys")
 struct ClientKeyTests {
-    @Test("what only asks is answered to anybody, and says which key signs")
+    @Test("read-only queries need no signature, and the state names the signing key")
     func queries() {
         var keyed = KeyedRig()
         for query in [Query.state, .history(after: 0), .metrics(after: 0)] {
@@ -21,7 +21,7 @@ struct ClientKeyTests {
         #expect(rig.state()?.key == nil)
     }
 
-    @Test("a signed query has a signed answer, which is no longer")
+    @Test("a signed query gets a signed reply that is no larger than the query")
     func signedQuestions() {
         var keyed = KeyedRig()
         var client = keyed.client()
@@ -36,7 +36,7 @@ struct ClientKeyTests {
         #expect(keyed.ask(forged) == [])
     }
 
-    @Test("Transfer is obeyed from anywhere once it is signed and fresh, and once only")
+    @Test("a signed, fresh Transfer is accepted from any address, but only once")
     func transfer() {
         var keyed = KeyedRig()
         var client = keyed.client()
@@ -59,7 +59,7 @@ struct ClientKeyTests {
         #expect(client.receive(keyed.ask(fresh).first ?? []) == .challenged)
     }
 
-    @Test("Drain and Undrain steer as well: only signed and fresh, then from anywhere")
+    @Test("Drain and Undrain are accepted from any address, but only if signed and fresh")
     func drain() {
         for (query, isDrained) in [(Query.drain, true), (.undrain, false)] {
             var keyed = KeyedRig()
@@ -79,7 +79,7 @@ struct ClientKeyTests {
         }
     }
 
-    @Test("and so does Vouch: a user of this machine who has no key vouches for nobody")
+    @Test("Vouch must be signed and fresh, even from the local machine")
     func vouch() {
         let empty = DurableState(term: .zero, vote: nil, votingRights: nil)
         var keyed = KeyedRig()
@@ -94,7 +94,7 @@ struct ClientKeyTests {
         #expect(keyed.rig.messages(of: "votingRightsVouched").count == 1)
     }
 
-    @Test("where unsigned datagrams are accepted, Transfer is taken from this machine as before")
+    @Test("if unsigned datagrams are accepted, an unsigned Transfer must come from loopback")
     func lenientTransfer() {
         var keyed = KeyedRig(.accepted)
         let unsigned = KeyedRig.query(.transfer(to: nil))

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("When the command has ended")
 struct CommandEndTests {
-    @Test("it ends by itself: restarted after 100 ms, then 200, up to 10 s")
+    @Test("a command that exits is restarted after 100 ms, doubling up to 10 s")
     func restart() {
         var rig = Rig.running()
         var pauses: [Int64] = []
@@ -36,7 +36,7 @@ struct CommandEndTests {
                 == "./svc exited with status 3; restarting in 100 ms")
     }
 
-    @Test("it says when it is tried again, as time that is left")
+    @Test("the state and the metrics show the time until the next attempt")
     func nextTry() {
         var rig = Rig.running()
         #expect(rig.state()?.command?.nextTry == nil)
@@ -53,7 +53,7 @@ struct CommandEndTests {
         #expect(rig.state()?.command?.nextTry == .milliseconds(200))
     }
 
-    @Test("who no longer leads, or is to stop, does not try it again")
+    @Test("a peer that is deposed or shutting down does not retry the command")
     func noNextTry() {
         var deposed = Rig.running()
         deposed.take(.commandEnded(3, .itself))
@@ -66,7 +66,7 @@ struct CommandEndTests {
         }
     }
 
-    @Test("what ran for a minute is healthy: the pause is the first again")
+    @Test("the backoff resets after the command has run for a minute")
     func healthy() {
         var rig = Rig.running()
         rig.take(.commandEnded(3, .itself))
@@ -77,7 +77,7 @@ struct CommandEndTests {
         #expect(rig.messages(of: "commandEnded").last?.hasSuffix("restarting in 100 ms") == true)
     }
 
-    @Test("it ended because of the lease: the next lease may begin at once")
+    @Test("a command stopped by lease expiry restarts without a backoff")
     func endedByLease() {
         var rig = Rig.running()
         rig.take(.commandEnded(143, .lease))
@@ -88,7 +88,7 @@ struct CommandEndTests {
                 == ["./svc exited with status 143 (SIGTERM sent: lease not renewed)"])
     }
 
-    @Test("it ends because of the lease again and again: started after a pause that grows")
+    @Test("a command that is repeatedly stopped by lease expiry backs off")
     func endedByLeaseAgain() {
         var rig = Rig.running()
         for _ in 1...4 {
@@ -102,7 +102,7 @@ struct CommandEndTests {
         #expect(rig.state()?.command?.exits == 0)
     }
 
-    @Test("it cannot be started: said once, and shown with its reason")
+    @Test("a failure to start is logged once and shown with its reason")
     func cannotStart() {
         var rig = Rig.commanding()
         rig.lead()
@@ -119,7 +119,7 @@ struct CommandEndTests {
         #expect(rig.state()?.command?.reason == "permission denied (is it executable?)")
     }
 
-    @Test("a missing interpreter is named: the file itself is there")
+    @Test("the error names the missing interpreter of a script")
     func missingInterpreter() {
         var rig = Rig.commanding()
         rig.lead()
@@ -131,7 +131,7 @@ struct CommandEndTests {
         #expect(rig.state()?.command?.reason == reason)
     }
 
-    @Test("a program that goes into the background is said to, and what to do")
+    @Test("a program that daemonizes is reported, with advice")
     func background() {
         var rig = Rig.running()
         let end = CommandEnd(.status(0), because: .itself, leavingOthers: true)
@@ -158,7 +158,7 @@ struct CommandEndTests {
         #expect(rig.messages(of: "commandEnded") == ["./svc exited with status 0 (SIGQUIT sent)"])
     }
 
-    @Test("a command that succeeds when its check has ended it is no success of the peer")
+    @Test("the peer exits with 1 after a failed check, even if the command exits with 0")
     func exitAfterCheck() {
         var rig = Rig.running(.exit)
         rig.take(.commandEnded(0, .check))
@@ -166,7 +166,7 @@ struct CommandEndTests {
         #expect(rig.actions.exitStatus == 1)
     }
 
-    @Test("resign: hands over, and does not stand for ten seconds")
+    @Test("resign: the peer hands over and does not campaign for ten seconds")
     func resign() {
         var rig = Rig.running(.resign)
         rig.take(.commandEnded(1, .itself))
@@ -182,7 +182,7 @@ struct CommandEndTests {
         #expect(rig.server.node.isLeader)
     }
 
-    @Test("resign, and nobody else wants to lead: it leads on, and starts the command again")
+    @Test("resign: without a willing successor, the peer keeps leading and restarts the command")
     func resignToNobody() {
         var rig = Rig.running(.resign)
         rig.isWillingToLead = false
@@ -196,7 +196,7 @@ struct CommandEndTests {
         #expect(starts == 2)
     }
 
-    @Test("exit: hands over, and exits with the command's status")
+    @Test("exit: the peer hands over and exits with the command's status")
     func exit() {
         var rig = Rig.running(.exit)
         rig.take(.commandEnded(7, .itself))

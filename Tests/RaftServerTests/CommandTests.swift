@@ -7,7 +7,7 @@ import Testing
 
 @Suite("When the command runs")
 struct CommandTests {
-    @Test("it is ordered once, when the lease begins, and extended with each round")
+    @Test("the command starts once when the lease begins, and each round extends its deadline")
     func start() throws {
         var rig = Rig.commanding()
         rig.lead()
@@ -37,7 +37,7 @@ struct CommandTests {
         #expect(rig.metric("raft_command_state", ",state=\"running\"") == "1")
     }
 
-    @Test("the shortest lease leaves no time for a clean-up: that is said, with what to set")
+    @Test("a lease that is too short for a clean-up is logged, with the setting to change")
     func shortLease() {
         let plan = GuardPlan(hasCleanup: true)
         var rig = Rig(
@@ -53,7 +53,7 @@ struct CommandTests {
             ])
     }
 
-    @Test("a peer without others has a new lease in each instant, and tells the guard now and then")
+    @Test("a lone peer renews its lease continuously but notifies the guard only periodically")
     func aloneInTheCluster() {
         let command = CommandSettings(name: "./svc", exitPolicy: .restart)
         var rig = Rig(Rig.settings(peers: [Rig.peer(1)], command: command))
@@ -73,7 +73,7 @@ struct CommandTests {
         #expect(until > rig.now + GuardPlan().noticeBeforeEnd)
     }
 
-    @Test("nothing is started that would have to end at once")
+    @Test("the command is not started if the lease is about to expire")
     func endOfLease() {
         let plan = GuardPlan(hasCleanup: true)
         var rig = Rig(
@@ -91,7 +91,7 @@ struct CommandTests {
         #expect(rig.orders.count > orders)
     }
 
-    @Test("the end of a pause is a deadline for as long as nobody has called the server")
+    @Test("the end of a backoff remains the deadline until the server is called")
     func endOfPause() {
         var rig = Rig.running()
         rig.take(.commandEnded(1, .itself))
@@ -109,7 +109,7 @@ struct CommandTests {
         #expect(rig.server.deadline > end)
     }
 
-    @Test("nothing is ordered before there is a guard")
+    @Test("no order is sent until the guard is ready")
     func unguarded() {
         var rig = Rig.commanding()
         while rig.server.node.lease(at: rig.now) == nil {
@@ -122,7 +122,7 @@ struct CommandTests {
         #expect(rig.orders.count == 1)
     }
 
-    @Test("a leader that loses its quorum extends its lease no more, and has it stopped")
+    @Test("a leader that loses its quorum stops extending the lease and stops the command")
     func lostLease() {
         var rig = Rig.running()
         rig.leadOn(for: .milliseconds(300))
@@ -131,7 +131,7 @@ struct CommandTests {
         #expect(!rig.server.node.isLeader)
         let later = rig.orders.dropFirst(orders)
         #expect(!later.isEmpty)
-        // The guard ends it with its lease, if that is earlier.
+        // The guard stops the command when the lease expires, if that is earlier.
         for order in later {
             guard case .stop(let limit) = order, limit <= rig.now + GuardPlan().grace else {
                 Issue.record("\(later)")
@@ -140,7 +140,7 @@ struct CommandTests {
         }
     }
 
-    @Test("a leader that learns of a later term lets it run to the end of the lease, and no longer")
+    @Test("a leader that sees a later term stops the command by the end of the lease")
     func laterTerm() {
         var rig = Rig.running()
         rig.leadOn(for: .milliseconds(300))
@@ -183,7 +183,7 @@ struct CommandTests {
                 == ["will not be able to start ./svc if this peer leads: no such file"])
     }
 
-    @Test("a clean-up that failed before the start is an error in the log, as any other")
+    @Test("a clean-up that fails before startup is logged like any other")
     func cleanupBeforeTheStart() {
         var rig = Rig.commanding()
         rig.take(.started(Startup(at: Rig.endpoint(1), cleanupProblem: "exited with status 3")))

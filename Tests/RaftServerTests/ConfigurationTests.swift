@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Peers that were given another cluster.json")
+@Suite("Peers with a different cluster.json")
 struct ConfigurationTests {
     private static let larger = Rig.settings(peers: (1...5).map(Rig.peer)).digest
     private static let slower = Rig.settings(
@@ -12,7 +12,7 @@ struct ConfigurationTests {
     ).digest
     private static let others = Rig.settings(peers: [1, 2, 4].map(Rig.peer)).digest
 
-    @Test("its vote, its heartbeat and its acknowledgement change nothing, and are not answered")
+    @Test("messages from a peer with a different configuration are dropped without a reply")
     func notBelieved() {
         var rig = Rig()
         let before = rig.server.node
@@ -36,7 +36,7 @@ struct ConfigurationTests {
         #expect(rig.dropped(.otherConfiguration) == "\(messages.count)")
     }
 
-    @Test("a leader whose followers have another file holds no lease and stops leading")
+    @Test("a leader whose followers have a different configuration steps down")
     func noLease() {
         var rig = Rig()
         rig.lead()
@@ -74,7 +74,7 @@ struct ConfigurationTests {
         #expect(rig.server.node.leader == NodeID(2))
     }
 
-    @Test("other addresses are a warning only")
+    @Test("different addresses cause only a warning")
     func layout() {
         let moved = ServerSettings.Peer(
             id: NodeID(3), address: "10.0.0.9:7001", endpoint: Rig.endpoint(9))
@@ -86,14 +86,14 @@ struct ConfigurationTests {
         #expect(rig.dropped(.otherConfiguration) == "0")
     }
 
-    @Test("a peer of an earlier version, which does not say what it was given, is believed")
+    @Test("a message without a configuration digest is accepted")
     func earlierVersion() {
         var rig = Rig()
         rig.heartbeat(from: 2, configuration: nil)
         #expect(rig.server.node.leader == NodeID(2))
     }
 
-    @Test("every message to a peer says what its sender was given, and so does GetState")
+    @Test("peer messages and GetState carry the sender's configuration digest")
     func told() throws {
         var rig = Rig()
         rig.heartbeat(from: 2)

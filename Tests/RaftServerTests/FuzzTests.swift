@@ -5,12 +5,12 @@ import Testing
 
 @testable import RaftServer
 
-/// Peer 1 with keys, which follows peer 2, and somebody who has heard all and sends it changed.
+/// Peer 1, which has keys and follows peer 2, and an eavesdropper that replays mutated traffic.
 private struct FuzzedServer {
     private(set) var server: RaftServer
     private(set) var received = 0
     private(set) var answered = 0
-    /// What somebody heard: from where, and the bytes.
+    /// The recorded datagrams and their sources.
     private var tape: [(source: Endpoint, bytes: [UInt8])] = []
     private var leader: Authenticator
     private var client: ClientSession
@@ -34,7 +34,7 @@ private struct FuzzedServer {
         ask()
     }
 
-    /// What only somebody with the key may change.
+    /// The state that only a key holder may change.
     var guarded: [String] {
         [
             "\(server.node.durable)", "\(server.node.leader as NodeID?)",
@@ -42,14 +42,14 @@ private struct FuzzedServer {
         ]
     }
 
-    /// How much the server holds, whatever it is.
+    /// A rough measure of the server's size in memory.
     var extent: Int {
         var text = ""
         dump(server, to: &text)
         return text.utf8.count
     }
 
-    /// Hands something in, and yields what is sent.
+    /// Feeds an input to the server and returns the datagrams that it sends.
     private mutating func hand(_ input: ServerInput) -> [OutgoingDatagram] {
         let output = server.handle(input, at: now, using: &generator)
         let requests = output.requests
@@ -64,7 +64,7 @@ private struct FuzzedServer {
         return hand(.datagram(ArrivedDatagram(bytes, from: source)))
     }
 
-    /// A heartbeat of the leader, and what follows from it.
+    /// Sends a heartbeat from the leader and delivers all resulting datagrams.
     mutating func lead() {
         sequence += 1
         let message = Message.appendEntries(
@@ -84,7 +84,7 @@ private struct FuzzedServer {
         }
     }
 
-    /// Queries of a client, signed and not.
+    /// Sends signed and unsigned client queries.
     private mutating func ask() {
         let queries: [Query] = [
             .state, .history(after: 0), .metrics(after: 0), .transfer(to: nil),
@@ -97,7 +97,7 @@ private struct FuzzedServer {
         }
     }
 
-    /// Sends so many changed datagrams, with a heartbeat in each of the times between.
+    /// Sends `count` mutated datagrams, interleaved with real heartbeats.
     mutating func attack(_ count: Int) {
         for number in 0..<count {
             now = now + .microseconds(500)
@@ -131,7 +131,7 @@ private struct FuzzedServer {
         }
     }
 
-    /// Another signature that went by.
+    /// Swaps in the signature of another recorded datagram.
     private mutating func exchangeSignatures(of bytes: inout [UInt8]) {
         let size = Authenticator.signatureBytes
         guard let other = tape.randomElement(using: &generator)?.bytes, other.count > size,
@@ -140,7 +140,7 @@ private struct FuzzedServer {
         bytes.replaceSubrange(bytes.count - size..<bytes.count, with: other.suffix(size))
     }
 
-    /// Another digit somewhere in it.
+    /// Changes one character of the signature.
     private mutating func changeSignature(of bytes: inout [UInt8]) {
         let start = max(0, bytes.count - Authenticator.signatureBytes)
         guard let index = (start..<bytes.count).randomElement(using: &generator) else { return }
@@ -148,7 +148,7 @@ private struct FuzzedServer {
     }
 }
 
-@Suite("What comes in before it is known who sent it")
+@Suite("Fuzzing unauthenticated input")
 struct FuzzTests {
     #if DEBUG
         static let count = 10_000
@@ -156,14 +156,14 @@ struct FuzzTests {
         static let count = 1_000_000
     #endif
 
-    @Test("changed datagrams move nothing, and neither crash a peer nor make it grow")
+    @Test("mutated datagrams do not change a peer's state, crash it, or make it grow")
     func mutated() {
         var fuzzed = FuzzedServer(seed: 1)
         fuzzed.attack(Self.count / 10)
         let before = (fuzzed.guarded, extent: fuzzed.extent)
         fuzzed.attack(Self.count * 9 / 10)
         #expect(fuzzed.guarded == before.0)
-        // It keeps the last few that it sent to each peer, and a few words about the rest.
+        // The server keeps its last few datagrams to each peer, and a summary of the rest.
         #expect(fuzzed.extent < 2 * before.extent, "it was \(before.extent)")
         #expect(fuzzed.answered < fuzzed.received)
         let refused = fuzzed.server.prometheus(at: .zero + .seconds(2_000)).filter {

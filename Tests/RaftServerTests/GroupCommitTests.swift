@@ -4,9 +4,9 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("One write saves everything that has come meanwhile")
+@Suite("Group commit: one write saves all pending changes")
 struct GroupCommitTests {
-    /// A step that asks to save something, and then to look a peer up that tells it from others.
+    /// A step that saves `change` and is identified by its look-up of peer `number`.
     private func step(_ number: UInt64, saving change: DurableChange? = nil) -> ServerOutput {
         var turn = Turn(at: .zero, seed: 0)
         if let change { turn.save(change) }
@@ -33,7 +33,7 @@ struct GroupCommitTests {
         actions.flatMap(\.lookups).map(\.number)
     }
 
-    @Test("entries hold nothing back, and are written one after the other, as one change")
+    @Test("entries do not delay their step, and pending entries are merged into one write")
     func entriesOnly() {
         var commit = GroupCommit()
         #expect(commit.take(step(1, saving: entries(1...1)))?.lookups == [NodeID(1)])
@@ -63,7 +63,7 @@ struct GroupCommitTests {
         #expect(commit.beginWrite() == nil)
     }
 
-    @Test("a full disk holds back entries until it has room, and no vote")
+    @Test("a full disk delays entries until there is space, but does not delay a vote")
     func fullDisk() {
         var commit = GroupCommit()
         _ = commit.take(step(1, saving: entries(1...1)))
@@ -81,7 +81,7 @@ struct GroupCommitTests {
         #expect(commit.beginWrite() == nil)
     }
 
-    @Test("an order to the guard leaves at once, and only once, while its step waits for the disk")
+    @Test("a guard order is sent at once, and only once, while its step waits for the disk")
     func guardOrders() {
         var commit = GroupCommit()
         func ordering(_ order: GuardOrder, saving change: DurableChange? = nil) -> ServerOutput {

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("What the guard reports")
 struct GuardReportTests {
-    @Test("a command that has ended does not run any more while its clean-up does")
+    @Test("a command is not shown as running during its clean-up")
     func cleaning() {
         var rig = Rig.running()
         #expect(rig.state()?.command?.state == .running)
@@ -21,7 +21,7 @@ struct GuardReportTests {
         #expect(rig.state()?.command?.process == nil, "nor does it if it is told to end")
     }
 
-    @Test("a check or a clean-up that took too long is told from one that could not be started")
+    @Test("the log distinguishes a check or clean-up that timed out from one that failed to start")
     func failures() {
         var rig = Rig.running()
         rig.take(.guardReport(.checked(.failing(inARow: 1, .tookTooLong))))
@@ -40,7 +40,7 @@ struct GuardReportTests {
             ])
     }
 
-    @Test("a failing check is shown; its end counts as the command's own")
+    @Test("a failing check is shown, and the resulting stop counts as an exit of the command")
     func check() {
         var rig = Rig.running()
         rig.take(.guardReport(.checked(.failing(inARow: 2, .ended(.status(1))))))
@@ -55,7 +55,7 @@ struct GuardReportTests {
         #expect(rig.state()?.command?.state == .backingOff)
     }
 
-    @Test("what a failing check has printed stands in the log, and a part of it in the state")
+    @Test("a failing check's output appears in the log, and truncated in the state")
     func output() {
         var rig = Rig.running()
         let output =
@@ -71,7 +71,7 @@ struct GuardReportTests {
         #expect(rig.state()?.command?.reason == nil)
     }
 
-    @Test("a command that a signal has stopped is shown as what it is, until it goes on")
+    @Test("a command that a signal has suspended is reported until it resumes")
     func stopped() {
         var rig = Rig.running()
         #expect(rig.metric("raft_command_stopped") == "0")
@@ -91,7 +91,7 @@ struct GuardReportTests {
         #expect(rig.state()?.command?.reason == nil)
     }
 
-    @Test("it is failing its check since the first failure, not since the last")
+    @Test("the time spent failing counts from the first failed check, not the last")
     func failingSince() {
         var rig = Rig.running()
         for failures in UInt32(1)...3 {
@@ -101,7 +101,7 @@ struct GuardReportTests {
         #expect(rig.state()?.command?.since == .seconds(3))
     }
 
-    @Test("a command whose start came too late was never asked to end")
+    @Test("a command that was ordered too late is logged as not started")
     func tooLate() {
         var rig = Rig.commanding()
         rig.lead()
@@ -111,14 +111,14 @@ struct GuardReportTests {
                 == ["./svc was not started: its lease was about to end"])
     }
 
-    @Test("a guard that is lost while no command runs takes none with it")
+    @Test("the log says that no command was running when an idle guard is lost")
     func idleGuardGone() {
         var rig = Rig()
         rig.take(.guardGone)
         #expect(rig.messages(of: "guardLost") == ["the guard has ended; no command was running"])
     }
 
-    @Test("the guard is gone: so is the command, and none starts before there is another guard")
+    @Test("the command dies with its guard and does not restart until there is a new guard")
     func guardGone() {
         var rig = Rig.running()
         rig.take(.guardGone)
@@ -131,7 +131,7 @@ struct GuardReportTests {
         #expect(rig.orders.count == before + 1)
     }
 
-    @Test("a guard that is killed alone is replaced, and its command starts again, always")
+    @Test("the command restarts after its guard is replaced, whatever the exit policy")
     func guardKilled() {
         for policy in CommandSettings.ExitPolicy.allCases {
             var rig = Rig.running(policy)
@@ -143,7 +143,7 @@ struct GuardReportTests {
         }
     }
 
-    @Test("one whose guard dies with it again and again starts ever more rarely")
+    @Test("a command that repeatedly dies with its guard backs off")
     func dyingWithItsGuard() {
         var rig = Rig.running()
         var pauses: [Int64] = []
@@ -158,7 +158,7 @@ struct GuardReportTests {
         #expect(pauses == pauses.sorted() && pauses[3] >= 800, "\(pauses)")
     }
 
-    @Test("a leader without a guard hands over when the next one has cleaned up, or there is none")
+    @Test("a leader without a guard hands over once a new guard has cleaned up or failed to start")
     func cleansUpBeforeHandingOver() {
         for input in [ServerInput.guardReport(.ready), .guardFailed("clone: no room")] {
             var rig = Rig.running(hasCleanup: true)
@@ -171,7 +171,7 @@ struct GuardReportTests {
         }
     }
 
-    /// A leader whose guard is gone, with no room for another one.
+    /// A leader whose guard is gone and cannot be restarted.
     private func unguarded(_ policy: CommandSettings.ExitPolicy) -> Rig {
         var rig = Rig.running(policy)
         rig.take(.guardGone)
@@ -180,7 +180,7 @@ struct GuardReportTests {
         return rig
     }
 
-    @Test("a leader that can start no guard cannot start its command: that is said, and shown")
+    @Test("a leader that cannot start a guard logs and shows that its command cannot start")
     func noGuard() {
         var rig = unguarded(.restart)
         #expect(rig.state()?.command?.state == .cannotStart)
@@ -194,7 +194,7 @@ struct GuardReportTests {
         #expect(rig.state()?.command?.state == .starting, "it starts as soon as there is one")
     }
 
-    @Test("a leader that can start no guard does what --on-exit says")
+    @Test("a leader that cannot start a guard follows --on-exit")
     func noGuardPolicy() {
         let resigning = unguarded(.resign)
         #expect(!resigning.messages(of: "transferStarted").isEmpty)
@@ -203,7 +203,7 @@ struct GuardReportTests {
         #expect(leaving.actions.exitStatus == 127)
     }
 
-    @Test("what cannot be ended is said and shown, until another run starts")
+    @Test("a process that cannot be killed is logged, and shown until the next run starts")
     func survivor() {
         var rig = Rig.running()
         rig.take(.guardReport(.cannotEnd(process: 815, errno: 1)))

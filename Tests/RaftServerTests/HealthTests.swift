@@ -6,7 +6,7 @@ import Testing
 
 @Suite("What an operator reads at 3 a.m.")
 struct HealthTests {
-    @Test("a follower that stops answering is said once at the leader, and so is its return")
+    @Test("the leader logs once that a follower fell silent, and once that it is back")
     func silence() {
         var rig = Rig()
         rig.lead()
@@ -23,7 +23,7 @@ struct HealthTests {
             ])
     }
 
-    @Test("a new leader gives everybody time before it calls them silent")
+    @Test("a new leader gives its followers time before it reports them as silent")
     func newLeader() {
         var rig = Rig()
         rig.lead()
@@ -38,7 +38,7 @@ struct HealthTests {
         #expect(rig.messages(of: "peerSilent").count == 1)
     }
 
-    @Test("that nobody leads is said every ten seconds, with how many answer")
+    @Test("the lack of a leader is logged every ten seconds, with the number of responding peers")
     func leaderless() {
         var rig = Rig()
         rig.run(for: .milliseconds(9_900))
@@ -60,7 +60,7 @@ struct HealthTests {
         #expect(rig.messages(of: "leaderless").count == before)
     }
 
-    @Test("a peer that stands for no election says so, and does not say that nobody answers")
+    @Test("a witness or drained peer without a leader logs why it does not campaign")
     func unwilling() {
         let witness = ServerSettings.Peer(
             id: NodeID(1), address: "10.0.0.1:7001", endpoint: Rig.endpoint(1), priority: 0)
@@ -82,7 +82,7 @@ struct HealthTests {
         }
     }
 
-    @Test("two leaders of one term are said once a minute, by those who follow one of them")
+    @Test("a follower logs a second leader in its term once a minute")
     func twoLeaders() {
         var rig = Rig()
         for _ in 0..<1_210 {
@@ -99,7 +99,7 @@ struct HealthTests {
         #expect(rig.messages(of: "following").count == 1)
     }
 
-    @Test("the last term there is ends all elections, and that is said once")
+    @Test("a peer logs once that the maximum term prevents further elections")
     func lastTerm() {
         var rig = Rig()
         rig.heartbeat(from: 2, term: Term.last.number)
@@ -116,7 +116,7 @@ struct HealthTests {
         #expect(restarted.messages(of: "termsUsedUp").count == 1)
     }
 
-    @Test("a start says where it listens, what it remembers, and what was repaired")
+    @Test("at startup, a peer logs its address, its saved state and any repairs")
     func start() {
         var rig = Rig()
         rig.take(.started(Startup(at: Rig.endpoint(1), repairs: ["made a new data directory"])))
@@ -131,7 +131,7 @@ struct HealthTests {
         #expect(empty.log[0].message.hasSuffix("; data directory is empty"))
     }
 
-    @Test("the first line of the log and every answer to GetState have the version of the program")
+    @Test("the first log line and the GetState reply include the program's version")
     func version() throws {
         var settings = Rig.settings()
         settings.version = "1.2.3"
@@ -142,7 +142,7 @@ struct HealthTests {
         #expect(rig.server.state(at: rig.now).version == "1.2.3")
     }
 
-    @Test("an even number of peers is a warning at the start", arguments: 1...5)
+    @Test("an even number of peers causes a warning at startup", arguments: 1...5)
     func evenNumber(_ count: UInt64) {
         var rig = Rig(Rig.settings(peers: (1...count).map(Rig.peer)))
         rig.take(.started(Startup(at: Rig.endpoint(1))))
@@ -152,14 +152,14 @@ struct HealthTests {
         #expect(rig.messages(of: "evenNumber") == (count.isMultiple(of: 2) ? [words] : []))
     }
 
-    @Test("the service manager hears who leads")
+    @Test("the service manager is notified of the leader")
     func status() {
         var rig = Rig()
         rig.heartbeat(from: 2)
         #expect(rig.actions.notifications == [.status("follows peer 2 in term 5")])
     }
 
-    @Test("what happens in the node has a name and fields for programs")
+    @Test("node events are logged with a name and machine-readable fields")
     func fields() {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -172,7 +172,7 @@ struct HealthTests {
         #expect(awaited.fields == [.text("others", "2, 3")], "no field stands there twice")
     }
 
-    @Test("a reason is one word of a list; what a system or a file says is a detail")
+    @Test("the `reason` field is a fixed keyword, and free text goes in `detail`")
     func reasons() {
         let (peer, term) = (NodeID(2), Term(5))
         let observations: [(Observation, String)] = [

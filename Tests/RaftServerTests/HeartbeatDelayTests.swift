@@ -3,11 +3,13 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("A leader that gets too little of a processor")
+@Suite("A leader that is starved of CPU time")
 struct HeartbeatDelayTests {
     private func instant(_ milliseconds: Int64) -> Instant { .zero + .milliseconds(milliseconds) }
 
-    /// The delays of this many heartbeats, each late by so much; when they were logged, and how.
+    /// Records heartbeats that are each `span` ms late.
+    ///
+    /// Returns the log messages by heartbeat number.
     private func messages(
         _ delay: inout HeartbeatDelay, heartbeats: Int, lateBy span: Int64, from start: Int64 = 0
     ) -> [Int: String] {
@@ -20,7 +22,7 @@ struct HeartbeatDelayTests {
         return messages
     }
 
-    @Test("heartbeats that are late by a second in all are logged, with what to do, once a minute")
+    @Test("a total heartbeat delay of one second is logged with advice, once a minute")
     func logged() {
         var delay = HeartbeatDelay()
         let first = messages(&delay, heartbeats: 590, lateBy: 50)
@@ -32,7 +34,7 @@ struct HeartbeatDelayTests {
         #expect(delay.total == .milliseconds(690 * 50))
     }
 
-    @Test("a busy machine, and now and then a late heartbeat, are no news")
+    @Test("small or occasional delays are not logged")
     func harmless() {
         var delay = HeartbeatDelay()
         #expect(messages(&delay, heartbeats: 1_000, lateBy: 9) == [:])
@@ -43,7 +45,7 @@ struct HeartbeatDelayTests {
         }
     }
 
-    @Test("a slow disk is no fault of the processor")
+    @Test("a slow flush is not blamed on the CPU")
     func flush() {
         var delay = HeartbeatDelay()
         delay.noteFlush(taking: .seconds(2))
@@ -51,7 +53,7 @@ struct HeartbeatDelayTests {
         #expect(delay.note(due: instant(3_000), at: instant(5_005)) != nil, "it counts once")
     }
 
-    @Test("a leader counts them, and a follower has none")
+    @Test("only a leader accumulates heartbeat delay")
     func counted() {
         var rig = Rig()
         rig.lead()

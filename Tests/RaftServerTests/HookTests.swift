@@ -3,11 +3,11 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("The command for changes of leader")
+@Suite("The leader-change hook")
 struct HookTests {
     private func rig() -> Rig { Rig(Rig.settings(hasHook: true)) }
 
-    @Test("it is told who leads, in which term, where, and why")
+    @Test("the hook receives the leader, its address, the term and the reason")
     func told() {
         var rig = rig()
         rig.heartbeat(from: 2)
@@ -34,7 +34,7 @@ struct HookTests {
         #expect(rig.notices.map(\.term) == [Term(5), Term(6), Term(8)])
     }
 
-    @Test("one that cannot be run is said, and the next change is told all the same")
+    @Test("a hook that fails to start is logged, and still runs for the next change")
     func failed() {
         var rig = rig()
         rig.heartbeat(from: 2)
@@ -46,7 +46,7 @@ struct HookTests {
         #expect(rig.notices.count == 2)
     }
 
-    @Test("without one, nothing is asked for")
+    @Test("nothing is run if no hook is configured")
     func none() {
         var rig = Rig()
         rig.heartbeat(from: 2)

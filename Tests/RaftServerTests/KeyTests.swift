@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Keys between peers")
 struct KeyTests {
-    @Test("an unsigned heartbeat changes nothing, is counted, and said once")
+    @Test("an unsigned heartbeat is dropped, counted, and logged once")
     func unsigned() {
         var keyed = KeyedRig()
         let before = keyed.rig.server.node
@@ -23,7 +23,7 @@ struct KeyTests {
             ])
     }
 
-    @Test("a signed heartbeat is believed after one extra round trip, and then at once")
+    @Test("the first signed heartbeat takes an extra round trip, and later ones do not")
     func signed() {
         var keyed = KeyedRig()
         let first = keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
@@ -33,7 +33,7 @@ struct KeyTests {
         #expect(next.believed.count == 1 && next.carried == 2)
     }
 
-    @Test("what is signed in a session that is not known is counted, and is no news")
+    @Test("a signed datagram from an unknown session is challenged and counted, but not logged")
     func challenged() {
         var keyed = KeyedRig()
         keyed.deliver(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), from: 2)
@@ -44,7 +44,7 @@ struct KeyTests {
         #expect(keyed.rig.messages(of: "datagramsRefused") == [])
     }
 
-    @Test("a heartbeat of another term that was recorded does nothing, in this life or the next")
+    @Test("a replayed heartbeat has no effect, even after a restart")
     func replayed() {
         var keyed = KeyedRig()
         keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
@@ -76,7 +76,7 @@ struct KeyTests {
         #expect(keyed.rig.dropped(.unauthenticated) == "1")
     }
 
-    @Test("three peers that know nothing of each other elect one of them with one extra round trip")
+    @Test("a pre-vote request to a peer without a session gets through after a challenge")
     func election() {
         var keyed = KeyedRig()
         keyed.rig.now = keyed.rig.server.node.deadline
@@ -90,7 +90,7 @@ struct KeyTests {
         }
     }
 
-    @Test("forged complaints fill no log, though the peer itself is believed in between")
+    @Test("forged datagrams cannot flood the log, even when mixed with valid ones")
     func forgedComplaints() {
         var keyed = KeyedRig()
         for name in UInt32(0)..<100 {
@@ -112,7 +112,7 @@ struct KeyTests {
         #expect(keyed.rig.messages(of: "peerUnsigned").count == 2)
     }
 
-    @Test("what one peer signs settles no complaint about another")
+    @Test("a valid signature from one peer does not reset the warning about another")
     func complaintAboutAnother() {
         var keyed = KeyedRig()
         for _ in 1...3 {
@@ -123,7 +123,7 @@ struct KeyTests {
         #expect(keyed.rig.messages(of: "peerUnsigned").count == 1)
     }
 
-    @Test("a peer with another key is not believed, and the log says which")
+    @Test("a peer with an unknown key is rejected, and the log names the key")
     func otherKey() {
         var keyed = KeyedRig(others: .test(2))
         for _ in 1...2 {
@@ -139,7 +139,7 @@ struct KeyTests {
             ])
     }
 
-    @Test("where unsigned datagrams are accepted they are believed, and that is said once a minute")
+    @Test("if unsigned datagrams are accepted, their count is logged once a minute")
     func accepted() {
         var keyed = KeyedRig(.accepted)
         keyed.rig.heartbeat(from: 2)
@@ -157,7 +157,7 @@ struct KeyTests {
     }
 
     @Test(
-        "a peer without keys believes one that accepts unsigned datagrams, and no other signed one")
+        "a peer without keys accepts signed datagrams only from peers that accept unsigned ones")
     func withoutKeys() {
         for (policy, isBelieved) in [(UnsignedPolicy.accepted, true), (.refused, false)] {
             var keyed = KeyedRig(.refused, ring: .test(1), others: .test(1), policy)
@@ -170,7 +170,7 @@ struct KeyTests {
         }
     }
 
-    @Test("at its start a peer says which keys it has, and what it believes besides")
+    @Test("at startup, a peer logs its keys and whether it accepts unsigned datagrams")
     func announcement() {
         for (policy, events) in [
             (UnsignedPolicy.refused, ["listening", "keysRead"]),
@@ -187,7 +187,7 @@ struct KeyTests {
         }
     }
 
-    @Test("SIGHUP reads the keys again; a file that is refused is said, and the old keys stay")
+    @Test("SIGHUP reloads the keys; an invalid file is logged, and the old keys stay")
     func reload() {
         var keyed = KeyedRig(others: .test(2))
         #expect(keyed.rig.take(.signal(.hangUp)).readsFiles)

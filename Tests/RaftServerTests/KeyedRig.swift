@@ -6,7 +6,7 @@ import Testing
 
 @testable import RaftServer
 
-/// Peer 1 with keys, and peers 2 and 3 as far as they sign and verify.
+/// Peer 1 with keys, plus the authenticators of peers 2 and 3.
 struct KeyedRig {
     var rig: Rig
     var others: [UInt64: Authenticator] = [:]
@@ -20,7 +20,7 @@ struct KeyedRig {
         for id in UInt64(2)...3 { restart(id, ring: otherRing, otherPolicy) }
     }
 
-    /// A new life of another peer.
+    /// Restarts another peer.
     mutating func restart(
         _ id: UInt64, ring: KeyRing = .test(1), _ policy: UnsignedPolicy = .refused
     ) {
@@ -29,7 +29,6 @@ struct KeyedRig {
             unsigned: policy, using: &generator)
     }
 
-    /// A message of another peer, signed.
     mutating func signed(_ message: Message, from id: UInt64) -> [UInt8] {
         let datagram = Datagram.peer(
             from: NodeID(id), to: NodeID(1), sequence: 7, message,
@@ -49,9 +48,9 @@ struct KeyedRig {
         rig.take(.datagram(ArrivedDatagram(bytes, from: source ?? Rig.endpoint(id))))
     }
 
-    /// Delivers a message and carries what follows from it between the two.
+    /// Delivers a message and relays all resulting datagrams between the two peers.
     ///
-    /// - Returns: What the other peer believed, and how many datagrams were carried.
+    /// - Returns: The messages that the other peer accepted, and the number of datagrams.
     @discardableResult
     mutating func converse(
         _ bytes: [UInt8], with id: UInt64, at source: Endpoint? = nil
@@ -84,7 +83,7 @@ struct KeyedRig {
         }
     }
 
-    /// A query of a client elsewhere, and all that comes back.
+    /// Sends a query from a remote client and returns all replies.
     mutating func ask(
         _ bytes: [UInt8], from client: Endpoint = Endpoint(.ipv4(0x0A00_0063), port: 4_000)
     ) -> [[UInt8]] {
@@ -92,7 +91,7 @@ struct KeyedRig {
         return rig.actions.datagrams.filter { $0.destination == client }.map(\.bytes)
     }
 
-    /// A peer with keys that was drained when it ended last.
+    /// The settings of a peer with keys that was drained when it last stopped.
     static var drainedSettings: ServerSettings {
         var settings = Rig.settings(keys: KeySettings(.test(1)))
         settings.isDrained = true
@@ -103,14 +102,13 @@ struct KeyedRig {
         (try? Rig.codec.encode(.query(query, sequence: 9))) ?? []
     }
 
-    /// What the guard would send to a peer, the best first.
+    /// The versions of the will for a peer, best first.
     func message(to id: UInt64) -> [[UInt8]] {
         let address = Array("\(Rig.endpoint(id))".utf8)
         let message = rig.wills.last?.messages.first { $0.address == address }
         return message?.versions.map(\.bytes) ?? []
     }
 
-    /// What another peer makes of a datagram.
     mutating func verdict(on bytes: [UInt8], by id: UInt64) -> Verdict? {
         others[id]?.receive(bytes, from: 1, at: .zero, using: &generator).verdict
     }

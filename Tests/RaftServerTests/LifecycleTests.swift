@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("On the way out")
+@Suite("Shutdown and signals")
 struct LifecycleTests {
     private func rig(
         hasCommand: Bool = false, hasHook: Bool = false, grace: Duration = .seconds(10)
@@ -26,7 +26,7 @@ struct LifecycleTests {
         .guardReport(.ended(Term(5), CommandEnd(.status(0), because: .ordered)))
     }
 
-    @Test("a peer that waits for its disk before it ends says only once that it has stopped")
+    @Test("a peer logs that it has stopped only once, even if more signals arrive")
     func stoppedOnce() {
         var rig = Rig()
         for input in [ServerInput.signal(.terminate), .signal(.hangUp), .signal(.terminate)] {
@@ -35,7 +35,7 @@ struct LifecycleTests {
         #expect(rig.messages(of: "stopped").count == 1)
     }
 
-    @Test("a follower is gone at once, with status 0")
+    @Test("a follower exits at once with status 0")
     func follower() {
         var rig = rig()
         rig.heartbeat(from: 2)
@@ -46,7 +46,7 @@ struct LifecycleTests {
         #expect(rig.orders.isEmpty)
     }
 
-    @Test("a leader hands over only after its command has ended, and goes only after that")
+    @Test("a leader waits for its command to end, then hands over, then exits")
     func commandFirst() {
         var rig = leader()
         rig.take(.signal(.terminate))
@@ -65,7 +65,7 @@ struct LifecycleTests {
         #expect(rig.actions.exitStatus == 0)
     }
 
-    @Test("a transfer on request waits for the command as well")
+    @Test("a requested transfer also waits for the command to end")
     func transfer() {
         var rig = leader()
         guard case .transfer(let report)? = rig.ask(.transfer(to: NodeID(3))) else {
@@ -81,7 +81,7 @@ struct LifecycleTests {
         #expect(starts == 1)
     }
 
-    @Test("a second SIGTERM kills the command, and the hook still hears of the last change")
+    @Test("a second SIGTERM kills the command, and the hook still runs for the last change")
     func second() {
         var rig = leader(hasHook: true)
         rig.take(.signal(.terminate))
@@ -112,7 +112,7 @@ struct LifecycleTests {
         #expect(rig.actions.exitStatus == 0)
     }
 
-    @Test("a hook that nothing can kill is waited for a second, and no longer")
+    @Test("shutdown waits only one second for a hook that cannot be killed")
     func stuckHook() {
         var staying = rig(hasHook: true)
         staying.heartbeat(from: 2)
@@ -130,7 +130,7 @@ struct LifecycleTests {
         #expect(staying.notices.map(\.term) == [Term(5), Term(6)])
     }
 
-    @Test("a hook that hangs is waited for, until a SIGTERM comes after the hand-over")
+    @Test("only a SIGTERM after the hand-over kills a hung hook")
     func secondWhileHandingOver() {
         var rig = rig(hasHook: true)
         rig.lead()
@@ -146,7 +146,7 @@ struct LifecycleTests {
         #expect(rig.actions.exitStatus == 0)
     }
 
-    @Test("a peer that waits for its hook before it goes does not want to lead any more")
+    @Test("a peer that is waiting for its hook during shutdown is unwilling to lead")
     func unwillingOnItsWayOut() {
         var rig = rig(hasHook: true)
         rig.heartbeat(from: 2)
@@ -157,7 +157,7 @@ struct LifecycleTests {
         #expect(!rig.server.node.isWilling(at: rig.now))
     }
 
-    @Test("a hook that hangs is killed after ten seconds, and no one waits longer")
+    @Test("a hung hook is killed after ten seconds, and the peer exits")
     func hangingHook() {
         var rig = rig(hasHook: true)
         rig.heartbeat(from: 2)
@@ -170,7 +170,7 @@ struct LifecycleTests {
         #expect(rig.actions.exitStatus == 0)
     }
 
-    @Test("a leader whose followers do not want to lead goes without handing over")
+    @Test("a leader without willing followers exits without handing over")
     func unwilling() {
         var rig = rig()
         rig.isWillingToLead = false
@@ -180,7 +180,7 @@ struct LifecycleTests {
         #expect(rig.actions.exitStatus == 0)
     }
 
-    @Test("a leader that waits for its hook hands over to a follower that comes meanwhile")
+    @Test("a leader that is waiting for its hook hands over if a follower becomes willing")
     func lateSuccessor() {
         var rig = rig(hasHook: true)
         rig.isWillingToLead = false
@@ -193,7 +193,7 @@ struct LifecycleTests {
             rig.server.node.transferRefusal(to: nil, at: rig.now) == .underWay(to: NodeID(2)))
     }
 
-    @Test("a leader without a live follower tells the hook that nobody leads, and goes")
+    @Test("a leader without a live follower tells the hook that there is no leader, then exits")
     func alone() {
         var rig = Rig(
             Rig.settings(peers: [Rig.peer(1)], hasHook: true), restoring: Rig.voter)
@@ -208,7 +208,7 @@ struct LifecycleTests {
     }
 
     @Test(
-        "what a signal asks for is said, and changes nothing by itself",
+        "SIGHUP, SIGUSR1 and SIGUSR2 are logged and leave the server's state unchanged",
         arguments: [
             (ServerSignal.hangUp, "reading the configuration again"), (.user1, "nothing to do"),
             (.user2, "nothing to do"),
@@ -224,7 +224,7 @@ struct LifecycleTests {
     }
 
     @Test(
-        "a configuration that was read again: what has changed is said, and what needs a restart",
+        "a configuration reload logs what changed and what needs a restart",
         arguments: [
             (ConfigurationChange(), LogLevel.info, "nothing has changed in the configuration"),
             (.init(logLevel: .debug), .info, "logs at level debug from now on"),
@@ -249,7 +249,7 @@ struct LifecycleTests {
         #expect(rig.log.last?.message == words)
     }
 
-    @Test("a configuration that cannot be used is said, and changes nothing")
+    @Test("an invalid configuration is logged and changes nothing")
     func configurationRefused() {
         var rig = rig()
         rig.heartbeat(from: 2)
@@ -262,7 +262,7 @@ struct LifecycleTests {
                 == "configuration refused, the old one stays: cluster.json: no such file")
     }
 
-    @Test("what depends on a save that failed is not to be had")
+    @Test("actions that depend on a failed save are not released")
     func persistence() throws {
         struct Full: Error {}
         var rig = rig()

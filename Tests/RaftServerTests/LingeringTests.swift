@@ -5,11 +5,11 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("A command that was killed, and waits in the kernel")
+@Suite("A killed command that is stuck in the kernel")
 struct LingeringTests {
     private static let lingers = ServerInput.guardReport(.lingers(Term(5)))
 
-    /// The orders to take over that were sent since the last input, as leases that may run on.
+    /// The remaining lease time in each TimeoutNow that the last input produced.
     private func handOvers(_ rig: Rig) -> [Duration?] {
         var leases: [Duration?] = []
         for sent in rig.sent {
@@ -18,7 +18,7 @@ struct LingeringTests {
         return leases
     }
 
-    @Test("it ended by itself: the leader hands over, and its successor waits as after a death")
+    @Test("if the command lingers, the leader hands over without releasing its lease")
     func byItself() {
         var rig = Rig.running()
         rig.leadOn(for: .seconds(1))
@@ -29,7 +29,7 @@ struct LingeringTests {
         #expect(rig.state()?.command?.reason?.hasPrefix("it was killed") == true)
     }
 
-    @Test("why something is left is said as the guard has seen it, and no disk is blamed unseen")
+    @Test("the log gives the guard's reason for a lingering process and does not guess one")
     func reason() {
         let words = "process 815 (svc) is held by a debugger"
         let cases = [
@@ -48,7 +48,7 @@ struct LingeringTests {
         }
     }
 
-    @Test("nobody else wants to lead: it leads on, and starts nothing until that is gone")
+    @Test("without a successor, the leader stays and starts nothing until the process is gone")
     func alone() {
         var rig = Rig.running()
         rig.isWillingToLead = false
@@ -65,7 +65,7 @@ struct LingeringTests {
     }
 
     @Test(
-        "it was to end before a transfer, which waits a second more than its grace and its clean-up take",
+        "a transfer waits for the grace period and the clean-up, plus one second",
         arguments: [false, true])
     func transfer(hasCleanup: Bool) {
         var rig = Rig.running(hasCleanup: hasCleanup)
@@ -78,7 +78,7 @@ struct LingeringTests {
         #expect(rig.messages(of: "commandLingers").count == 1)
     }
 
-    @Test("a peer that is to stop does")
+    @Test("a lingering command does not block shutdown")
     func stop() {
         var rig = Rig.running()
         rig.leadOn(for: .seconds(1))

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("What peers remember of each other")
 struct MemoryTests {
-    /// Peer 1 of these peers, which last followed among others.
+    /// Peer 1 of `peers`, which last followed a leader under the membership `known`.
     private func rig(_ peers: [UInt64] = [1, 2, 3], knowing known: [UInt64]) -> Rig {
         var settings = Rig.settings(peers: peers.map { Rig.peer($0) })
         settings.memory = ClusterMemory(members: known.map { NodeID($0) })
@@ -20,7 +20,7 @@ struct MemoryTests {
         return .probeReply(reply)
     }
 
-    @Test("a file with other ids than the peers it knew: it says so, and may not vote")
+    @Test("a peer whose membership changed by more than one id logs that and may not vote")
     func oldFile() {
         var old = rig(knowing: [1, 2, 3, 4, 5])
         old.take(.started(Startup(at: Rig.endpoint(1))))
@@ -37,7 +37,7 @@ struct MemoryTests {
         }
     }
 
-    @Test("the operator's word for the file answers that doubt, and no other")
+    @Test("vouching for the file resolves doubt about the membership, but not an empty disk")
     func vouching() {
         var old = rig(knowing: [1, 2, 3, 4, 5])
         _ = old.ask(.vouch)
@@ -58,7 +58,7 @@ struct MemoryTests {
         #expect(rig.actions.memory == nil)
     }
 
-    @Test("new terms are saved together a moment later, and nothing while nothing changes")
+    @Test("new terms are saved together after a delay, and only if they changed")
     func savesTerms() {
         var rig = rig(knowing: [1, 2, 3])
         rig.heartbeat(from: 2, term: 5)
@@ -74,7 +74,7 @@ struct MemoryTests {
         #expect(saved.first?.leadership?.leader == NodeID(2))
     }
 
-    @Test("who asks is told in which term it answered last, and for how long that is known")
+    @Test("a probe reply gives the term in which the sender was last heard, and since when")
     func tells() {
         var rig = Rig()
         rig.heartbeat(from: 2, term: 5)
@@ -88,7 +88,7 @@ struct MemoryTests {
         #expect(reply.rememberedSpan == .milliseconds(50))
     }
 
-    @Test("a later answer than the disk knows of: it goes on as if the disk were empty")
+    @Test("a peer that others remember in a later term treats its disk as empty")
     func rolledBack() {
         var rig = Rig()
         rig.hear(reply(remembering: 4), from: 2)
@@ -100,7 +100,7 @@ struct MemoryTests {
         #expect(rig.messages(of: "rolledBack").count == 1)
     }
 
-    @Test("an answer of this very process proves nothing, unless it is older than the process")
+    @Test("a term that this process has reached proves a rollback only if it was seen earlier")
     func ownAnswers() {
         for (span, isProof) in [(Duration.zero, false), (.seconds(2), false), (.seconds(20), true)]
         {
@@ -112,14 +112,14 @@ struct MemoryTests {
         }
     }
 
-    @Test("an empty disk has not gone back: the peer knows that it may have forgotten promises")
+    @Test("an empty disk is not reported as a rollback")
     func emptyDisk() {
         var rig = Rig(restoring: .empty)
         rig.hear(reply(remembering: 6), from: 2)
         #expect(rig.messages(of: "rolledBack").isEmpty)
     }
 
-    @Test("a leader hands over before it forgets, so that the next fencing token is new")
+    @Test("a rolled-back leader hands over first, so that the next fencing token is new")
     func rolledBackLeader() {
         var rig = Rig()
         rig.lead()
@@ -134,7 +134,7 @@ struct MemoryTests {
         #expect(rig.state()?.mayVote == false)
     }
 
-    @Test("a second leadership of one term is logged as what it is")
+    @Test("a second leadership in one term is logged as a possible rollback")
     func secondLeadership() {
         var settings = Rig.settings()
         settings.memory = ClusterMemory(
@@ -146,7 +146,7 @@ struct MemoryTests {
         #expect(rig.messages(of: "termLedTwice").first?.contains("rolled back") == true)
     }
 
-    @Test("without probing it asks once after its start what the others remember")
+    @Test("even with probing off, a peer asks at startup what the others remember")
     func withoutProbing() {
         var rig = Rig(Rig.settings(timing: Timing(isProbing: false)))
         rig.take(.started(Startup(at: Rig.endpoint(1))))
@@ -154,7 +154,7 @@ struct MemoryTests {
         #expect(rig.sent.allSatisfy { $0.message == .probe(Probe(term: Term(4))) })
     }
 
-    @Test("a peer that is heard is asked what it remembers, until it has told that")
+    @Test("a peer keeps asking a live peer what it remembers until it gets an answer")
     func asksAgain() {
         var rig = Rig()
         func probes(after span: Duration) -> Int {
@@ -183,7 +183,7 @@ struct MemoryTests {
         }
     }
 
-    @Test("a peer whose command fails there says so for longer after each failure")
+    @Test("the time for which a peer reports a failed command doubles with each failure")
     func failsAgain() {
         var rig = Rig.running(.resign)
         var spans: [Duration] = []

@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Drained peers, priorities, and who gives way")
+@Suite("Draining, priorities and preemption")
 struct OperatingTests {
     private static let elsewhere = Endpoint(.ipv4(0x0A00_0063), port: 4_000)
 
@@ -43,7 +43,7 @@ struct OperatingTests {
         if case .timeoutNow = message { true } else { false }
     }
 
-    @Test("that a peer is drained is to be saved, once, and is shown")
+    @Test("draining is saved once and shown in the state and the metrics")
     func drained() {
         var rig = Rig()
         #expect(rig.state()?.isDrained == false)
@@ -59,7 +59,7 @@ struct OperatingTests {
         #expect(rig.log.map(\.event) == ["drained", "undrained"])
     }
 
-    @Test("only a process on this machine may ask for it, where nothing is signed")
+    @Test("without keys, Drain, Undrain and Vouch are accepted only from loopback")
     func steering() {
         for query in [Query.drain, .undrain, .vouch] {
             var rig = Rig()
@@ -71,7 +71,7 @@ struct OperatingTests {
         }
     }
 
-    @Test("who is vouched for on this machine, and only there, may vote at once")
+    @Test("a local Vouch lets a peer vote at once, and a remote one does not")
     func vouchedFor() {
         var rig = Rig(restoring: DurableState(term: .zero, vote: nil, votingRights: nil))
         #expect(rig.state()?.mayVote == false)
@@ -101,7 +101,7 @@ struct OperatingTests {
         }
     }
 
-    @Test("one that may not vote yet may not after a request that is too short either")
+    @Test("a Vouch request that is too short grants no voting rights")
     func shortVouch() {
         var rig = Rig(restoring: DurableState(term: .zero, vote: nil, votingRights: nil))
         #expect(rig.ask(.vouch, bytes: 80) == nil)
@@ -109,7 +109,7 @@ struct OperatingTests {
         #expect(rig.state()?.mayVote == false)
     }
 
-    @Test("one that was drained when it ended does not stand for election after its start")
+    @Test("a drained peer does not campaign after a restart")
     func restarted() {
         for isDrained in [false, true] {
             var settings = Rig.settings()
@@ -138,7 +138,7 @@ struct OperatingTests {
         #expect(rig.sent.allSatisfy { isTimeoutNow($0.message) })
     }
 
-    @Test("while it gives way it is to hand over to that very peer, and to no other")
+    @Test("a leader that is handing over accepts a Transfer only to the same peer")
     func directedWhileGivingWay() {
         var rig = leader()
         _ = drain(&rig)
@@ -151,7 +151,7 @@ struct OperatingTests {
         }
     }
 
-    @Test("one that is no longer drained when its command has ended leads on, and starts it again")
+    @Test("a leader that is undrained before its command ends keeps leading and restarts it")
     func undrainedLeader() {
         var rig = leader()
         _ = drain(&rig)
@@ -162,7 +162,7 @@ struct OperatingTests {
         #expect(rig.state()?.command?.state == .starting)
     }
 
-    @Test("a leader that nobody answers ends its command with its lease, and hands over only then")
+    @Test("a deaf leader hands over only after its command has ended with the lease")
     func deafLeader() {
         var rig = leader()
         rig.leadOn(for: .milliseconds(300))
@@ -176,7 +176,7 @@ struct OperatingTests {
         #expect(rig.sent.filter { isTimeoutNow($0.message) }.map(\.to) == [2])
     }
 
-    @Test("a drained leader leads on, with its command, while nobody else would")
+    @Test("a drained leader keeps leading and running its command while no follower is willing")
     func nobodyElse() {
         var rig = leader()
         rig.isWillingToLead = false
@@ -190,7 +190,7 @@ struct OperatingTests {
         #expect(rig.messages(of: "givesWay").count == 1)
     }
 
-    @Test("a leader gives way to a steady peer of higher priority after 30 s, if it is to")
+    @Test("with preemption on, a leader hands over to a stable, higher-priority peer after 30 s")
     func preemption() {
         for isPreempting in [false, true] {
             var rig = leader(peers(1, 1, 2), isPreempting: isPreempting)
@@ -204,7 +204,7 @@ struct OperatingTests {
         }
     }
 
-    @Test("a priority is told where any peer has one")
+    @Test("the state includes the priority only if some peer has one configured")
     func priority() {
         var plain = Rig()
         #expect(plain.state()?.priority == nil)
@@ -214,7 +214,7 @@ struct OperatingTests {
         #expect(rig.state()?.priority == 1)
     }
 
-    @Test("priorities and preempt are in the second digest, and in none where they are left out")
+    @Test("priorities and preempt affect only the layout digest, and only if they are set")
     func digest() {
         let plain = Rig.settings()
         let other = Rig.settings(peers: peers(1, 2, 1))
@@ -224,7 +224,7 @@ struct OperatingTests {
             #expect(settings.digest.safety == plain.digest.safety)
             #expect(settings.digest.layout != plain.digest.layout)
         }
-        // What a version that knew no priorities says of the same file.
+        // The digest that a version without priorities computes for the same file.
         let lines = (1...3).map { "\($0) 10.0.0.\($0):7001" } + ["probing true"]
         let before = ConfigurationDigest(plain.membership, plain.timing, layout: lines)
         #expect(plain.digest == before)

@@ -5,13 +5,13 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Peers whose cluster.json has another name for the cluster")
+@Suite("Peers with a different cluster name in cluster.json")
 struct OtherClusterTests {
     private static let consequence =
         "neither accepts the other until both have the same name in cluster.json"
 
     @Test(
-        "the log says it at once, and names no word that a stranger chose",
+        "the mismatch is logged at once, without quoting an arbitrary name from the sender",
         arguments: [
             ("Demo", "peer 2 is in cluster \"Demo\", this one in \"demo\": \(consequence)"),
             ("billing", "peer 2 is in another cluster than \"demo\": \(consequence)"),
@@ -26,7 +26,7 @@ struct OtherClusterTests {
         #expect(rig.messages(of: "otherCluster") == [message, message], "it was right in between")
     }
 
-    @Test("it is said even if there are keys, where only the signature is wrong")
+    @Test("the mismatch is logged even with keys, when it invalidates the signature")
     func signed() throws {
         var keyed = KeyedRig()
         var generator = SplitMix64(seed: 3)
@@ -44,7 +44,7 @@ struct OtherClusterTests {
                 == ["peer 2 is in cluster \"Demo\", this one in \"demo\": \(Self.consequence)"])
     }
 
-    @Test("nothing is said of strangers, or of peers that are dropped for another reason")
+    @Test("no mismatch is logged for strangers, or for datagrams dropped for other reasons")
     func silent() {
         var rig = Rig()
         rig.hear(KeyedRig.heartbeat(from: 2), from: 2, at: Rig.client, cluster: "Demo")

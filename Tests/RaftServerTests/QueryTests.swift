@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Questions of clients")
+@Suite("Client queries")
 struct QueryTests {
     private func transfer(_ rig: inout Rig, to id: UInt64?, from client: Endpoint = Rig.client)
         -> TransferReport?
@@ -16,7 +16,7 @@ struct QueryTests {
         return report
     }
 
-    @Test("GetState is answered to anybody, and says how the peer sees the cluster")
+    @Test("GetState returns the peer's view of the cluster")
     func state() throws {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -38,7 +38,7 @@ struct QueryTests {
         #expect(report?.awaitedPeers == [NodeID(2), NodeID(3)])
     }
 
-    @Test("no answer is longer than its query: what has no room is left out")
+    @Test("a reply omits optional fields so that it is no larger than its query")
     func room() throws {
         let command = CommandSettings(
             name: "./svc", exitPolicy: .restart, plan: GuardPlan(grace: .seconds(1)))
@@ -64,7 +64,7 @@ struct QueryTests {
         #expect(rig.dropped(.shortQuery) == "1")
     }
 
-    @Test("Transfer is taken from a loopback address only")
+    @Test("Transfer is accepted only from a loopback address")
     func loopbackOnly() {
         let addresses: [(Endpoint, Bool)] = [
             (Rig.client, true), (Endpoint(.ipv6(high: 0, low: 1), port: 9), true),
@@ -94,7 +94,7 @@ struct QueryTests {
         }
     }
 
-    @Test("what cannot be transferred is refused with its reason")
+    @Test("an impossible transfer is refused with a reason")
     func refused() {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -108,7 +108,7 @@ struct QueryTests {
                 == "it is stopping, resigning or handing over to another peer")
     }
 
-    @Test("History is told from the last sign of life of the old leader on")
+    @Test("History dates a leaderless period from the old leader's last sign of life")
     func history() {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -123,7 +123,7 @@ struct QueryTests {
         #expect(page.changes.map(\.age) == [.milliseconds(148), .milliseconds(148), .zero])
     }
 
-    @Test("History says of a leader that a peer met after its start that it led before, and why")
+    @Test("History marks a leader that was elected before the peer started, and gives the cause")
     func historyAfterStart() {
         func first(_ begin: (inout Rig) -> Void) -> LeaderChange? {
             var rig = Rig()
@@ -152,7 +152,7 @@ struct QueryTests {
         #expect(first { $0.lead() }?.beganEarlier == false)
     }
 
-    @Test("also where nobody probes, and the leader is missed only when its successor stands")
+    @Test("History dates a leaderless period from the last heartbeat even with probing off")
     func historyWithoutProbes() {
         var rig = Rig(Rig.settings(timing: Timing(isProbing: false)))
         rig.heartbeat(from: 2)
@@ -165,7 +165,7 @@ struct QueryTests {
         #expect(page.changes[0].age == page.changes[1].age)
     }
 
-    @Test("all counters are there from the start, with 0")
+    @Test("all counters exist from the start, with the value 0")
     func metrics() throws {
         var rig = Rig()
         guard case .metrics(let page)? = rig.ask(.metrics(after: 0)) else {

@@ -5,14 +5,13 @@ import Testing
 
 @testable import RaftServer
 
-/// Peer 1 of a cluster of three with a clock that stands until it is moved, and a record of all
-/// that it did.
+/// Peer 1 in a cluster of three, with a manual clock and a record of everything it did.
 struct Rig {
     var server: RaftServer
     var now: Instant
     var generator = SplitMix64(seed: 1)
 
-    /// What came of the last input.
+    /// The actions from the last input.
     private(set) var actions = ServerActions()
 
     /// What was written into the log since the start.
@@ -36,7 +35,7 @@ struct Rig {
     static let codec = DatagramCodec(cluster: "demo")
     static let client = Endpoint(.ipv4(0x7F00_0001), port: 40_000)
 
-    /// Where a peer is: 10.0.0.ID:7001.
+    /// A peer's address: 10.0.0.ID:7001.
     static func endpoint(_ id: UInt64) -> Endpoint {
         Endpoint(.ipv4(0x0A00_0000 | UInt32(id)), port: 7_001)
     }
@@ -81,7 +80,7 @@ struct Rig {
         return confirming(actions)
     }
 
-    /// Tells the server what was saved, and yields what it does after all.
+    /// Confirms the save to the server and returns the resulting actions.
     private mutating func confirming(_ first: ServerActions) -> ServerActions {
         guard let change = first.persisted else { return first }
         let next = take(.event(.persisted(change)))
@@ -97,7 +96,7 @@ struct Rig {
         return take(.tick)
     }
 
-    /// What no server needs that waits for something.
+    /// More ticks than this mean that the server is spinning.
     private static let mostTicks = 20_000
 
     /// Lets time pass, with a tick whenever the server wants one.
@@ -118,7 +117,7 @@ struct Rig {
         body(&self)
     }
 
-    /// A message comes in, from where its sender is unless it is said to come from elsewhere.
+    /// Delivers a message, by default from its sender's configured address.
     @discardableResult
     mutating func hear(
         _ message: Message, from: UInt64, to: UInt64 = 1, sequence: UInt64 = 7,
@@ -144,7 +143,7 @@ struct Rig {
             .appendEntries(message), from: leader, at: source, configuration: configuration)
     }
 
-    /// Sends a query, with as many bytes as it should have or fewer, and yields the reply.
+    /// Sends a query, optionally truncated to `bytes`, and returns the reply.
     mutating func ask(
         _ query: Query, from client: Endpoint = client, bytes: Int? = nil
     ) -> Reply? {
@@ -159,7 +158,7 @@ struct Rig {
         return nil
     }
 
-    /// The state of a peer whose lease somebody wants to rely on.
+    /// Queries the state as a client that relies on the lease.
     mutating func lease() -> StateReport? {
         if case .state(let report)? = ask(.lease) { report } else { nil }
     }
@@ -168,7 +167,7 @@ struct Rig {
         if case .state(let report)? = ask(.state) { report } else { nil }
     }
 
-    /// The value of a metric, with its labels but those of the peer.
+    /// The value of a metric; `labels` excludes the cluster and peer labels.
     func metric(_ name: String, _ labels: String = "") -> String? {
         let start = "\(name){cluster=\"demo\",peer=\"1\"\(labels)} "
         return server.prometheus(at: now).first { $0.hasPrefix(start) }
@@ -193,7 +192,7 @@ extension Rig {
         let message: Message
     }
 
-    /// The messages of the last output to peers.
+    /// The peer messages in the last output.
     var sent: [Sent] {
         actions.datagrams.compactMap { datagram in
             guard
@@ -204,7 +203,7 @@ extension Rig {
         }
     }
 
-    /// Answers what was sent last as peers do that wish this one well.
+    /// Answers the last requests as cooperative peers would.
     mutating func oblige(_ peers: [UInt64] = [2, 3]) {
         for sent in sent where peers.contains(sent.to) {
             let term = server.node.durable.term
@@ -230,8 +229,7 @@ extension Rig {
         }
     }
 
-    /// Becomes the leader with the help of these peers, and waits until it holds a lease; with a
-    /// guard from the start.
+    /// Starts a guard, wins an election with these peers' votes, and waits for the lease.
     mutating func lead(_ peers: [UInt64] = [2, 3]) {
         take(.guardReport(.ready))
         while server.node.lease(at: now) == nil {
@@ -242,7 +240,6 @@ extension Rig {
         take(.tick)
     }
 
-    /// Goes on leading.
     mutating func leadOn(for span: Duration, _ peers: [UInt64] = [2, 3]) {
         run(for: span) { $0.oblige(peers) }
     }

@@ -10,7 +10,7 @@ struct RouterTests {
     /// Another port of peer 2's host.
     private static let detour = Endpoint(.ipv4(0x0A00_0002), port: 1_024)
 
-    @Test("without keys, a peer that speaks from another port is not believed, and that is said")
+    @Test("without keys, a peer that sends from another port is rejected and logged")
     func unsigned() {
         var rig = Rig()
         rig.heartbeat(from: 2, at: Self.detour)
@@ -28,7 +28,7 @@ struct RouterTests {
         #expect(rig.messages(of: "portChanged").count == 2)
     }
 
-    @Test("a peer that is heard at its own port has nothing to do with others on its machine")
+    @Test("another port on a peer's host is ignored while the peer is heard on its own port")
     func busyHost() {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -37,7 +37,7 @@ struct RouterTests {
         #expect(rig.messages(of: "portChanged").isEmpty)
     }
 
-    @Test("with keys, a peer is answered at the port that a router gave it, until its own is right")
+    @Test("with keys, replies go to a peer's translated port until it uses its own port again")
     func signed() {
         var keyed = KeyedRig()
         let first = keyed.converse(
@@ -50,7 +50,7 @@ struct RouterTests {
         #expect(endpoint == Rig.endpoint(2))
     }
 
-    @Test("a port that a router gave is forgotten when the peer is silent for 3 s")
+    @Test("a translated port is forgotten after 3 s of silence")
     func forgotten() {
         var keyed = KeyedRig()
         keyed.converse(
@@ -59,7 +59,7 @@ struct RouterTests {
         #expect(keyed.rig.server.peers.endpoint(of: NodeID(2), at: later) == Rig.endpoint(2))
     }
 
-    @Test("where unsigned datagrams are accepted, they are not from another port")
+    @Test("an unsigned datagram from another port is dropped even if unsigned ones are accepted")
     func mixed() {
         var keyed = KeyedRig(.accepted)
         keyed.rig.heartbeat(from: 2, at: Self.detour)
@@ -67,7 +67,7 @@ struct RouterTests {
         #expect(keyed.rig.dropped(.stranger) == "1")
     }
 
-    @Test("a peer tells whose hosts refused its datagrams within the last 3 s")
+    @Test("the state lists the peers whose hosts refused datagrams in the last 3 s")
     func refusals() {
         var rig = Rig()
         rig.take(.refused(by: Rig.endpoint(2)))

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftServer
 
-/// Remembers all commands, and answers how many there were.
+/// Records every command and responds with the count so far.
 private struct Diary: StateMachine {
     var commands: [[UInt8]] = []
 
@@ -21,7 +21,7 @@ private struct Diary: StateMachine {
 
 @Suite("Clients change and read the state machine of the leader")
 struct StateMachineTests {
-    /// A leader with a lease, and a log that is restored if it has entries.
+    /// A leader with a lease, restored from `log`.
     private func leader(_ log: Log = Log(), leastLogBytes: Int = 1 << 20) -> Rig {
         var settings = Rig.settings()
         settings.leastLogBytes = leastLogBytes
@@ -37,7 +37,7 @@ struct StateMachineTests {
         LogPosition(term: Term(5), index: LogIndex(index))
     }
 
-    @Test("a client is told what came of its command when a majority has it")
+    @Test("a client gets the result of its command once a majority has it")
     func command() {
         var leader = leader()
         #expect(leader.take(.command([7, 8], ticket: 3)).answers == [])
@@ -96,7 +96,7 @@ struct StateMachineTests {
             leader.take(.read(ticket: 3)).answers == [ClientAnswer(ticket: 3, outcome: .readable)])
     }
 
-    @Test("if the leadership ends first, nobody knows what becomes of a command")
+    @Test("a command's outcome is unknown if leadership ends before it commits")
     func unknown() {
         var leader = leader()
         leader.take(.command([7], ticket: 3))
@@ -104,7 +104,7 @@ struct StateMachineTests {
         #expect(leader.actions.answers == [ClientAnswer(ticket: 3, outcome: .unknown)])
     }
 
-    @Test("a leader begins its term with an empty entry if there is a log, which is no command")
+    @Test("a new leader with a non-empty log appends a no-op entry, which is not applied")
     func emptyEntry() {
         let old = LogEntry(term: Term(1), index: LogIndex(1), command: [0, 9])
         let leader = leader(Log([old]))
@@ -113,7 +113,7 @@ struct StateMachineTests {
         #expect(self.leader().server.node.log.entries.isEmpty)
     }
 
-    @Test("a snapshot takes the place of the log when that has grown")
+    @Test("a snapshot replaces the log once the log has grown")
     func snapshot() throws {
         var leader = leader(leastLogBytes: 0)
         leader.take(.command([7], ticket: 3))
@@ -125,7 +125,7 @@ struct StateMachineTests {
         #expect(leader.server.node.log == Log(after: snapshot.last))
     }
 
-    @Test("what a dead leader has sent of a command is forgotten in the next term")
+    @Test("a dead leader's partial command is discarded in the next term")
     func deadLeader() throws {
         var applier = try #require(Applier(Diary()))
         func entry(_ index: UInt64, _ term: UInt64, _ command: [UInt8]) -> LogEntry {

@@ -6,12 +6,12 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("Clients ask the leader about its store in datagrams")
+@Suite("Store queries over UDP")
 struct StoreQuestionTests {
     private static let stranger = Endpoint(.ipv4(0x0A00_0063), port: 4_000)
     private static let key = StoreKey("a") ?? { preconditionFailure("it is a key") }()
 
-    /// Peer 1, which leads and holds the lease unless it follows.
+    /// Peer 1, as a leader with a lease or as a follower.
     private func peer(leads: Bool = true) -> Rig {
         var rig = Rig()
         rig.server = RaftServer(
@@ -43,7 +43,7 @@ struct StoreQuestionTests {
         return if case .store(let report)? = reply { report } else { nil }
     }
 
-    /// What a client was told in the last step.
+    /// The replies to the client in the last step.
     private func told(_ rig: Rig) -> [StoreReply] {
         rig.actions.datagrams.filter { $0.destination == Rig.client }.compactMap { datagram in
             guard case .reply(.store(let report), _, _)? = try? Rig.codec.decode(datagram.bytes)
@@ -59,7 +59,7 @@ struct StoreQuestionTests {
     private func done(_ index: UInt64) -> StoreReply { answer(.outcome(.done(LogIndex(index)))) }
 
     @Test(
-        "a change is confirmed when a majority has it, and however often it is sent it is made once"
+        "a change is confirmed once a majority has it, and applied once despite retries"
     )
     func change() {
         var leader = peer()
@@ -70,7 +70,7 @@ struct StoreQuestionTests {
         #expect(told(leader) == [done(1)])
         #expect(ask(put(), &leader) == done(1))
         #expect(leader.server.node.log.last.index == LogIndex(1))
-        // A leader that has forgotten the question takes it for a new one; the store does not.
+        // The leader has forgotten the question and treats it as new, but the store remembers it.
         leader.leadOn(for: StoreDesk.patience)
         #expect(ask(put(), &leader) == nil)
         leader.oblige([2])
@@ -90,7 +90,7 @@ struct StoreQuestionTests {
         #expect(ask(.position, &leader, 5) == answer(.position(LogIndex(1))))
     }
 
-    @Test("a value of 65,536 bytes comes and goes in pieces, in any order and twice")
+    @Test("a 65,536-byte value is transferred in pieces, despite reordering and duplicates")
     func pieces() {
         var leader = peer()
         let value = (0..<65_536).map { UInt8(truncatingIfNeeded: $0 / 7) }
@@ -129,7 +129,7 @@ struct StoreQuestionTests {
         #expect(ask(put(), &other) == .noStore)
     }
 
-    @Test("if the leadership ends first, the change is undecided, and stays so")
+    @Test("a change stays undecided if leadership ends before it commits")
     func undecided() {
         var leader = peer()
         _ = ask(put(), &leader)
@@ -140,7 +140,7 @@ struct StoreQuestionTests {
         #expect(ask(put(), &leader, 3) == .notLeader(NodeID(2)))
     }
 
-    @Test("without keys only the machines of the peers are answered, with no more than they sent")
+    @Test("without keys, only peers' hosts are served, and no reply is larger than its query")
     func strangers() {
         var leader = peer()
         let other = Endpoint(.ipv4(0x0A00_0002), port: 4_000)
@@ -153,7 +153,7 @@ struct StoreQuestionTests {
         #expect(leader.dropped(.shortQuery) == "1")
     }
 
-    @Test("with keys, one challenge is enough for many changes, and a recorded read tells nothing")
+    @Test("with keys, one challenge covers many queries, and a replayed read reveals nothing")
     func keys() {
         var keyed = KeyedRig()
         keyed.rig.server = RaftServer(
@@ -177,7 +177,7 @@ struct StoreQuestionTests {
         }
     }
 
-    @Test("256 questions are open at a time, and those that are answered make room")
+    @Test("at most 256 questions are open at a time, and answered ones free their slots")
     func room() {
         var leader = peer()
         let long = put([UInt8](repeating: 0, count: 1_000))
@@ -193,7 +193,7 @@ struct StoreQuestionTests {
         #expect(ask(.answer(from: 0), &leader, 1_001) == .unknownQuestion)
     }
 
-    @Test("what is no question is answered so, and gets into no log")
+    @Test("a malformed question is rejected and not appended to the log")
     func nonsense() {
         var leader = peer()
         let piece = Piece(of: [9, 9], at: 0)

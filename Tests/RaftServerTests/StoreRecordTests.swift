@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("What a peer tells of the store")
+@Suite("Store status and metrics")
 struct StoreRecordTests {
     private func leader() -> Rig {
         var rig = Rig()
@@ -21,7 +21,7 @@ struct StoreRecordTests {
         return StoreRequest(term: term, changes: [.put(key, value: [1, 2])]).encoded
     }
 
-    @Test("its state has the store as soon as the log has an entry")
+    @Test("the state includes the store once the log has an entry")
     func state() throws {
         var leader = leader()
         #expect(leader.server.state(at: leader.now).store == nil)
@@ -35,7 +35,7 @@ struct StoreRecordTests {
                     logBytes: UInt64(entry.command.count + 24)))
     }
 
-    @Test("changes are counted by their outcomes, and those that were applied by their time")
+    @Test("the metrics count changes by outcome, commits, and the size of the store")
     func changes() throws {
         var leader = leader()
         for (ticket, term) in [5, 4].enumerated() {

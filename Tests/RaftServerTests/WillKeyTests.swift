@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Keys and wills")
 struct WillKeyTests {
-    @Test("the will is signed for the session with the follower, and anew for another one")
+    @Test("the will is signed for the follower's session, and signed again for a new session")
     func will() throws {
         var keyed = KeyedRig(.accepted)
         keyed.rig.lead()
@@ -23,14 +23,14 @@ struct WillKeyTests {
         let second = keyed.message(to: 2)
         #expect(second.count == first.count)
         #expect(keyed.verdict(on: try #require(first.first), by: 2) != .accepted)
-        // After the worst news, better news is still told.
+        // A better version is still accepted after a worse one.
         for version in second.reversed() {
             #expect(keyed.verdict(on: version, by: 2) == .accepted)
             #expect(keyed.verdict(on: version, by: 2) == .dropped(.replayed))
         }
     }
 
-    @Test("the will is signed anew with another key, and not again with the same one")
+    @Test("the will is signed again only if the signing key changes")
     func willOfAnotherKey() throws {
         var keyed = KeyedRig(.accepted)
         keyed.rig.lead()

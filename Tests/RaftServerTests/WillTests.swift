@@ -5,9 +5,9 @@ import Testing
 
 @testable import RaftServer
 
-@Suite("What a leader leaves with its guard")
+@Suite("The will that a leader leaves with its guard")
 struct WillTests {
-    @Test("a follower leaves nothing; a leader an order for its best successor")
+    @Test("a follower leaves no will, and a leader leaves an order for its best successor")
     func successors() {
         var rig = Rig()
         rig.heartbeat(from: 2)
@@ -21,7 +21,7 @@ struct WillTests {
             ], "then the guard lets go of the socket, and the others notice by themselves")
     }
 
-    @Test("where nobody probes, the next best is told as well, when the best must have won")
+    @Test("with probing off, the will also notifies the second-best successor after a delay")
     func nextBest() {
         var leader = Rig(Rig.settings(timing: Timing(isProbing: false)))
         leader.lead()
@@ -35,7 +35,7 @@ struct WillTests {
     }
 
     @Test(
-        "each says TimeoutNow of this very term, that its sender died, and what this peer was given"
+        "each version is a TimeoutNow with the current term, the dead flag and the digest"
     )
     func content() throws {
         var rig = Rig()
@@ -56,7 +56,7 @@ struct WillTests {
         }
     }
 
-    @Test("a leader that stops leading revokes it")
+    @Test("a leader that steps down revokes its will")
     func revoked() {
         var rig = Rig()
         rig.lead()
@@ -64,7 +64,7 @@ struct WillTests {
         #expect(rig.wills.last?.messages.isEmpty == true)
     }
 
-    @Test("who is told of a lease may rely on it: the guard knows that before")
+    @Test("the will covers a lease by the time a client is told of it")
     func told() throws {
         var rig = Rig()
         rig.lead()
@@ -79,7 +79,7 @@ struct WillTests {
         #expect(rig.wills.count == before + 1, "many queries do not mean many wills")
     }
 
-    @Test("who asks for the lease again and again may rely on it each time")
+    @Test("the will covers every lease that is reported to a polling client")
     func toldAgain() throws {
         var rig = Rig()
         rig.lead()
@@ -91,7 +91,7 @@ struct WillTests {
         }
     }
 
-    @Test("a new leader's will says that no lease is running only when no earlier leader's can be")
+    @Test("a new leader's will releases the lease only after all earlier leases have expired")
     func earlierLeader() throws {
         var rig = Rig()
         rig.lead()
@@ -100,7 +100,7 @@ struct WillTests {
         #expect(free.validFrom == rig.server.node.leaseFreeFrom)
     }
 
-    @Test("who only wants to know is told of no lease, and makes no successor wait")
+    @Test("a plain state query gets no lease and does not delay a successor")
     func onlyAsked() {
         var rig = Rig()
         rig.lead()
@@ -111,7 +111,7 @@ struct WillTests {
         #expect(rig.wills.count == before)
     }
 
-    @Test("a leader that hands over says how long somebody may still rely on its lease")
+    @Test("a leader that hands over says how long clients may still rely on its lease")
     func transfer() throws {
         for isTold in [false, true] {
             var rig = Rig()
@@ -128,7 +128,7 @@ struct WillTests {
             #expect(isTold ? told >= lease - .milliseconds(10) : told == .zero)
             #expect(order.isLeaseFree != isTold)
             #expect(!order.isLeaderDead)
-            // The order is repeated, and says less each time.
+            // Each repeat of the order reports less remaining time.
             rig.pass(.milliseconds(20))
             guard case .timeoutNow(let next)? = rig.sent.first?.message else { continue }
             #expect(isTold ? try #require(next.lease) < told : next.lease == .zero)
@@ -136,7 +136,7 @@ struct WillTests {
     }
 
     @Test(
-        "the next best is told when the best has had two round trips, however far it is",
+        "the second-best successor is notified two round trips after the best, at any latency",
         arguments: [Duration.milliseconds(90), .milliseconds(150)])
     func distance(_ roundTrip: Duration) throws {
         var rig = Rig(Rig.settings(timing: Timing(isProbing: false)))
@@ -156,12 +156,12 @@ struct WillTests {
         let messages = rig.wills.last?.messages ?? []
         #expect(messages.count == 2)
         let first = try #require(messages.last?.delays.first)
-        // A reply is heard when the leader is called the next time, within half a period.
+        // The leader sees a reply at its next tick, within half a heartbeat interval.
         #expect(first >= roundTrip * 2 && first <= (roundTrip + .milliseconds(51 + 20)) * 2)
         #expect(messages.last?.delays == [first, first + .milliseconds(10)])
     }
 
-    @Test("a leader at rest writes no new one")
+    @Test("an idle leader writes no new will")
     func rest() {
         var rig = Rig()
         rig.lead()
