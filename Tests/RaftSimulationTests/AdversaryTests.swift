@@ -8,7 +8,7 @@ import Testing
 struct AdversaryTests {
     private let addresses = SimulatedAddresses(peers: 3, areNames: false)
 
-    /// What was heard: a heartbeat from each peer to each other one.
+    /// The recorded traffic: a heartbeat from each peer to every other peer.
     private var heard: [Flight] {
         (0..<6).map { number in
             let (sender, receiver) = (number % 3, (number % 3 + 1 + number / 3) % 3)
@@ -26,7 +26,7 @@ struct AdversaryTests {
     }
 
     @Test(
-        "he repeats and changes what he hears, and nobody vouches for what was not said like that")
+        "the adversary replays, misdirects and mutates, and only exact replays count as genuine")
     func attacks() {
         var (adversary, chance) = (Adversary(), SeededGenerator(seed: 5))
         let nothing = adversary.attack(addresses, using: &chance)
@@ -45,7 +45,7 @@ struct AdversaryTests {
             case nil: changed += 1
             }
         }
-        // One of nine attacks repeats, and three misdirect, if not to where it went anyway.
+        // One attack in nine replays. Three misdirect, sometimes to the original receiver.
         #expect(repeated > 90 && misdirected > 90 && changed > 400)
     }
 }

@@ -19,7 +19,7 @@ struct CheckerTests {
             ])
     }
 
-    @Test("a witness and a drained peer stand only if there is a log, and then hold no lease")
+    @Test("a witness or drained peer must not hold a lease, or campaign with an empty log")
     func priorities() throws {
         let (cluster, peer) = try settled()
         let (leader, now) = (peer.node, peer.clock.instant(at: cluster.now))
@@ -41,7 +41,7 @@ struct CheckerTests {
         #expect(checker.note(candidate, 1, at: now) == [])
     }
 
-    @Test("a leader gives way to a higher priority only, and when it has led for 30 s")
+    @Test("a leader may be preempted only by a higher priority, and only after leading for 30 s")
     func givingWay() throws {
         let leader = try settled().leader.node
         var checker = PriorityChecker([1, 2, 1])
@@ -59,7 +59,7 @@ struct CheckerTests {
     }
 }
 
-@Suite("What the simulator checks of pre-votes")
+@Suite("The simulator's pre-vote checks")
 struct PreVoteCheckerTests {
     @Test("an election begins with the pre-votes of a majority for its term (dissertation §9.6)")
     func preVotes() {
@@ -76,11 +76,11 @@ struct PreVoteCheckerTests {
     }
 }
 
-@Suite("What the simulator checks of leases")
+@Suite("The simulator's lease checks")
 struct LeaseCheckerTests {
     private func time(_ microseconds: Int64) -> TrueTime { TrueTime(microseconds: microseconds) }
 
-    @Test("no two leases overlap, and one that is given up ends then")
+    @Test("leases must not overlap, and a released lease ends at once")
     func leases() {
         var checker = LeaseChecker(peers: 2)
         #expect(checker.note(0, from: time(10), until: time(100)) == [])
@@ -91,7 +91,7 @@ struct LeaseCheckerTests {
         #expect(checker.note(1, from: time(50), until: time(200)) == [])
     }
 
-    @Test("a lease that was told counts to its end, whatever is told of it later")
+    @Test("a reported lease counts in full, even if a shorter one is reported later")
     func longerLease() {
         var checker = LeaseChecker(peers: 2)
         _ = checker.note(0, from: time(10), until: time(100))
@@ -102,7 +102,7 @@ struct LeaseCheckerTests {
         #expect(checker.ends[0] == time(100), "what has ended lasts no longer for being given up")
     }
 
-    @Test("a lease that begins before another one has ended")
+    @Test("a lease that begins before another has ended is detected")
     func overlap() throws {
         let (one, other) = (try settled(seed: 1), try settled(seed: 2))
         var checker = LeaseChecker(peers: 2)
@@ -114,7 +114,7 @@ struct LeaseCheckerTests {
         #expect(text.first?.contains(", but peer 1's ends at ") == true)
     }
 
-    @Test("a lease begins when it does, and not when somebody looks")
+    @Test("a lease counts from when it begins, not from when it is first observed")
     func beginning() throws {
         var (cluster, old) = try settled()
         cluster.crash(old.node.id.index, .host)
@@ -126,7 +126,7 @@ struct LeaseCheckerTests {
         while holder() == nil { cluster.advance() }
         let new = try #require(holder())
         let began = cluster.now
-        // The other lease ends a little later, before anybody has looked at the new one.
+        // The other lease ends a little later, before the new lease is observed.
         var other = try settled(seed: 2)
         let lease = other.leader.clock.instant(at: other.cluster.now)
         let left = try #require(other.leader.node.lease(at: lease))
@@ -140,7 +140,7 @@ struct LeaseCheckerTests {
         #expect(text.first?.hasPrefix("its lease begins at ") == true)
     }
 
-    @Test("a dead leader's lease is over with its command, but not for who was told of it")
+    @Test("a will ends a dead leader's lease, except for the time promised to a client")
     func will() throws {
         let (cluster, leader) = try settled()
         let (now, term) = (cluster.now, leader.node.durable.term)
@@ -155,7 +155,7 @@ struct LeaseCheckerTests {
     }
 }
 
-@Suite("What the simulator checks of beliefs")
+@Suite("The simulator's checks of accepted messages")
 struct BeliefCheckerTests {
     private let message = Message.appendEntries(
         AppendEntries(term: Term(1), leader: NodeID(2), previous: .zero, commit: .zero))
@@ -178,7 +178,7 @@ struct BeliefCheckerTests {
         ]
     }
 
-    @Test("only what a peer has said to it")
+    @Test("a peer may accept only messages that another peer really sent to it")
     func said() {
         var checker = BeliefChecker(settings(peers: 3, hasKeys: false))
         #expect(checker.note(steps(), of: 0, in: 0, from: flight(serial: 1)) == [])
@@ -197,7 +197,7 @@ struct BeliefCheckerTests {
                 == ["it believes peer 2, that has another configuration"])
     }
 
-    @Test("with keys, once, in the life that it was said to, and no earlier life after a later one")
+    @Test("with keys, a peer must not accept replays, or messages to or from a past incarnation")
     func signed() {
         var checker = BeliefChecker(settings(peers: 3, hasKeys: true))
         #expect(checker.note(steps(), of: 0, in: 0, from: flight(serial: 1)) == [])

@@ -15,7 +15,7 @@ private func node(term: UInt64) -> RaftNode {
         at: .zero, using: &chance)
 }
 
-@Suite("What the simulator checks of commands")
+@Suite("The simulator's command checks")
 struct CommandCheckerTests {
     @Test("a command is promised no more than the lease, and the token never goes down")
     func promises() throws {
@@ -38,7 +38,7 @@ struct CommandCheckerTests {
                 == ["its command gets term 2 after peer 1's got 2"])
     }
 
-    @Test("never two commands at once, and none outlives its lease")
+    @Test("two commands never run at once, and no command outlives its lease")
     func commands() {
         var checker = CommandChecker(peers: 2)
         func promise(_ order: GuardOrder, of peer: Int) {
@@ -64,7 +64,7 @@ struct CommandCheckerTests {
         #expect(checker.noteEnd(of: 1, at: instant(210)) == [], "it has ended before")
     }
 
-    @Test("after each command somebody cleans up before the next one of that peer starts")
+    @Test("a clean-up must run between two commands on the same peer")
     func cleanup() {
         var checker = CommandChecker(peers: 2, hasCleanup: true)
         func start() -> [String] {
@@ -100,12 +100,12 @@ struct CommandCheckerTests {
     }
 }
 
-@Suite("What the simulator checks of checks of health")
+@Suite("How the simulator verifies health checks")
 struct HealthCheckerTests {
     private let plan = CheckPlan(
         interval: .seconds(1), timeout: .seconds(1), failures: 2, grace: .zero)
 
-    /// A checker of a command that runs, with a check that runs.
+    /// A checker with a running command and a running health check.
     private func running() -> HealthChecker {
         var checker = HealthChecker(peers: 1, plan)
         let started = [GuardInput.spawned(.command, process: 1), .spawned(.check, process: 2)]
@@ -117,7 +117,7 @@ struct HealthCheckerTests {
     private let ended = GuardAction.report(
         .ended(Term(1), CommandEnd(.status(0), because: .check)))
 
-    @Test("a command ends for its check when that has failed so often in a row, and not before")
+    @Test("a command must be stopped after exactly the configured number of failures in a row")
     func failures() {
         var checker = running()
         let early = "its check ends a command that has not failed so often in a row"
@@ -132,7 +132,7 @@ struct HealthCheckerTests {
         #expect(checker.note(failure, [.terminateAll, ended], of: 0, at: instant(4)) == [])
     }
 
-    @Test("a check that takes too long is killed, unless its guard stands still")
+    @Test("a check that times out must be killed, unless its guard is suspended")
     func hanging() {
         var checker = running()
         let sound = checker
@@ -145,13 +145,13 @@ struct HealthCheckerTests {
     }
 }
 
-@Suite("What the simulator checks of the command for changes of leader")
+@Suite("The simulator's checks of the leader-change hook")
 struct HookCheckerTests {
     private func notice(_ term: UInt64) -> ChangeNotice {
         ChangeNotice(term: Term(term), leader: nil, address: nil, reason: "lostQuorum")
     }
 
-    /// Notes a step that may have a change of leader in this term, and may order a hook for one.
+    /// Records a step with an optional leader change in `term` and an optional hook run for `told`.
     private func note(
         _ checker: inout HookChecker, _ input: ServerInput = .tick, changeIn term: UInt64? = nil,
         telling told: UInt64? = nil, exitStatus: Int32? = nil
@@ -166,7 +166,7 @@ struct HookCheckerTests {
         return checker.note(input, steps.map { [$0] } ?? [], actions, node(term: term ?? 1), 0)
     }
 
-    @Test("of the changes during a hook the first and the newest are told, even after a slow write")
+    @Test("the first and last changes during a hook must be reported, even after a slow write")
     func order() {
         var checker = HookChecker(peers: 1, isOn: true)
         #expect(note(&checker, changeIn: 1, telling: 1) == [])
@@ -182,7 +182,7 @@ struct HookCheckerTests {
         #expect(note(&checker, .hookEnded, telling: 4) == [])
     }
 
-    @Test("one runs at a time, and not for ever")
+    @Test("only one hook may run at a time, and only for a limited time")
     func oneAtATime() {
         var checker = HookChecker(peers: 1, isOn: true)
         #expect(checker.noteRun(of: 0, at: .zero) == [])
@@ -190,7 +190,7 @@ struct HookCheckerTests {
         #expect(checker.noteEnd(of: 0, at: instant(10_201)) == ["its hook runs for 10201 ms"])
     }
 
-    @Test("a change is told at once, and before the peer ends")
+    @Test("a change must be reported at once, and before the peer exits")
     func untold() {
         var checker = HookChecker(peers: 1, isOn: true)
         #expect(

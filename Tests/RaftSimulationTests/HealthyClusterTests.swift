@@ -1,7 +1,7 @@
 import RaftSimulation
 import Testing
 
-@Suite("A cluster to which nothing happens")
+@Suite("A cluster without faults")
 struct HealthyClusterTests {
     @Test("elects one leader, which stays", arguments: [1, 2, 3, 4, 5, 7])
     func electsOnce(peers: Int) {

@@ -36,28 +36,28 @@ struct InvariantTests {
         return invariants.broken
     }
 
-    @Test("hold of a peer that has just started")
+    @Test("the invariants hold for a peer that has just started")
     func start() {
         #expect(broken(node(term: 5, vote: 1)) == [])
     }
 
-    @Test("notice a vote in a term that may have been forgotten")
+    @Test("a vote in a term that the peer might have forgotten is detected")
     func forgottenVote() {
         #expect(
             broken(node(term: 5, vote: 1, floor: 5))
                 == ["a vote is cast only where the peer has the right to vote"])
     }
 
-    @Test("notice a vote for a stranger")
+    @Test("a vote for a non-member is detected")
     func strangersVote() {
         #expect(
             broken(from: node(term: 5, vote: nil), to: node(term: 5, vote: 9))
                 == ["a vote is cast for a member (§5.2)"])
-        // It may have been a peer's that the configuration does not have any more.
+        // A restored vote can be for a peer that is no longer in the configuration.
         #expect(broken(node(term: 5, vote: 9)) == [])
     }
 
-    @Test("notice an entry from the future")
+    @Test("an entry from a future term is detected")
     func futureEntry() {
         let entry = LogEntry(term: Term(6), index: LogIndex(1), command: [])
         #expect(
@@ -65,27 +65,27 @@ struct InvariantTests {
                 == ["no entry is of a later term than its log's peer"])
     }
 
-    @Test("notice a term that goes down")
+    @Test("a decreasing term is detected")
     func lowerTerm() {
         let sentences = broken(from: node(term: 5, vote: nil), to: node(term: 4, vote: nil))
         #expect(sentences.contains("a term never goes down (§5.1)"))
     }
 
-    @Test("notice a second vote, and a vote that is taken back", arguments: [2, nil])
+    @Test("a changed or withdrawn vote is detected", arguments: [2, nil])
     func secondVote(vote: UInt64?) {
         #expect(
             broken(from: node(term: 5, vote: 1), to: node(term: 5, vote: vote))
                 == ["a vote is never changed within a term (§5.2)"])
     }
 
-    @Test("notice a term that nobody told")
+    @Test("a jump to a term that no message carried is detected")
     func leap() {
         #expect(
             broken(from: node(term: 5, vote: nil), to: node(term: 7, vote: nil))
                 == ["a peer enters the next term, or the term of a message (§5.1)"])
     }
 
-    @Test("notice a reply with another term than the sender's")
+    @Test("a reply that does not carry its sender's term is detected")
     func staleReply() {
         let reply = RequestVote.Reply(term: Term(4), isGranted: false)
         #expect(
@@ -93,7 +93,7 @@ struct InvariantTests {
                 == ["a reply carries the sender's term (§5.1)"])
     }
 
-    @Test("notice a vote that is granted and not cast")
+    @Test("a vote that is granted but not recorded is detected")
     func uncastVote() {
         let reply = RequestVote.Reply(term: Term(5), isGranted: true)
         #expect(
@@ -101,7 +101,7 @@ struct InvariantTests {
                 == ["a vote is granted only to its candidate (§5.2)"])
     }
 
-    @Test("notice a heartbeat of a peer that does not lead")
+    @Test("a heartbeat from a non-leader is detected")
     func usurper() {
         let request = AppendEntries(
             term: Term(5), leader: NodeID(0), previous: .zero, commit: .zero)

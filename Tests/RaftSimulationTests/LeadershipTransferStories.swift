@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Stories of leadership transfers")
 struct LeadershipTransferStories {
-    @Test("30: an order to take over that is lost is given again")
+    @Test("30: a lost order to take over is resent")
     func lostOrder() {
         var cluster = threePeers()
         cluster.next(.timeoutNow, from: 1, to: 2, .isLost)
@@ -24,7 +24,7 @@ struct LeadershipTransferStories {
                 """)
     }
 
-    @Test("30: an order that arrives terms later is not obeyed")
+    @Test("30: an order that arrives in a later term is ignored")
     func lateOrder() {
         var cluster = threePeers()
         cluster.next(.timeoutNow, from: 1, to: 2, .isLate(by: .seconds(4)))
@@ -82,7 +82,7 @@ struct LeadershipTransferStories {
                 """)
     }
 
-    @Test("a leader that forgot its heartbeats still sends ten a second (3 peers, seed 63688)")
+    @Test("a wiped leader keeps to ten heartbeats a second when re-elected (3 peers, seed 63688)")
     func forgottenHeartbeats() {
         var cluster = threePeers()
         cluster.run(for: .seconds(1))

@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Lessons")
 struct LessonTests {
-    @Test("everything that a lesson says happens in its run, and is so", arguments: Lesson.all)
+    @Test("every statement in a lesson matches what happens in its run", arguments: Lesson.all)
     func isTrue(_ lesson: Lesson) {
         #expect(lesson.gaps == [])
         #expect(lesson.runs.passages.count >= 5)

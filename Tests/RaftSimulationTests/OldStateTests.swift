@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftSimulation
 
-@Suite("Machines that come back as they were before")
+@Suite("Machines that come back with old state")
 struct OldStateTests {
     private func settled(
         _ peers: Int, seed: UInt64, isProbing: Bool = true, hasKeys: Bool = false
@@ -17,7 +17,9 @@ struct OldStateTests {
         return run
     }
 
-    @Test("a majority of the file of before the cluster grew elects nobody", arguments: [5, 6, 7])
+    @Test(
+        "a majority under the configuration from before the cluster grew elects no leader",
+        arguments: [5, 6, 7])
     func oldFiles(peers: Int) {
         for seed in UInt64(0)..<3 {
             var run = settled(peers, seed: seed)
@@ -27,7 +29,7 @@ struct OldStateTests {
         }
     }
 
-    @Test("if they had not saved whom they followed, they would hold an election")
+    @Test("without their saved membership, peers with the old configuration hold an election")
     func withoutMemory() {
         var run = settled(5, seed: 1)
         for index in run.cluster.peers.indices {
@@ -41,7 +43,7 @@ struct OldStateTests {
     }
 
     @Test(
-        "a disk that goes back to a snapshot is noticed, and its peer votes again",
+        "a disk that is rolled back to a snapshot is detected, and its peer votes again",
         arguments: [3, 5], [true, false])
     func rollback(peers: Int, isProbing: Bool) {
         for seed in UInt64(0)..<3 {
@@ -54,7 +56,7 @@ struct OldStateTests {
     }
 
     @Test(
-        "a disk that goes back is noticed if there are keys, though the first question goes unanswered",
+        "a rollback is detected with keys, even though the first probe goes unanswered",
         arguments: [true, false])
     func rollbackWithKeys(isProbing: Bool) {
         for seed in UInt64(0)..<4 {

@@ -5,22 +5,22 @@ import Testing
 
 @testable import RaftWire
 
-/// The tables of the page, against what a program may send to it.
+/// Compares the page's tables with the values that a program can send.
 ///
-/// What a table lacks is shown by its own name.
-@Suite("The page explains only what a program may say")
+/// The page shows a value that is missing from a table by its raw name.
+@Suite("The page explains only values that a program can send")
 struct PageTablesTests {
     private let script: Script
 
     init() throws { script = try Script("words.js") }
 
-    @Test("what a peer says of itself")
+    @Test("every observation on the page exists")
     func observations() {
         #expect(
             script.keys(of: "KINDS").isSubset(of: Observation.Kind.allCases.map(\.rawValue)))
     }
 
-    @Test("what makes a peer take a step, and what the world does")
+    @Test("every step cause and world event on the page exists")
     func causes() {
         let known = script.keys(of: "STEPS").union(script.keys(of: "WORLD_WORDS"))
         let onlyLive: Set = [
@@ -29,7 +29,7 @@ struct PageTablesTests {
         #expect(known.isSubset(of: onlyLive.union(Recording.Cause.Kind.allCases.map(\.rawValue))))
     }
 
-    @Test("reasons to refuse something, or to stop leading")
+    @Test("every refusal or step-down reason on the page exists")
     func reasons() {
         let reasons =
             VoteRefusal.Kind.allCases.map(\.rawValue) + StepDownReason.Kind.allCases.map(\.rawValue)
@@ -37,20 +37,20 @@ struct PageTablesTests {
         #expect(script.keys(of: "REASONS").isSubset(of: reasons))
     }
 
-    @Test("what the guard does with a command")
+    @Test("every command state on the page exists")
     func commands() {
         #expect(
             script.keys(of: "COMMAND_NEWS").isSubset(
                 of: CommandReport.State.allCases.map(\.rawValue)))
     }
 
-    @Test("reasons to hold an election")
+    @Test("every election cause on the page exists")
     func electionCauses() {
         #expect(
             script.keys(of: "CAUSES").isSubset(of: ElectionCause.allCases.map(\.rawValue)))
     }
 
-    @Test("every datagram between peers, and the news of a refused connection")
+    @Test("the page knows every peer datagram, and refused connections")
     func datagrams() throws {
         let peers = RPC.all.filter { $0.queryBytes == 0 }.map(\.name)
         #expect(try Script("recording.js").cases == Set(peers).union(["Challenge", "Put"]))
@@ -58,7 +58,7 @@ struct PageTablesTests {
     }
 
     @Test(
-        "each entry has a rule and a sentence about itself",
+        "each table entry has a rule and an explanation",
         arguments: [
             "KINDS", "STEPS", "WORLD_WORDS", "REASONS", "CAUSES", "DATAGRAMS", "COMMAND_NEWS",
         ])
@@ -73,8 +73,7 @@ struct PageTablesTests {
     }
 }
 
-/// A file of the page's source, as far as it consists of tables: `const NAME = {`, then a line for
-/// each entry.
+/// The tables in one of the page's source files: `const NAME = {`, then one line per entry.
 private struct Script {
     private let lines: [Substring]
 
@@ -93,7 +92,7 @@ private struct Script {
 
     func keys(of table: String) -> Set<String> { Set(entries(of: table).map(\.key)) }
 
-    /// What the one switch of the file knows by name.
+    /// The case labels of the file's only switch.
     var cases: Set<String> {
         Set(
             lines.compactMap { line in

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Stories of pre-votes, quorum checks and broken networks")
 struct PartitionStories {
-    @Test("21: a peer that missed some terms does not keep the others from electing")
+    @Test("21: a peer that missed some terms does not block an election")
     func missedTerms() {
         var cluster = threePeers()
         cluster.isolate(3)
@@ -143,7 +143,7 @@ struct PartitionStories {
     @Test("28: a leader that is known to be dead is replaced at once")
     func knownDeath() {
         var cluster = fivePeers()
-        // The leader has measured the round trips, and told them with its second heartbeat.
+        // The leader has measured the round trips and sent them in its second heartbeat.
         cluster.run(for: .milliseconds(150))
         cluster.kill(1)
         for peer in 2...5 { cluster.refuse(peer, at: 1) }

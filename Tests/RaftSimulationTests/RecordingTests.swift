@@ -8,12 +8,12 @@ struct RecordingTests {
         try #require(scenario.cluster.recording)
     }
 
-    @Test("a run that is not to be recorded has no recording")
+    @Test("a run has no recording by default")
     func noRecording() {
         #expect(Simulation(peers: 3, seed: 1, seconds: 1).run().recording == nil)
     }
 
-    @Test("a vote is tied to the request that asked for it, and that to the election")
+    @Test("a vote links to its request, and the request links to the election")
     func causes() throws {
         let recording = try recording(of: ScriptedCluster(timeouts: [300, 400, 500]))
         let voting = try #require(
@@ -37,7 +37,7 @@ struct RecordingTests {
                 == true)
     }
 
-    @Test("a datagram that a cut link loses is told from one that is lost by accident")
+    @Test("a loss on a cut link is distinguished from a random loss")
     func losses() throws {
         var scenario = ScriptedCluster(timeouts: [300, 400, 500])
         scenario.next(.heartbeat, from: 1, to: 2, .isLost)
@@ -52,7 +52,7 @@ struct RecordingTests {
         #expect(lost.dropFirst().allSatisfy { $0.receiver == 2 && $0.fate == .lost(isCut: true) })
     }
 
-    @Test("a crash is an event of its own, and the host says so to those who write to the dead")
+    @Test("a crash is recorded, and so is the host's refusal of later datagrams")
     func refusal() throws {
         var scenario = ScriptedCluster(timeouts: [300, 400, 500])
         scenario.kill(2)
@@ -65,7 +65,7 @@ struct RecordingTests {
         #expect(recording.events[reading].cause == .datagram(refusal))
     }
 
-    @Test("the peers of a seed count from 1, as in cluster.json")
+    @Test("simulated peers are numbered from 1, as in cluster.json")
     func names() throws {
         var simulation = Simulation(peers: 3, seed: 9, seconds: 1)
         simulation.settings.recordsDatagrams = true
@@ -75,7 +75,7 @@ struct RecordingTests {
         #expect(Set(names) == ["1", "2", "3"])
     }
 
-    @Test("a fault of a link tells the page the places of both peers, and the trace their ids")
+    @Test("a link fault names peers by index on the page and by id in the trace")
     func linkFaults() throws {
         var simulation = Simulation(peers: 3, seed: 1, seconds: 1)
         simulation.settings.pace = 8

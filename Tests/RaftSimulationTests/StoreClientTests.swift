@@ -18,7 +18,7 @@ struct StoreClientTests {
             key: key, change: .none, expected: nil, start: TrueTime(microseconds: start))
     }
 
-    @Test("whatever happens to the cluster, an order of all operations explains every answer")
+    @Test("client operations are linearizable under faults")
     func linearizable() {
         var simulation = Simulation(peers: 3, seed: 15, seconds: 10)
         simulation.settings.storeClients = 8
@@ -30,7 +30,7 @@ struct StoreClientTests {
         #expect(cluster.statistics[.fencedOperations] > 0)
     }
 
-    @Test("a read that misses a change is noticed, and the shortest part that shows it is told")
+    @Test("a stale read is detected and reported with a minimal history")
     func staleRead() {
         var checker = StoreChecker()
         let put = SimulatedClient.Operation(
@@ -51,7 +51,7 @@ struct StoreClientTests {
             ])
     }
 
-    @Test("one revision has one value")
+    @Test("two values for one revision are detected")
     func revision() {
         var checker = StoreChecker()
         _ = checker.note(.found(known(5, "7")), of: read(at: 1), at: TrueTime(microseconds: 2))
@@ -60,7 +60,7 @@ struct StoreClientTests {
                 == ["revision 5 is that of two values"])
     }
 
-    @Test("a change that takes effect behind an entry of a later term is noticed")
+    @Test("a change that takes effect in a later term is detected")
     func fencing() throws {
         var checker = StoreChecker()
         var store = Store()

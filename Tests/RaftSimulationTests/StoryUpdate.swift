@@ -1,21 +1,21 @@
 import POSIX
 import Synchronization
 
-/// Writes what a story tells today into the test that expects something else.
+/// Rewrites a test's expected story to match the actual story.
 ///
-/// Only when that is asked for:
+/// Runs only on request:
 ///
 ///     RAFT_UPDATE_STORIES=1 swift test --filter RaftSimulationTests
 ///
-/// What has changed is then reviewed as a difference of the sources.
+/// Review the changes in the diff.
 enum StoryUpdate {
-    /// Stories run at the same time and may stand in one file.
+    /// Stories run in parallel and can share a file.
     private static let lock = Mutex(())
 
-    /// Whether the expected stories are to be written anew.
+    /// Whether to rewrite the expected stories.
     static var isWanted: Bool { Environment.inherited["RAFT_UPDATE_STORIES"] == "1" }
 
-    /// Puts a story in the place of the one that a source file expects.
+    /// Replaces the expected story in a source file.
     static func write(_ story: String, insteadOf expected: String, in path: String) throws {
         try lock.withLock { _ in
             let source = String(decoding: try WholeFile.read(path, atMost: 1 << 20), as: UTF8.self)
@@ -24,8 +24,9 @@ enum StoryUpdate {
         }
     }
 
-    /// A source in which the lines of one story are those of another, as deeply indented; none if
-    /// they are not there between two lines of three quotation marks.
+    /// Replaces `expected` with `story`, keeping the indentation.
+    ///
+    /// Returns `nil` if no multiline string literal matches.
     static func replacing(_ expected: String, by story: String, in source: String) -> String? {
         let lines = source.split(separator: "\n", omittingEmptySubsequences: false)
         for start in lines.indices where lines[start].hasSuffix("\"\"\"") {
@@ -43,13 +44,13 @@ enum StoryUpdate {
         return nil
     }
 
-    /// What a literal of these lines says: a line that ends in a backslash goes on in the next.
+    /// The value of a literal with these lines, in which a trailing backslash joins two lines.
     private static func unfolded(_ lines: ArraySlice<Substring>, _ indent: Int) -> String {
         lines.map { $0.dropFirst(indent) }.joined(separator: "\n")
             .replacing("\\\n", with: "")
     }
 
-    /// One line of a story as it stands in a source, no longer than a line may be.
+    /// Wraps one line of a story to the source's line limit.
     private static func folded(_ line: Substring, _ indent: Substring) -> [Substring] {
         guard !line.isEmpty else { return [line] }
         var rest = line

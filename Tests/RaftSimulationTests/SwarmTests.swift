@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftSimulation
 
-@Suite("A cluster to which everything happens")
+@Suite("A cluster under every kind of fault")
 struct SwarmTests {
     @Test("keeps every promise, and recovers when it is healed", arguments: [3, 5])
     func keepsPromises(peers: Int) {
@@ -34,14 +34,14 @@ struct SwarmTests {
         #expect(printed.contains(here))
     }
 
-    @Test("has another history under another seed")
+    @Test("has a different history under a different seed")
     func otherSeedOtherHistory() {
         let one = Simulation(peers: 5, seed: 7, seconds: 1).run()
         let two = Simulation(peers: 5, seed: 8, seconds: 1).run()
         #expect(one.trace.text() != two.trace.text())
     }
 
-    @Test("draws another mix of faults for every seed, and each kind sooner or later")
+    @Test("draws a different mix of faults for every seed, and eventually every kind")
     func mixes() {
         let mixes = Set((UInt64(0)..<100).map { Settings.swarm(peers: 3, seed: $0).mix })
         #expect(mixes.count == 100)
@@ -50,7 +50,7 @@ struct SwarmTests {
         }
     }
 
-    @Test("what clients propose is committed, and nothing is lost")
+    @Test("clients' proposals are committed, and nothing is lost")
     func commits() {
         var settings = Settings(peers: 5, seed: 1)
         settings.proposalsPerSecond = 50
@@ -60,7 +60,7 @@ struct SwarmTests {
         #expect(run.cluster.checker.committedEntries > 700)
     }
 
-    @Test("a process whose disk fails ends its command in time, though its guard stands still")
+    @Test("a process whose disk fails stops its command in time, even if its guard is suspended")
     func failedDiskBesideStoppedGuard() throws {
         for seed in UInt64(0)..<10 {
             var settings = Settings(peers: 3, seed: seed)

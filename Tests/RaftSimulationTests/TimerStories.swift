@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Stories of timers")
 struct TimerStories {
-    @Test("12: a peer with an old log that campaigns all the time keeps nobody from winning")
+    @Test("12: a peer with a stale log that keeps campaigning does not block an election")
     func staleCandidate() {
         var cluster = ScriptedCluster(timeouts: [300, 600, 200], isProbing: false)
         cluster.isolate(3)
@@ -70,7 +70,7 @@ struct TimerStories {
         #expect(cluster.node(1).durable.term == Term(1))
     }
 
-    @Test("17: a peer that was stopped reads what has come in before it looks at the time")
+    @Test("17: a resumed peer reads its queued datagrams before it checks its timers")
     func fullInbox() {
         var cluster = threePeers()
         cluster.stop(3, for: .milliseconds(1_500))
@@ -83,7 +83,7 @@ struct TimerStories {
                 """)
     }
 
-    @Test("19: a leader whose disk hangs leads on, and commits what the others have on theirs")
+    @Test("19: a leader whose disk hangs keeps leading and commits what its followers have saved")
     func slowDisk() {
         var cluster = threePeers()
         cluster.stallDisk(of: 1, for: .seconds(10))
@@ -93,7 +93,7 @@ struct TimerStories {
         #expect(cluster.node(1).commitIndex == LogIndex(1))
     }
 
-    @Test("20: with one peer silent, an election takes no longer than without")
+    @Test("20: a silent peer does not delay an election")
     func silentPeer() {
         var cluster = fivePeers()
         cluster.powerOff(5)

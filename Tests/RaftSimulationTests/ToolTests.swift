@@ -2,9 +2,9 @@ import Raft
 import RaftSimulation
 import Testing
 
-@Suite("What helps to understand a run")
+@Suite("Tools for analyzing a run")
 struct ToolTests {
-    @Test("a statistics survives the way from one process to another")
+    @Test("statistics round-trip through their one-line format")
     func tallyLine() {
         let statistics = Simulation(peers: 3, seed: 5, seconds: 2).run().statistics
         let copy = RunStatistics(line: statistics.line)
@@ -31,7 +31,7 @@ struct ToolTests {
         #expect(simulation.shrunk() == simulation)
     }
 
-    @Test("a run that breaks a promise is shrunk to what it takes")
+    @Test("a failing run is shrunk to a minimal case")
     func shrinks() {
         var hasty = Simulation(peers: 3, seed: 1, seconds: 8)
         hasty.settings.timing = Timing(heartbeatInterval: .milliseconds(50))
@@ -44,9 +44,9 @@ struct ToolTests {
         #expect(shrunk.faultyMilliseconds < 1_000)
     }
 
-    @Test("what a run needs to break its promise is kept")
+    @Test("shrinking keeps the faults that the failure needs")
     func shrinksNoFurther() {
-        // Without the priorities, which let nobody lead, all would be well.
+        // The run fails only because the priorities let no peer lead.
         var leaderless = Simulation(peers: 3, seed: 1, seconds: 1)
         leaderless.settings = Settings(peers: 3, seed: 1)
         leaderless.settings.priorities = [0, 0, 0]
@@ -56,7 +56,7 @@ struct ToolTests {
         #expect(!shrunk.run().violations.isEmpty)
     }
 
-    @Test("a kind of fault that is asked for strikes in every run, and finds what it needs")
+    @Test("a required kind of fault occurs in every run and enables its prerequisites")
     func requiredFaults() {
         for seed in UInt64(0)..<2 {
             var simulation = Simulation(peers: 3, seed: seed, seconds: 4)
@@ -68,14 +68,14 @@ struct ToolTests {
         }
     }
 
-    @Test("a clock is never further from true time than its drift")
+    @Test("a clock deviates from true time by its drift")
     func clock() {
         let clock = SimulatedClock(reading: 5, partsPerMillion: 4_000)
         #expect(clock.instant(at: TrueTime(microseconds: 0)).microseconds == 5)
         #expect(clock.instant(at: TrueTime(microseconds: 1_000_000)).microseconds == 1_004_005)
     }
 
-    @Test("a story that has changed is written in the place of the one that was expected")
+    @Test("a story update replaces the expected story in the source")
     func storyUpdate() {
         let source = #"""
                 expect(&cluster, tells: """

@@ -1,7 +1,7 @@
 import RaftSimulation
 import Testing
 
-@Suite("Trials measure how long nobody leads")
+@Suite("Trials measure the time without a leader")
 struct TrialTests {
     private func study(_ trial: Trial, peers: Int, seeds: Range<UInt64> = 0..<20) -> TrialStudy {
         var study = TrialStudy(trial, peers: peers, roundTrip: 1_000)
@@ -9,7 +9,7 @@ struct TrialTests {
         return study
     }
 
-    @Test("a dead leader of neighbours is replaced by one election", arguments: [3, 4, 5])
+    @Test("at low latency, a dead leader is replaced in one election", arguments: [3, 4, 5])
     func kill(peers: Int) {
         let study = study(.kill, peers: peers)
         #expect(study.elections == Array(repeating: 1, count: 20))
@@ -17,7 +17,7 @@ struct TrialTests {
     }
 
     @Test(
-        "disks that take long to save a vote split none", arguments: [3, 7], [12_800, 25_600])
+        "slow disks do not cause split votes", arguments: [3, 7], [12_800, 25_600])
     func slowDisks(peers: Int, flush: Int64) {
         var study = TrialStudy(.kill, peers: peers, roundTrip: 200, flush: flush)
         for seed in UInt64(0)..<5 { study.run(seed: seed) }
@@ -25,7 +25,7 @@ struct TrialTests {
     }
 
     @Test(
-        "disks that take seconds to save a vote cost that time, and no more",
+        "disks that take seconds to save a vote delay a failover by at most two flushes",
         arguments: [3, 5], [0.3, 1, 2])
     func verySlowDisks(peers: Int, seconds: Double) {
         let flush = Int64(seconds * 1_000_000)
@@ -35,21 +35,21 @@ struct TrialTests {
         #expect(study.quantile(1) < 2 * flush + 500_000)
     }
 
-    @Test("a leadership transfer between neighbours takes a few round trips")
+    @Test("at low latency, a leadership transfer takes a few round trips")
     func transfer() {
         let study = study(.transfer, peers: 3)
         #expect(study.elections == Array(repeating: 1, count: 20))
         #expect(study.quantile(1) < 5_000)
     }
 
-    @Test("a leader that hears nobody hands over when its lease is over", arguments: [3, 4, 5])
+    @Test("a deaf leader hands over when its lease expires", arguments: [3, 4, 5])
     func deafLeader(peers: Int) {
         let study = study(.deafLeader, peers: peers)
         #expect(study.elections == Array(repeating: 1, count: 20))
         #expect(study.quantile(1) < 400_000)
     }
 
-    @Test("the quantiles of a study are those of its vacancies")
+    @Test("a study's quantiles are computed from its leaderless periods")
     func quantiles() {
         let study = study(.silence, peers: 3)
         #expect(study.failures == 0)

@@ -25,7 +25,7 @@ struct VoteStories {
                 """)
     }
 
-    @Test("2: a voter that dies right after its vote has left remembers it")
+    @Test("2: a voter that crashes after sending its vote remembers the vote")
     func voteOutlivesCrash() {
         var cluster = threePeers()
         cluster.kill(2)
@@ -130,7 +130,7 @@ struct VoteStories {
                 """)
     }
 
-    @Test("8: one of five is no majority, however few it can reach")
+    @Test("8: one of five peers is not a majority, even if it can reach no other")
     func loneliness() {
         var cluster = fivePeers()
         for peer in 2...4 { cluster.kill(peer) }
@@ -147,7 +147,7 @@ struct VoteStories {
                 """)
     }
 
-    @Test("9: a peer with a new disk votes for nobody until all others have told their terms")
+    @Test("9: a peer with a new disk does not vote until all others have reported their terms")
     func newDisk() {
         var cluster = threePeers()
         cluster.isolate(2)
@@ -171,7 +171,7 @@ struct VoteStories {
                 """)
     }
 
-    @Test("22: to be asked for a pre-vote changes no term, no vote and no leader")
+    @Test("22: a pre-vote request does not change the receiver's term, vote or leader")
     func preVoteChangesNothing() {
         var cluster = threePeers()
         cluster.isolate(3)

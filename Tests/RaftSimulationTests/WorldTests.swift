@@ -3,7 +3,7 @@ import Raft
 import RaftWire
 import Testing
 
-/// A network on which only this goes wrong, as badly as it can.
+/// A network with only this kind of fault, at maximum strength.
 private func network(_ kind: FaultKind? = nil, severed: Int = 0) -> SimulatedNetwork {
     var settings = Settings(peers: 5, seed: 1)
     settings.latency = 100...200
@@ -13,7 +13,7 @@ private func network(_ kind: FaultKind? = nil, severed: Int = 0) -> SimulatedNet
 }
 
 extension SimulatedNetwork {
-    /// When the first of many datagrams arrive that peer 0 sends peer 1 at one moment.
+    /// The arrival times of `count` datagrams that peer 0 sends to peer 1 at the same instant.
     fileprivate mutating func arrivals(
         of count: Int = 3_000, isReply: Bool = false, at now: TrueTime = .zero
     ) -> [[TrueTime]] {
@@ -28,14 +28,14 @@ extension SimulatedNetwork {
 struct NetworkTests {
     private let latency = TrueTime(microseconds: 100)...TrueTime(microseconds: 200)
 
-    @Test("where nothing is wrong all arrives, once, and takes its time")
+    @Test("without faults, every datagram arrives once, within the latency range")
     func sound() {
         var network = network()
         let arrivals = network.arrivals()
         #expect(arrivals.allSatisfy { $0.count == 1 && latency.contains($0[0]) })
     }
 
-    @Test("a third is lost at the greatest strength, until it is healed")
+    @Test("at maximum strength, a third of the datagrams are lost until the network is healed")
     func loss() {
         var network = network(.loss)
         let lost = network.arrivals().count(where: \.isEmpty)
@@ -46,7 +46,7 @@ struct NetworkTests {
     }
 
     @Test(
-        "a third is late, or comes twice, and the rest is as ever",
+        "a third of the datagrams are delayed or duplicated, and the rest are unaffected",
         arguments: [FaultKind.delay, .reordering, .duplication])
     func late(kind: FaultKind) {
         var network = network(kind)
@@ -59,7 +59,7 @@ struct NetworkTests {
         #expect(arrivals.allSatisfy { $0.count == 1 } == (kind != .duplication))
     }
 
-    @Test("only answers about votes stay around")
+    @Test("the stale-reply fault duplicates only replies")
     func staleReply() {
         var network = network(.staleReply)
         let once = network.arrivals()
@@ -69,7 +69,7 @@ struct NetworkTests {
     }
 
     @Test(
-        "a link that is cut loses all, one that is clogged keeps it back, and one that flaps both")
+        "a cut link drops datagrams, a clogged link delays them, and a flapping link alternates")
     func links() {
         let (down, end) = (TrueTime(microseconds: 1_500), TrueTime(microseconds: 5_000))
         var cut = network(), clogged = network(), flapping = network()
@@ -99,7 +99,7 @@ struct NetworkTests {
         #expect(healed.allSatisfy { latency.contains($0[0]) })
     }
 
-    @Test("severed links stay severed, but none within a majority")
+    @Test("severed links survive healing, but a majority stays fully connected")
     func severed() {
         var network = network(severed: 100)
         network.heal()
@@ -118,7 +118,7 @@ struct NetworkTests {
 
 @Suite("The simulated machines")
 struct MachineTests {
-    @Test("of a write that a crash interrupts nothing, the state or everything is there")
+    @Test("an interrupted write leaves nothing, only the state, or everything")
     func tornWrite() {
         let state = DurableState(term: Term(1), vote: nil, votingRights: .unlimited)
         let entry = LogEntry(term: Term(1), index: LogIndex(1), command: [1])
@@ -134,7 +134,7 @@ struct MachineTests {
         #expect(disks[2].state == state && disks[2].log == Log([entry]))
     }
 
-    @Test("a reply may leave when all that it rests on is on the disk, a request at any time")
+    @Test("a reply may be sent only once its state is on disk, but a vote request at any time")
     func saved() {
         var cluster = SimulatedCluster(3, seed: 1)
         cluster.settle()
@@ -151,7 +151,7 @@ struct MachineTests {
         #expect(after == [false, true, false])
     }
 
-    @Test("a clock that changes its rate goes on from what it shows, and is read backwards as well")
+    @Test("a clock stays continuous when its rate changes, and readings map back to true time")
     func drift() {
         var clock = SimulatedClock(reading: 1_000, partsPerMillion: 4_000)
         clock.drift(to: -4_000, at: TrueTime(microseconds: 1_000_000))
@@ -166,7 +166,7 @@ struct MachineTests {
         }
     }
 
-    @Test("what is planned happens in its order, and of the same moment what was planned first")
+    @Test("events run in time order, and ties run in the order they were scheduled")
     func queue() {
         var queue = EventQueue<Int>()
         var chance = SeededGenerator(seed: 3)
@@ -182,7 +182,7 @@ struct MachineTests {
 
 @Suite("The simulated processes")
 struct ProcessTests {
-    @Test("a host refuses datagrams for a process that died, and none when it has no power")
+    @Test("a host refuses datagrams for a dead process, but not when it is powered off")
     func refusals() {
         for isHostUp in [true, false] {
             var cluster = SimulatedCluster(3, seed: 1)
@@ -194,7 +194,7 @@ struct ProcessTests {
         }
     }
 
-    @Test("what a process had not flushed when it died is there or not, as chance has it")
+    @Test("a dead process's unflushed data survives at random")
     func death() {
         let terms = (UInt64(0)..<20).map { seed in
             var story = ScriptedCluster(timeouts: [300, 400, 500], isNew: true, seed: seed)
@@ -206,7 +206,7 @@ struct ProcessTests {
         #expect(Set(terms).count > 1, "\(terms)")
     }
 
-    @Test("a peer that may lead again stands for election before its disk has saved that")
+    @Test("an undrained peer campaigns before the undrain is on disk")
     func undrained() {
         var settings = Settings(peers: 1, seed: 1)
         settings.hasStateMachine = false
@@ -224,7 +224,7 @@ struct ProcessTests {
         #expect(cluster.violations == [])
     }
 
-    @Test("a cluster that is healed and elects nobody has broken a promise")
+    @Test("a healed cluster that elects no leader violates liveness")
     func nobody() {
         var settings = Settings(peers: 3, seed: 1)
         settings.mix[.priority] = 1
