@@ -6,14 +6,14 @@ import Testing
 
 @Suite("A crash at any instant")
 struct CrashTests {
-    /// The calls of a life without a fault.
+    /// The calls of a run without faults.
     private static let calls: [String] = {
         let disk = SimulatedDisk()
         _ = disk.run(script)
         return disk.calls
     }()
 
-    /// The numbers of the calls that change something; a crash between others is no other crash.
+    /// The indexes of the mutating calls; crashing at any other call adds no new case.
     private static func changes(among calls: [String]) -> [Int] {
         calls.indices.filter { call in
             !["read", "open", "flock"].contains { calls[call].hasPrefix($0) }
@@ -25,7 +25,7 @@ struct CrashTests {
         [.stop, .stopHalfway, .fail(call % 2 == 0 ? .inputOutput : .noSpace)]
     }
 
-    @Test("after a power cut, what is read back was promised, or was being saved")
+    @Test("after a power cut, the recovered state is the last one saved or the one being saved")
     func powerCut() throws {
         var generator = SplitMix64(seed: 1)
         var cuts = 0
@@ -55,7 +55,7 @@ struct CrashTests {
         }
     }
 
-    /// Starts and goes on, once without a fault, and then once for each call, with a fault there.
+    /// Restarts and saves again: once without a fault, then once with a fault at each call.
     private func crashAgain(
         _ first: Outcome, _ image: DiskImage, _ generator: inout SplitMix64
     ) throws {
@@ -74,7 +74,7 @@ struct CrashTests {
         }
     }
 
-    /// What may be on the disk after the power failed, all of it if it is little, else a sample.
+    /// The possible disk images after a power cut: all of them, or a sample of `limit`.
     private func powerCuts(
         of image: DiskImage, limit: Int, _ generator: inout SplitMix64
     ) -> [DiskImage] {
@@ -88,7 +88,7 @@ struct CrashTests {
         return images
     }
 
-    /// Reads back, and then once more after the power failed right away and took all it could.
+    /// Reads the state back, and again after a second power cut that loses all unflushed data.
     private func expectLegal(
         _ outcome: Outcome, on image: DiskImage, _ comment: Comment
     ) throws {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftStorage
 
-@Suite("Damage of the state")
+@Suite("Damage to the state file")
 struct DamageTests {
     /// A disk after the whole script.
     private static let disk: DiskImage = {
@@ -32,7 +32,7 @@ struct DamageTests {
         }
     }
 
-    @Test("the bytes between the copies mean nothing")
+    @Test("the padding between the copies is ignored")
     func flippedPadding() throws {
         var bytes = Self.stateBytes
         let newest = try Self.state.recover(bytes, of: "state").newest
@@ -57,7 +57,7 @@ struct DamageTests {
         }
     }
 
-    @Test("a state of any other size is refused, as it had this one before the first promise")
+    @Test("a state file of the wrong size is refused")
     func prefixesOfState() {
         for size in 0..<StateImage.size {
             #expect(throws: StorageError.damaged(file: "state", offset: 0, .size(size))) {
@@ -69,7 +69,7 @@ struct DamageTests {
         }
     }
 
-    @Test("a number after which there is no next one is damage, though its checksum is right")
+    @Test("the maximum sequence number counts as damage, even with a valid checksum")
     func lastNumber() {
         let record = StateRecord(sequence: .max, state: .empty, logEnd: FileHeader.size)
         let slots = Self.state.blank.prefix(StateImage.slotSize) + Self.state.slot(with: record)
@@ -78,7 +78,7 @@ struct DamageTests {
         }
     }
 
-    @Test("whatever bytes there are, they are read or refused", arguments: UInt64(0)..<20)
+    @Test("recovery never traps on randomly corrupted bytes", arguments: UInt64(0)..<20)
     func anyBytes(seed: UInt64) {
         var generator = SplitMix64(seed: seed)
         for _ in 0..<20 {

@@ -18,7 +18,7 @@ struct DirectoryTests {
         return try DataDirectory.open(path, of: owner, in: files).repairs
     }
 
-    @Test("a peer that was drained stays so until it is told otherwise, whatever it votes")
+    @Test("the drained flag survives votes and restarts until it is cleared")
     func drained() throws {
         let files = SimulatedFiles(disk: SimulatedDisk())
         /// Opens the directory, saves something, and says whether the peer is drained.
@@ -44,14 +44,14 @@ struct DirectoryTests {
         #expect(try life() == [false, false])
     }
 
-    @Test("a new directory is told of once")
+    @Test("creating a directory is reported once")
     func made() throws {
         #expect(try open(DiskImage()) == [.made(directory: path)])
         #expect(try open(disk([])) == [])
     }
 
     @Test(
-        "once made it outlives a power cut, wherever it is",
+        "a new directory survives a power cut, whatever its path",
         arguments: ["/var/raft-data/demo/0", "raft-data/demo/0", "./raft-data", "raft-data"])
     func durable(path: String) throws {
         let disk = SimulatedDisk()
@@ -85,7 +85,7 @@ struct DirectoryTests {
     }
 
     @Test(
-        "a newer version is refused by name",
+        "a file of a newer version is refused, and the error names the version",
         arguments: [("identity", UInt32(2)), ("state", 2), ("log", 3)])
     func newer(name: String, version: UInt32) throws {
         var image = disk()
@@ -100,7 +100,9 @@ struct DirectoryTests {
         #expect(refusal.exitStatus == .badConfiguration)
     }
 
-    @Test("a file that is gone is damage, not emptiness", arguments: ["identity", "state", "log"])
+    @Test(
+        "a missing file counts as damage, not as an empty directory",
+        arguments: ["identity", "state", "log"])
     func missing(name: String) {
         var image = disk()
         image.remove(name, from: path)
@@ -109,7 +111,7 @@ struct DirectoryTests {
         #expect(refusal.exitStatus == .badConfiguration)
     }
 
-    @Test("a state of zeros is damage, not emptiness")
+    @Test("a zeroed state file counts as damage, not as empty state")
     func zeroedState() {
         var image = disk()
         image.replace("\(path)/state", with: [UInt8](repeating: 0, count: StateImage.size))
@@ -136,7 +138,7 @@ struct DirectoryTests {
         }
     }
 
-    @Test("a damaged copy and a torn tail are put right, and told")
+    @Test("a damaged copy and a torn tail are repaired and reported")
     func repairs() throws {
         var image = disk(Array(script.prefix(2)))
         var state = try #require(image.contents(of: "\(path)/state"))
@@ -165,7 +167,7 @@ struct DirectoryTests {
         #expect(state == vote[1].state)
     }
 
-    @Test("a vote promises the log that was saved before it: one that ends earlier is refused")
+    @Test("a log that is shorter than it was at the last vote is refused")
     func promisedLog() throws {
         let entries = [save(entries: [1, 1], from: 1), save(entries: [1], from: 3)]
         var image = disk(entries + [save(.unlimited, term: 1, vote: 0)])

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftStorage
 
-@Suite("Looking at a data directory without taking it")
+@Suite("Examining a data directory without taking ownership")
 struct ExaminationTests {
     private func files(_ script: [DurableChange] = script) -> SimulatedFiles {
         let disk = SimulatedDisk()
@@ -18,7 +18,7 @@ struct ExaminationTests {
         try DataDirectory.examine(path, of: owner, in: files)
     }
 
-    /// What it says of a directory that somebody has changed.
+    /// Examines the directory after `change` has modified it.
     private func examine(
         _ change: (inout DiskImage) -> Void
     ) throws(StorageError) -> Occupancy {
@@ -27,7 +27,7 @@ struct ExaminationTests {
         return try examine(SimulatedFiles(disk: SimulatedDisk(image)))
     }
 
-    @Test("its own, while a peer runs on it and after; nothing is written")
+    @Test("a peer's own directory is reported as idle or in use, and nothing is written")
     func own() throws {
         let files = files()
         #expect(try examine(files) == .idle)
@@ -41,7 +41,7 @@ struct ExaminationTests {
         #expect(try examine(files) == .idle)
     }
 
-    @Test("one that is empty is a new peer's")
+    @Test("an empty directory is reported as blank")
     func blank() throws {
         let files = SimulatedFiles(disk: SimulatedDisk())
         try Path(path).make(in: files)
@@ -49,7 +49,7 @@ struct ExaminationTests {
     }
 
     @Test(
-        "another peer's and another cluster's are refused, also while they are in use",
+        "another peer's or cluster's directory is refused, even while it is in use",
         arguments: [
             Owner(cluster: "demo", id: NodeID(1)), Owner(cluster: "other", id: NodeID(0)),
         ])
@@ -63,14 +63,14 @@ struct ExaminationTests {
         _ = consume holder
     }
 
-    @Test("what opening it would refuse, this refuses", arguments: ["identity", "state", "log"])
+    @Test("a directory with a missing file is refused", arguments: ["identity", "state", "log"])
     func missing(name: String) {
         #expect(throws: StorageError.damaged(file: "\(path)/\(name)", offset: 0, .missing)) {
             try examine { $0.remove(name, from: path) }
         }
     }
 
-    @Test("a state of zeros is damage here, too")
+    @Test("a zeroed state file is reported as damage")
     func damaged() {
         #expect(throws: StorageError.damaged(file: "\(path)/state", offset: 0, .record)) {
             try examine {

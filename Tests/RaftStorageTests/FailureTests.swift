@@ -7,7 +7,7 @@ import Testing
 @Suite("A disk that fails")
 struct FailureTests {
     @Test(
-        "whatever call fails, it is told in one line with exit status 74",
+        "any failed call is reported in one line, with exit status 74",
         arguments: [
             ErrorNumber.inputOutput, .noSpace, .readOnlyFileSystem,
         ])
@@ -30,7 +30,7 @@ struct FailureTests {
         }
     }
 
-    @Test("after a failure nothing is saved any more, and no call is made")
+    @Test("after a failure, later saves fail without touching the disk")
     func final() throws {
         let made = SimulatedDisk()
         _ = try made.readBack()
@@ -46,7 +46,7 @@ struct FailureTests {
         #expect(storage.state == .empty)
     }
 
-    @Test("a full disk that has room again goes on where it was")
+    @Test("after a full disk has space again, a restart resumes where it left off")
     func roomAgain() throws {
         let whole = SimulatedDisk()
         let promised = whole.run(script).promised
@@ -60,7 +60,7 @@ struct FailureTests {
         }
     }
 
-    @Test("when the log finds no room, the votes go on, and nothing is missing when there is some")
+    @Test("votes are still saved when the log runs out of space, and a retry loses nothing")
     func roomMeanwhile() throws {
         let whole = SimulatedDisk()
         let promised = whole.run(script).promised
@@ -95,7 +95,7 @@ struct FailureTests {
         #expect(count >= 8)
     }
 
-    /// Whether this step of the script was over before the fault.
+    /// Whether this step of the script completed before the fault.
     private func promisedBefore(_ outcome: Outcome, _ step: DurableChange) -> Bool {
         var memory = Memory()
         for earlier in script {

@@ -16,7 +16,7 @@ struct FormatTests {
         #expect(Checksum.of([]) == 0)
     }
 
-    @Test("the file header")
+    @Test("the file header has the documented layout")
     func header() {
         let bytes = FileHeader(kind: .identity, owner: owner).encoded
         #expect(bytes.count == 96)
@@ -27,7 +27,7 @@ struct FormatTests {
         #expect(bytes[92...].number(at: 0) == Checksum.of(bytes[..<92]))
     }
 
-    @Test("the record of the state")
+    @Test("a state record has the documented layout")
     func state() {
         let state = DurableState(
             term: Term(3), vote: NodeID(4),
@@ -43,7 +43,7 @@ struct FormatTests {
         #expect(StateRecord(copy: bytes[...])?.state == state)
     }
 
-    @Test("that a peer is drained is one bit, which earlier versions left zero")
+    @Test("the drained flag is one bit, and zero means not drained")
     func drained() {
         for isDrained in [false, true] {
             let bytes = StateRecord(
@@ -55,7 +55,7 @@ struct FormatTests {
         }
     }
 
-    @Test("nobody's vote is not the vote for peer 0")
+    @Test("no vote is encoded differently from a vote for peer 0")
     func nobody() {
         for vote in [nil, NodeID(0)] {
             let state = DurableState(term: Term(1), vote: vote, votingRights: nil)
@@ -65,7 +65,7 @@ struct FormatTests {
         }
     }
 
-    @Test("the record of the log")
+    @Test("a log record has the documented layout")
     func log() {
         let entry = LogEntry(term: Term(9), index: LogIndex(3), command: [0xAA, 0xBB])
         let change = LogChange(start: LogIndex(3), entries: [entry])
@@ -79,7 +79,7 @@ struct FormatTests {
             Array(bytes[32...]) == [9, 0, 0, 0, 0, 0, 0, 0] + [2, 0, 0, 0] + [0xAA, 0xBB])
     }
 
-    @Test("the snapshot in the log")
+    @Test("a snapshot in the log has the documented layout")
     func snapshot() {
         let last = LogPosition(term: Term(9), index: LogIndex(3))
         let (bytes, layout) = LogLayout.encode(

@@ -4,7 +4,7 @@ import Raft
 import RaftStorage
 import Testing
 
-/// A file system in memory, of a few pages, that is gone with this value.
+/// A tmpfs of a few pages that is unmounted on deinit.
 final class SmallDisk {
     let path = FileManager.default.temporaryDirectory
         .appending(path: "raft-small-disk-\(UInt64.random(in: 0...UInt64.max))").path
@@ -46,7 +46,7 @@ struct FullDiskTests {
         return refusal.number == .noSpace
     }
 
-    @Test("a first start without room fails, and the next one with room does not", arguments: 1...3)
+    @Test("a first start fails on a full disk and succeeds once there is space", arguments: 1...3)
     func firstStart(pages: Int) throws {
         let disk = try SmallDisk(bytes: pages * 4096)
         #expect {
@@ -56,7 +56,7 @@ struct FullDiskTests {
         #expect(try openStorage(disk.path).state == .empty)
     }
 
-    @Test("a full disk does not fail a vote")
+    @Test("a vote can be saved on a full disk")
     func votes() throws {
         let disk = try SmallDisk(bytes: 4 * 4096)
         var storage = try openStorage(disk.path)
@@ -64,7 +64,7 @@ struct FullDiskTests {
         #expect(storage.state.vote == NodeID(100))
     }
 
-    @Test("entries that find no room are not there after the next start, and it goes on from there")
+    @Test("entries that do not fit are absent after a restart and can be saved later")
     func entries() throws {
         let disk = try SmallDisk(bytes: 7 * 4096)
         let path = disk.path
@@ -88,7 +88,7 @@ struct FullDiskTests {
         #expect(try openStorage(path).log.last.index == LogIndex(2))
     }
 
-    @Test("a disk that may only be read is told, and is no damage")
+    @Test("a read-only disk is reported as a failure, not as damage")
     func readOnly() throws {
         let disk = try SmallDisk(bytes: 8 * 4096)
         let path = disk.path

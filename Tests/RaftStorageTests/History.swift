@@ -6,13 +6,13 @@ import Raft
 let owner = Owner(cluster: "demo", id: NodeID(0))
 let path = "/var/raft-data/demo/0"
 
-/// What a peer must not forget.
+/// A peer's durable state.
 struct Memory: Hashable {
     var state = DurableState.empty
     var snapshot: Snapshot?
     var log = Log()
 
-    /// What it is after this was saved, and on the way there: the state comes before the log.
+    /// The intermediate and final results of a save, which writes the state before the log.
     func steps(of durableChange: DurableChange) -> [Memory] {
         var between = self
         if let state = durableChange.state { between.state = state }
@@ -35,28 +35,27 @@ struct Memory: Hashable {
 }
 
 extension Memory {
-    /// What a data directory holds.
     init<Files>(_ storage: borrowing DataDirectory<Files>) {
         self.init(state: storage.state, snapshot: storage.snapshot, log: storage.log)
     }
 }
 
-/// What a process that had this disk left behind.
+/// The result of one process's run on the disk.
 struct Outcome {
-    /// What was promised last.
+    /// The last state that was fully saved.
     var promised: Memory
 
-    /// What may be read back as well: what was being saved when the process ended.
+    /// The states that were being saved when the process ended, which are also valid to recover.
     var unfinished: [Memory] = []
 
-    /// Why the process ended, none if it came to its end.
+    /// The error that ended the process; `nil` if it finished.
     var error: StorageError?
 
     var legal: Set<Memory> { Set([promised] + unfinished) }
 }
 
 extension SimulatedDisk {
-    /// Opens the directory and saves one after the other, until the end or a fault.
+    /// Opens the directory and saves each change in turn, until the end or a fault.
     func run(_ script: [DurableChange], after earlier: Outcome = Outcome(promised: Memory()))
         -> Outcome
     {
@@ -75,15 +74,15 @@ extension SimulatedDisk {
         return outcome
     }
 
-    /// What is read back by a new process.
+    /// The state that a new process recovers.
     func readBack() throws(StorageError) -> Memory {
         let storage = try DataDirectory.open(path, of: owner, in: SimulatedFiles(disk: self))
         return Memory(storage)
     }
 }
 
-/// A peer's life: votes, entries, a tail that is replaced, one that is only deleted, a vote in a term
-/// that had been saved without one, a snapshot of its own, and one that it lacks entries for.
+/// A peer's history: votes, entries, a replaced tail, a truncated tail, a late vote in a saved
+/// term, a local snapshot, and a snapshot beyond the end of the log.
 let script: [DurableChange] = [
     save(.unlimited, term: 0, vote: nil),
     save(.unlimited, term: 1, vote: 0),
@@ -103,7 +102,7 @@ let script: [DurableChange] = [
     save(entries: [7, 7], from: 10),
 ]
 
-/// A state of so many bytes after this entry.
+/// A snapshot of this size that ends at this entry.
 func snapshot(term: UInt64, index: UInt64, bytes: Int) -> Snapshot {
     Snapshot(
         last: LogPosition(term: Term(term), index: LogIndex(index)),
@@ -130,7 +129,7 @@ func save(entries: [UInt64], from start: UInt64, bytes: Int = 5) -> DurableChang
     DurableChange(state: nil, log: change(entries, from: start, bytes: bytes))
 }
 
-/// The change that puts entries of these terms from an index on; their commands are all different.
+/// A change that writes entries with these terms from index `start`.
 func change(_ terms: [UInt64], from start: UInt64, bytes: Int) -> LogChange {
     let entries = zip(terms, start...).map { term, index in
         LogEntry(

@@ -3,13 +3,13 @@ import Testing
 
 @testable import RaftStorage
 
-/// A file `log` of several records, and what each of them makes of the log.
+/// A `log` file with several records, and the log after each record.
 struct LogSample: Sendable, CustomTestStringConvertible {
     let testDescription: String
     private(set) var bytes: [UInt8]
     let layout: LogLayout
 
-    /// Where each record ends, and the log up to there; first the log without any.
+    /// The end offset of each record and the log up to it, starting with the empty log.
     private(set) var records: [(end: Int, log: Log)]
 
     /// How many bytes come after the last record.
@@ -36,7 +36,7 @@ struct LogSample: Sendable, CustomTestStringConvertible {
         bytes += [UInt8](repeating: 0, count: room)
     }
 
-    /// As older programs write it; without a snapshot; behind a snapshot.
+    /// A version 1 file, a file without a snapshot, and a file with one.
     static let all = [
         LogSample(
             "version 1", (LogImage(owner: owner).blank, LogLayout(original: owner)), after: .zero,
@@ -50,7 +50,7 @@ struct LogSample: Sendable, CustomTestStringConvertible {
 
     private static let base = snapshot(term: 5, index: 70, bytes: 600)
 
-    /// The end of the last record, and what came before it.
+    /// The bounds of the last record, and the log before it.
     var last: (start: Int, end: Int, before: Log) {
         let (one, other) = (records[records.count - 2], records[records.count - 1])
         return (one.end, other.end, one.log)
@@ -63,7 +63,7 @@ struct LogSample: Sendable, CustomTestStringConvertible {
     }
 }
 
-@Suite("Damage of the log")
+@Suite("Damage to the log file")
 struct LogDamageTests {
     @Test("every prefix is read up to its last complete record", arguments: LogSample.all)
     func prefixes(of sample: LogSample) throws {
@@ -94,7 +94,9 @@ struct LogDamageTests {
         }
     }
 
-    @Test("whichever bit is flipped, the file is refused, with the place", arguments: LogSample.all)
+    @Test(
+        "a flipped bit in any byte is refused, and the error gives the offset",
+        arguments: LogSample.all)
     func flipped(_ sample: LogSample) {
         for offset in 0..<sample.last.end {
             var bytes = sample.bytes
@@ -111,7 +113,8 @@ struct LogDamageTests {
     }
 
     @Test(
-        "a bit that is flipped in the room behind the log loses nothing", arguments: LogSample.all)
+        "a flipped bit in the free space after the log never loses entries silently",
+        arguments: LogSample.all)
     func flippedRoom(_ sample: LogSample) {
         for offset in sample.last.end..<sample.bytes.count {
             var bytes = sample.bytes
@@ -124,7 +127,7 @@ struct LogDamageTests {
         }
     }
 
-    @Test("an index after which there is none is damage, though its checksum is right")
+    @Test("an index that overflows counts as damage, even with a valid checksum")
     func lastIndex() {
         let entry = LogEntry(term: Term(1), index: LogIndex(.max), command: [])
         let change = LogChange(start: entry.index, entries: [entry, entry])
@@ -159,7 +162,7 @@ struct LogDamageTests {
         }
     }
 
-    @Test("whatever bytes there are, they are read or refused", arguments: UInt64(0)..<20)
+    @Test("a randomly corrupted log is refused", arguments: UInt64(0)..<20)
     func anyBytes(seed: UInt64) {
         var generator = SplitMix64(seed: seed)
         for sample in LogSample.all {

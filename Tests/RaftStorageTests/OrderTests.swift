@@ -6,7 +6,7 @@ import Testing
 
 @Suite("The order of calls")
 struct OrderTests {
-    /// The calls that these take, on a directory that is there already.
+    /// The calls needed to save these changes in an existing directory.
     private func calls(_ durableChange: DurableChange...) throws -> [String] {
         let made = SimulatedDisk()
         _ = try made.readBack()
@@ -21,14 +21,14 @@ struct OrderTests {
             try calls(save(.unlimited, term: 1, vote: 1)) == ["write state", "flush state"])
     }
 
-    @Test("the same state again, and a change of the log that changes nothing, take no call")
+    @Test("saving an unchanged state or log makes no calls")
     func repeated() throws {
         let vote = save(.unlimited, term: 1, vote: 1)
         let once = try calls(vote)
         #expect(try calls(vote, vote, save(entries: [], from: 1)) == once)
     }
 
-    // The simulated disk calls a file what it was called when it was made.
+    // The simulated disk reports a file under the name it was created with.
     @Test("the state is on the disk before the log is touched")
     func stateFirst() throws {
         let first = save(.unlimited, term: 1, vote: 1, entries: [1])
@@ -38,7 +38,7 @@ struct OrderTests {
     }
 
     @Test(
-        "the first entry, and each snapshot, is in a file of its own before the log is replaced",
+        "the first entry and each snapshot are flushed to a new file that replaces the log",
         arguments: [
             save(entries: [1], from: 1), save(snapshot(term: 1, index: 1, bytes: 9)),
         ])
@@ -50,7 +50,7 @@ struct OrderTests {
             ])
     }
 
-    @Test("the identity comes when all else is on the disk, up to the root")
+    @Test("the identity is written after the other files and all parent directories are flushed")
     func firstStart() throws {
         let disk = SimulatedDisk()
         _ = try disk.readBack()
@@ -71,7 +71,7 @@ struct OrderTests {
     }
 
     @Test(
-        "a directory lies in those above it",
+        "the parent of an absolute or relative path is its enclosing directory",
         arguments: [
             ("/var/raft/1", "/var/raft"), ("/var//raft/", "/var"), ("/var", "/"), ("/", "/"),
             ("raft-data/demo/1", "raft-data/demo"), ("raft-data", "."), ("./raft-data", "."),

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftStorage
 
-@Suite("What a peer remembers of the others, on a disk")
+@Suite("The peers file")
 struct PeersFileTests {
     private let memory = ClusterMemory(
         members: [1, 2, 3].map { NodeID($0) },
@@ -15,7 +15,7 @@ struct PeersFileTests {
         try DataDirectory.open(path, of: owner, in: SimulatedFiles(disk: disk))
     }
 
-    @Test("it is read back, and a directory without the file remembers nothing")
+    @Test("the cluster memory is read back, and is empty if the file is missing")
     func readBack() throws {
         let disk = SimulatedDisk()
         var storage = try open(disk)
@@ -25,7 +25,7 @@ struct PeersFileTests {
         #expect(try open(later).memory == memory)
     }
 
-    @Test("a new set of peers outlives a power cut; a later term need not")
+    @Test("a new membership survives a power cut, but a later term is not flushed")
     func powerCut() throws {
         let disk = SimulatedDisk()
         var storage = try open(disk)
@@ -40,7 +40,7 @@ struct PeersFileTests {
         #expect(try open(later).memory == memory)
     }
 
-    @Test("a damaged slot is passed over, and the start is never refused for it", arguments: 0...2)
+    @Test("a damaged slot is skipped and never prevents a start", arguments: 0...2)
     func damaged(slots: Int) throws {
         let disk = SimulatedDisk()
         var storage = try open(disk)
@@ -57,7 +57,7 @@ struct PeersFileTests {
         #expect(found == [other, memory, ClusterMemory()][slots])
     }
 
-    @Test("a full disk costs the memory, and no vote")
+    @Test("failing to save the cluster memory on a full disk does not block votes")
     func fullDisk() throws {
         let whole = SimulatedDisk()
         _ = try open(whole)

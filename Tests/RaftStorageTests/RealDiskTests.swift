@@ -17,7 +17,7 @@ final class RealDiskTests {
         try FileManager.default.createDirectory(atPath: root, withIntermediateDirectories: true)
     }
 
-    @Test("what was saved is read back, in directories that were missing")
+    @Test("missing directories are created, and saved state is read back")
     func readBack() throws {
         var memory = Memory()
         for durableChange in script {
@@ -31,12 +31,12 @@ final class RealDiskTests {
         #expect(storage.repairs == [])
     }
 
-    @Test("a directory above that cannot be flushed keeps no peer from starting")
+    @Test("a parent directory that cannot be flushed does not prevent a start")
     func unflushable() throws {
         #expect(try openStorage("/proc/self/root\(directory)").state == .empty)
     }
 
-    @Test("a second holder is refused as long as there is a first")
+    @Test("a directory cannot be opened while it is locked")
     func locked() throws {
         do {
             let holder = try openStorage(directory)
@@ -82,7 +82,7 @@ final class RealDiskTests {
         }
     }
 
-    @Test("a file in the place of the directory is told")
+    @Test("a file in place of the directory is reported")
     func notADirectory() throws {
         try Data().write(to: URL(filePath: "\(root)/file"))
         #expect(
@@ -96,8 +96,8 @@ final class RealDiskTests {
 
 /// Opens a data directory of this peer.
 ///
-/// A child that a parallel test forks has a copy of every lock until it runs its program: one that
-/// was just given back may be taken for a moment.
+/// A child that a parallel test forks holds a copy of every lock until it calls exec. A lock that
+/// was just released can therefore stay held for a moment.
 func openStorage(
     _ directory: String, until end: UInt64 = MonotonicClock.now + 10_000_000
 ) throws -> Storage {

@@ -1,16 +1,15 @@
-/// What chance decides when the power fails, as one number: each question takes its share of it.
+/// The random choices of a power cut, packed into one mixed-radix number.
 ///
-/// Every number from 0 to ``total`` asked for gives another answer, so that few possibilities can be
-/// tried one by one.
+/// Each number below ``total`` gives different choices, so a small set can be enumerated.
 struct Choices {
     private var rest: UInt64
 
-    /// How many different answers there are to the questions so far, at most 2⁶³.
+    /// The number of combinations of the choices so far, at most 2⁶³.
     private(set) var total: UInt64 = 1
 
     init(_ number: UInt64) { rest = number }
 
-    /// One of these many possibilities, counted from zero.
+    /// Returns a number in `0..<count`.
     mutating func choose(of count: Int) -> Int {
         let count = UInt64(count)
         defer {

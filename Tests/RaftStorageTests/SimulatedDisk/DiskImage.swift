@@ -1,7 +1,7 @@
 /// All files and directories of a simulated disk, by number; the root has number 0.
 ///
-/// As on many machines the root is a read-only image, which cannot be flushed, and `/var` is a disk; it
-/// is the working directory.
+/// As on many machines, the root is a read-only image that cannot be flushed. `/var` is a writable
+/// disk and the working directory.
 struct DiskImage {
     static let root = 0
     private static let workingDirectory = 1
@@ -13,7 +13,7 @@ struct DiskImage {
     ]
     private var lastNumber = workingDirectory
 
-    /// The number of what is at this path.
+    /// The number of the file or directory at this path.
     func find(_ path: String) -> Int? {
         var number: Int? = path.hasPrefix("/") ? Self.root : Self.workingDirectory
         for name in path.split(separator: "/") where name != "." {
@@ -50,7 +50,7 @@ struct DiskImage {
         return lastNumber
     }
 
-    /// The power fails: any of what was not flushed is kept.
+    /// Simulates a power cut: an arbitrary subset of the unflushed data survives.
     func afterPowerLoss(_ choices: inout Choices) -> DiskImage {
         var image = self
         for number in directories.keys.sorted() { image.directories[number]?.losePower(&choices) }
@@ -61,7 +61,7 @@ struct DiskImage {
 
 /// The names in a directory as the processes see them, and as the disk has them.
 struct DirectoryImage {
-    /// A name that came, or moved: what it stands for, and the name that it had before.
+    /// A created or renamed entry.
     private struct Change {
         let name: String
         let number: Int
@@ -95,10 +95,10 @@ struct DirectoryImage {
         changes = []
     }
 
-    /// The power fails: of all that was not flushed, any changes are kept.
+    /// Simulates a power cut: an arbitrary subset of the unflushed changes survives.
     ///
-    /// A flush that fails changes nothing. The names are in the journal of the file system, which
-    /// stops when it cannot be written; it never drops a change in silence and goes on.
+    /// A failed flush changes nothing. Names are in the file system's journal, which halts on a
+    /// write error instead of silently dropping a change.
     mutating func losePower(_ choices: inout Choices) {
         for change in changes where choices.choose(of: 2) == 1 { change.apply(to: &durable) }
         changes = []

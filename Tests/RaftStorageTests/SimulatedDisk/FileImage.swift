@@ -8,7 +8,7 @@ struct FileImage {
     /// What is certainly on the disk.
     private(set) var durable: [UInt8] = []
 
-    /// What each sector has been since the last flush, the oldest first; of those that changed.
+    /// The versions of each changed sector since the last flush, oldest first.
     private var versions: [Int: [[UInt8]]] = [:]
 
     /// The sizes that the file has had since the last flush.
@@ -37,13 +37,14 @@ struct FileImage {
         forgetVersions()
     }
 
-    /// A flush that failed: the disk has some of it, and the system believes that it has all.
+    /// Simulates a failed flush: the disk has some of the data, but the kernel marks all as
+    /// written.
     mutating func failToFlush(_ choices: inout Choices) {
         durable = surviving(&choices)
         forgetVersions()
     }
 
-    /// The power fails: of all that was not flushed, any sectors are kept.
+    /// Simulates a power cut: an arbitrary subset of the unflushed sectors survives.
     mutating func losePower(_ choices: inout Choices) {
         durable = surviving(&choices)
         visible = durable
@@ -85,15 +86,16 @@ struct FileImage {
         extended(Array(bytes.dropFirst(number * sectorSize).prefix(sectorSize)), to: sectorSize)
     }
 
-    /// The bytes, and zeros after them if there are fewer than this.
+    /// Pads the bytes with zeros to `size`.
     private static func extended(_ bytes: [UInt8], to size: Int) -> [UInt8] {
         size > bytes.count ? bytes + [UInt8](repeating: 0, count: size - bytes.count) : bytes
     }
 }
 
 extension [UInt8] {
-    /// The bytes with others in place of those from this offset on; whole copies are quicker than
-    /// a change in place when nothing is optimised.
+    /// A copy with `bytes` written at `offset`.
+    ///
+    /// In debug builds, copying is faster than mutating in place.
     func replacing(from offset: Int, with bytes: [UInt8]) -> [UInt8] {
         Array(self[..<offset]) + bytes + Array(dropFirst(offset + bytes.count))
     }

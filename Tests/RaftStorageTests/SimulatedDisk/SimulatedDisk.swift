@@ -1,13 +1,13 @@
 import POSIX
 
-/// A disk that fails or stops at a call of one's choice, and remembers what was not flushed.
+/// A disk that fails or stops at a chosen call and tracks unflushed data.
 final class SimulatedDisk {
     /// What happens at one call.
     enum Fault: Hashable {
         /// The process is killed, or the power fails, just before the call.
         case stop
 
-        /// The same, when the call has done half of its work.
+        /// Like `stop`, but halfway through the call.
         case stopHalfway
 
         /// The call fails, having done half of its work.
@@ -24,7 +24,7 @@ final class SimulatedDisk {
     private var locked: Set<Int> = []
     private var choices: Choices
 
-    /// A disk that holds this, on which the call with this number, from zero on, meets a fault.
+    /// Creates a disk from `image`, with an optional fault at a zero-based call index.
     init(_ image: DiskImage = DiskImage(), _ fault: (call: Int, Fault)? = nil, chance: UInt64 = 0) {
         self.image = image
         self.fault = fault
