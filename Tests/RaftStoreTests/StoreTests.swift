@@ -20,7 +20,7 @@ struct StoreRun {
         return store.apply(request, at: LogPosition(term: Term(self.term), index: LogIndex(index)))
     }
 
-    /// What a request that is made now is known by.
+    /// The deduplication id for a new request.
     func once(_ number: UInt64) -> StoreRequest.Once {
         StoreRequest.Once(number: number, since: store.position)
     }
@@ -42,7 +42,7 @@ func put(_ key: StoreKey, _ value: String) -> StoreChange { .put(key, value: Arr
 
 @Suite("The store")
 struct StoreTests {
-    @Test("a key's revision is the entry that wrote it, and the store's that of the last change")
+    @Test("a key's revision is the index that wrote it, and the store's is its last change")
     func revisions() {
         var run = StoreRun()
         #expect(run.apply(put("a", "1")) == .done(LogIndex(1)))
@@ -56,7 +56,7 @@ struct StoreTests {
         #expect(run.store.revision == LogIndex(3))
     }
 
-    @Test("one condition that is not met keeps all changes out, and is named")
+    @Test("one failed condition blocks all changes and is named in the outcome")
     func conditions() {
         var run = StoreRun()
         _ = run.apply(put("a", "1"))
@@ -75,7 +75,7 @@ struct StoreTests {
         #expect(run.apply(if: [met, isFirst], put("b", "2")) == .done(LogIndex(6)))
     }
 
-    @Test("a change of an earlier leadership does nothing behind an entry of a later one")
+    @Test("a change from an earlier term is fenced if its entry has a later term")
     func fencing() {
         var run = StoreRun()
         #expect(run.apply(in: 1, put("a", "1")) == .done(LogIndex(1)))
@@ -85,7 +85,7 @@ struct StoreTests {
         #expect(run.apply(in: 2, put("a", "2")) == .done(LogIndex(3)))
     }
 
-    @Test("a request that arrives again does nothing, and has the outcome that it had")
+    @Test("a duplicate request changes nothing and returns the original outcome")
     func repeated() {
         var run = StoreRun()
         let created = run.once(7)
@@ -114,7 +114,7 @@ struct StoreTests {
         #expect(run.store.entries["a"]?.value == Array("2".utf8))
     }
 
-    @Test("a copy that is later than all that is remembered does nothing")
+    @Test("a duplicate that arrives after its outcome was evicted changes nothing")
     func forgotten() {
         var run = StoreRun()
         let first = run.once(0)
@@ -133,7 +133,7 @@ struct StoreTests {
         #expect(run.apply(once: run.once(7_000), put("b", "")) != .forgotten)
     }
 
-    @Test("a full store takes what makes it smaller, and nothing else")
+    @Test("a full store accepts only changes that fit or free up space")
     func full() {
         var run = StoreRun()
         let value = [UInt8](repeating: 0, count: StoreLimits.valueBytes)
@@ -160,7 +160,7 @@ struct StoreTests {
         #expect(isWhole.count == 2)
     }
 
-    @Test("a request is read back from the log as it was written, and no prefix of it is")
+    @Test("a request round-trips, and a prefix decodes only at the boundary of a change")
     func coding() {
         let request = StoreRequest(
             once: .init(number: 7, since: LogIndex(5)), term: Term(3),
@@ -177,7 +177,7 @@ struct StoreTests {
         #expect(isWhole.count == 2)
     }
 
-    @Test("a request beyond a limit is none, and says which limit that is")
+    @Test("a request that exceeds a limit is invalid and reports the limit")
     func requestLimits() {
         func request(_ changes: [StoreChange]) -> StoreRequest {
             StoreRequest(term: nil, changes: changes)
