@@ -1,14 +1,14 @@
 import Raft
 import Testing
 
-/// An AppendEntries of term 5 at a follower with entries of these terms, and what comes of it.
+/// An AppendEntries of term 5, the terms in the follower's log, and the expected result.
 struct AppendRow: Sendable, CustomTestStringConvertible {
     let testDescription: String
     var log: [Term] = [1, 1, 2]
     var previous: LogPosition
     var entries: [Term] = []
     var commit: LogIndex = 0
-    /// Where the reply says that the leader should go on; none if it is a success.
+    /// The index from which the reply tells the leader to retry; `nil` on success.
     var conflict: LogIndex?
     var logAfter: [Term] = [1, 1, 2]
     var savedFrom: LogIndex?
@@ -77,7 +77,9 @@ struct AppendEntriesTests {
             conflict: 4),
     ]
 
-    @Test("the table", arguments: table, [[0, 1, 2], [3, 0, 1]])
+    @Test(
+        "a follower replies, updates its log and commits as Figure 2 specifies", arguments: table,
+        [[0, 1, 2], [3, 0, 1]])
     func row(_ row: AppendRow, peers: [NodeID]) {
         let leader = peers[1]
         var follower = Scenario.waiting(peers[0], peers: peers, log: Log(terms: row.log))
@@ -105,7 +107,7 @@ struct AppendEntriesTests {
         }
     }
 
-    @Test("a message that would delete what is committed is not obeyed, and not answered")
+    @Test("a message that would delete committed entries is ignored and gets no reply")
     func contradictsCommitted() {
         var follower = Scenario.waiting(log: Log(terms: [1, 1, 2]))
         follower.receive(.append(5, by: 1, after: .at(3, term: 2), commit: 3), from: 1)
@@ -114,7 +116,7 @@ struct AppendEntriesTests {
         #expect(outcome == Outcome(observations: [.contradicted(by: 1, 5)]))
     }
 
-    @Test("a leader never sees an AppendEntries of its own term; one that comes is not obeyed")
+    @Test("a leader rejects an AppendEntries of its own term")
     func contradictsLeader() {
         var leader = Scenario.leading()
         let outcome = leader.receive(.append(5, by: 1), from: 1)
@@ -122,7 +124,7 @@ struct AppendEntriesTests {
         #expect(leader.node.isLeader)
     }
 
-    @Test("a follower has one leader in a term; another one that comes is not obeyed")
+    @Test("a follower rejects a second leader in the same term")
     func secondLeader() {
         var follower = Scenario.waiting()
         follower.receive(.append(5, by: 1), from: 1)
@@ -131,7 +133,7 @@ struct AppendEntriesTests {
         #expect(follower.node.leader == 1)
     }
 
-    @Test("a new leader is noticed once, with the cause of its election")
+    @Test("a follower reports a new leader once, with the cause of its election")
     func following() {
         var follower = Scenario.waiting()
         let first = follower.receive(.append(5, by: 1, cause: .silent), from: 1)
@@ -146,7 +148,7 @@ struct AppendEntriesTests {
 }
 
 extension AppendRow {
-    /// What goes to the disk: what is new, and nothing else.
+    /// The expected write: only the new entries.
     var expectedSave: DurableChange? {
         guard let savedFrom else { return nil }
         let new = LogEntry.of(entries, after: previous.index).filter { $0.index >= savedFrom }

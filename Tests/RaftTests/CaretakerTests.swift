@@ -5,7 +5,7 @@ import Testing
 struct CaretakerTests {
     private let log = Log(terms: [1, 2])
 
-    @Test("a peer that refuses a candidate whose log is behind stands itself, in its turn")
+    @Test("a peer that refuses a candidate with a stale log campaigns itself, in its turn")
     func standsInstead() {
         for message in [Message.vote(6, for: 2), .preVote(6, for: 2)] {
             var voter = Scenario.waiting(log: log)
@@ -17,14 +17,14 @@ struct CaretakerTests {
         }
     }
 
-    @Test("not while it hears a leader")
+    @Test("a peer that hears a leader does not campaign in place of a stale candidate")
     func leaderIsAlive() {
         var voter = Scenario.following(1, log: log)
         voter.receive(.preVote(6, for: 2), from: 2)
         #expect(voter.patience > .milliseconds(13))
     }
 
-    @Test("a witness and a drained peer do so, too; they hold no lease, and hand over")
+    @Test("a witness or a drained peer also steps in, but holds no lease and hands over")
     func reluctant() throws {
         for isWitness in [true, false] {
             var peer = Scenario.waiting(priorities: isWitness ? [0: 0] : [:], log: log)
@@ -57,7 +57,7 @@ struct CaretakerTests {
         #expect(acknowledge(1) == ["timeoutNow5"])
     }
 
-    @Test("a voter believes what a candidate repeats of the leases before it")
+    @Test("a voter trusts the remaining lease time that a candidate relays")
     func toldLease() {
         var voter = Scenario.following(1)
         let request = RequestVote(
@@ -69,7 +69,7 @@ struct CaretakerTests {
 
 @Suite("Dissertation §6.4: reads see everything that was acknowledged before them")
 struct ReadTests {
-    @Test("at once while the lease holds, and not before an entry of this term is committed")
+    @Test("a leader with a lease reads at once, but only after committing an entry of its term")
     func lease() {
         var leader = Scenario.leading(log: Log(terms: [1]))
         leader.now = leader.now + .milliseconds(400)
@@ -81,7 +81,7 @@ struct ReadTests {
         #expect(leader.node.mayRead(askedAt: leader.now, at: leader.now))
     }
 
-    @Test("without a lease after a round that began later, and never while another may have one")
+    @Test("without a lease, a read waits for a new round and for earlier leases to expire")
     func round() {
         var leader = Scenario.leading()
         answer(0, &leader)

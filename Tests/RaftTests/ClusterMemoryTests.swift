@@ -33,7 +33,7 @@ struct ClusterMemoryTests {
         #expect(memory.members == [1, 2])
     }
 
-    @Test("a second leadership of one term is noticed once, even of the same peer")
+    @Test("a second leadership in one term is reported once, even if the peer is the same")
     func leaderships() {
         let second: UInt64 = 1_000_000
         var memory = ClusterMemory()
@@ -48,7 +48,7 @@ struct ClusterMemoryTests {
         #expect(memory.note(.init(of: 3, in: 8, sequence: 0)) == nil)
     }
 
-    @Test("the numbers of one leadership may pass the last one and begin again")
+    @Test("the sequence numbers of one leadership can wrap around")
     func wrapsAround() {
         var memory = ClusterMemory()
         #expect(memory.note(.init(of: 2, in: 7, sequence: 1 << 53 - 10)) == nil)

@@ -6,7 +6,7 @@ import Testing
 @Suite(
     "§5.4.2 \"Only log entries from the leader's current term are committed by counting replicas\"")
 struct CommitTests {
-    @Test("a command is appended and saved, leaves at once, and again with the next heartbeat")
+    @Test("a command is appended, saved, sent at once, and resent with the next heartbeat")
     func proposal() {
         var leader = Scenario.leading()
         answerRound(of: &leader, by: [1, 2])
@@ -23,7 +23,7 @@ struct CommitTests {
         #expect(leader.waitForDeadline().messages == leader.requests(request, to: [1, 2]))
     }
 
-    @Test("it is committed once a majority has it, and not before")
+    @Test("an entry is committed once a majority has it, and not before")
     func majority() {
         var leader = Scenario.leading(peers: [0, 1, 2, 3, 4])
         answerRound(of: &leader, by: [1, 2, 3, 4])
@@ -91,7 +91,7 @@ struct CommitTests {
         #expect(follower.receive(all, from: 1).committed == [log[1], log[2]])
     }
 
-    @Test("of four peers two are no majority: one acknowledgement commits nothing")
+    @Test("two of four peers are not a majority: one acknowledgement commits nothing")
     func evenNumber() {
         var leader = Scenario.leading(peers: [0, 1, 2, 3])
         answerRound(of: &leader, by: [1, 2, 3])
@@ -102,7 +102,9 @@ struct CommitTests {
         #expect(leader.receive(.appended(true, 5), from: 2).observations == [.committed(1)])
     }
 
-    @Test("a command that is taken is in the next round, up to the longest", arguments: [448, 462])
+    @Test(
+        "an accepted command is sent in the next round, even at the maximum size",
+        arguments: [448, 462])
     func longest(_ bytes: Int) {
         var leader = Scenario.leading()
         answerRound(of: &leader, by: [1, 2])
@@ -112,7 +114,7 @@ struct CommitTests {
         #expect(leader.waitForDeadline().messages == leader.requests(request, to: [1, 2]))
     }
 
-    @Test("a peer that does not lead takes no command, and says who leads")
+    @Test("a non-leader rejects a command and names the leader")
     func notLeader() {
         for (var scenario, leader) in [
             (Scenario.following(1), 1 as NodeID?), (.standing(), nil), (.waiting(), nil),
@@ -122,7 +124,7 @@ struct CommitTests {
         }
     }
 
-    @Test("a leader takes no command that is too long for a request, and says how long one may be")
+    @Test("a leader rejects a command that does not fit in a request, and reports the limit")
     func tooLong() {
         var leader = Scenario.leading()
         let command = [UInt8](repeating: 0, count: 463)

@@ -1,8 +1,8 @@
 import Raft
 import Testing
 
-/// A leader that hears nobody, while the others may hear it.
-@Suite("A leader that hears nobody lets one take over who may hear it")
+/// The leader receives nothing, but its own messages might still arrive.
+@Suite("A deaf leader hands over to a follower that might still hear it")
 struct DeafnessTests {
     /// A leader whose heartbeat these peers have just answered, a moment later.
     private func leader(
@@ -16,7 +16,7 @@ struct DeafnessTests {
         return leader
     }
 
-    /// Lets time pass, and says when after the beginning the leader asked its followers.
+    /// Advances the clock and returns the times of the leader's probes, in milliseconds.
     private func probes(_ leader: inout Scenario, for span: Duration) -> [Int64] {
         let begin = leader.now
         var times: [Int64] = []
@@ -32,14 +32,14 @@ struct DeafnessTests {
         node.node.preferredSuccession(at: node.now, isPreempting: false)
     }
 
-    @Test("when a lease has passed without a word it asks everybody four times, 20 ms apart")
+    @Test("after a lease period of silence, a leader probes its followers 4 times, 20 ms apart")
     func asks() {
         var node = leader()
         #expect(probes(&node, for: .milliseconds(600)) == [297, 317, 337, 357])
         #expect(node.node.isLeader)
     }
 
-    @Test("without any answer it would hand over to the best of those that it heard last")
+    @Test("if no probe is answered, the leader picks the best of the followers it heard last")
     func handsOver() {
         var node = leader([0, 1, 2, 3, 4], answeredBy: [2, 3, 4])
         _ = probes(&node, for: .milliseconds(376))
@@ -49,7 +49,7 @@ struct DeafnessTests {
         #expect(succession(node)?.reason == .deaf)
         let order = node.step(.transferRequested(to: 2))
         #expect(order.messages(to: 2) == [.timeoutNow(5, from: 0, isLeaseFree: true)])
-        // It would not hear that the first one stands, and two could split the votes.
+        // The leader would not hear the first successor campaign, and two could split the vote.
         let end = node.now + .milliseconds(200)
         while node.now < end {
             let others = Set(node.waitForDeadline().messages.filter(isOrder).map(\.to))
@@ -57,7 +57,7 @@ struct DeafnessTests {
         }
     }
 
-    @Test("and rather not to one that had stopped answering before the others")
+    @Test("the leader skips a follower that stopped answering before the others")
     func passesOverTheDead() {
         var node = leader([0, 1, 2, 3, 4], answeredBy: [2, 3, 4])
         for _ in 1...2 {
@@ -72,7 +72,7 @@ struct DeafnessTests {
         if case .timeoutNow = envelope.message { true } else { false }
     }
 
-    @Test("not where those that it heard to the last could elect nobody without it")
+    @Test("the leader does not hand over if the followers it heard last are not a majority")
     func tooFew() {
         var node = leader([0, 1, 2, 3, 4], answeredBy: [2, 4])
         _ = probes(&node, for: .milliseconds(500))
@@ -82,7 +82,7 @@ struct DeafnessTests {
         #expect(succession(alone) == nil)
     }
 
-    @Test("a reply, a request, a vote and a refused datagram each show that it hears")
+    @Test("a reply, a probe, a pre-vote or a refused datagram shows that the leader is not deaf")
     func hears() {
         let signs: [Event] = [
             .received(.told(5), from: 1, sequence: 0), .received(.probe(5), from: 1, sequence: 0),
@@ -97,7 +97,7 @@ struct DeafnessTests {
         }
     }
 
-    @Test("one that hears somebody again is deaf no longer, and has a lease")
+    @Test("a leader that hears a follower again is no longer deaf and regains its lease")
     func recovers() {
         var node = leader()
         _ = probes(&node, for: .milliseconds(400))
@@ -109,7 +109,7 @@ struct DeafnessTests {
         #expect(node.node.lease(at: node.now) != nil)
     }
 
-    @Test("far followers have the time of a round trip and an eighth to answer the last request")
+    @Test("distant followers get a round trip plus an eighth to answer the last probe")
     func distance() {
         var node = leader(roundTrip: .milliseconds(80))
         #expect(probes(&node, for: .milliseconds(446)) == [297, 317, 337, 357])
@@ -118,7 +118,7 @@ struct DeafnessTests {
         #expect(succession(node)?.reason == .deaf)
     }
 
-    @Test("one that was stopped for a while asks like any other when it goes on")
+    @Test("a leader that resumes after a pause probes before it considers itself deaf")
     func stopped() {
         var node = leader()
         node.now = node.now + .milliseconds(550)
@@ -126,7 +126,7 @@ struct DeafnessTests {
         #expect(succession(node) == nil)
     }
 
-    @Test("without it there is no majority of two, and without probing nobody is asked")
+    @Test("a leader does not probe in a cluster of two, or if probing is off")
     func neverAsks() {
         for var node in [leader([0, 1], answeredBy: [1]), leader(timing: .withoutProbes)] {
             #expect(probes(&node, for: .milliseconds(590)).isEmpty)
@@ -135,7 +135,7 @@ struct DeafnessTests {
     }
 
     @Test(
-        "the one it hands over to is elected by those that hear each other",
+        "the peers that hear each other elect the deaf leader's successor",
         arguments: UInt64(1)...5)
     func successor(_ seed: UInt64) throws {
         var cluster = Cluster(5, seed: seed)

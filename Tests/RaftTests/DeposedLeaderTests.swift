@@ -3,7 +3,7 @@ import Testing
 
 @Suite("A leader that a later term deposes is replaced at once")
 struct DeposedLeaderTests {
-    @Test("it asks for pre-votes at once: a majority heard it until now")
+    @Test("a deposed leader that still had a majority requests pre-votes at once")
     func leader() {
         var leader = Scenario.leading()
         leader.receive(.appended(true, 5), from: 1)
@@ -16,7 +16,7 @@ struct DeposedLeaderTests {
         #expect(leader.waitForDeadline().observations == [.preVoteStarted(9, .deposed)])
     }
 
-    @Test("one that no majority has answered of late waits as any other does")
+    @Test("a deposed leader without recent replies from a majority waits for a normal timeout")
     func withoutQuorum() {
         var leader = Scenario.leading()
         leader.receive(.appended(true, 5), from: 1)
@@ -25,7 +25,7 @@ struct DeposedLeaderTests {
         #expect(leader.patience >= .milliseconds(300))
     }
 
-    @Test("nor does one whose term was ended by a candidate or by another leader stand at once")
+    @Test("a leader deposed by a candidate or by another leader does not campaign at once")
     func replaced() {
         for message in [
             Message.append(8, by: 2), .vote(8, for: 2, isLeadershipTransfer: true),
@@ -38,7 +38,7 @@ struct DeposedLeaderTests {
         }
     }
 
-    @Test("a follower grants its leader's pre-vote and vote at once: who stands no longer leads")
+    @Test("a follower grants its own leader a pre-vote and a vote at once")
     func voter() {
         var voter = Scenario.following(1)
         let preVote = voter.receive(.preVote(9, for: 1), from: 1)
@@ -49,7 +49,7 @@ struct DeposedLeaderTests {
         #expect(vote.messages == voter.reply(.voted(true, 9), to: 1))
     }
 
-    @Test("a follower whose leader speaks in a later term, and not as its leader, stands after it")
+    @Test("a follower whose leader replies as a non-leader in a later term campaigns in its turn")
     func follower() {
         var follower = Scenario.following(1, timing: Timing())
         follower.receive(.told(8), from: 1)
@@ -57,7 +57,7 @@ struct DeposedLeaderTests {
         #expect(follower.waitForDeadline().observations == [.preVoteStarted(9, .deposed)])
     }
 
-    @Test("it leaves the time of a round trip to one that its leader may have handed over to")
+    @Test("a follower waits an extra round trip in case its leader has handed over")
     func handedOver() {
         var follower = Scenario.following(1, timing: Timing())
         follower.receive(.append(5, by: 1, roundTrip: .milliseconds(80)), from: 1)
@@ -65,7 +65,7 @@ struct DeposedLeaderTests {
         #expect(Duration.milliseconds(90)...Duration.milliseconds(113) ~= follower.patience)
     }
 
-    @Test("so does one that heard of the later term from another first, when its leader answers")
+    @Test("a follower that already knows the later term campaigns when its deposed leader replies")
     func secondHand() {
         for (isLeader, peer) in [(false, NodeID(1)), (true, 1), (false, 2)] {
             var follower = Scenario.following(1, timing: Timing())
@@ -80,7 +80,7 @@ struct DeposedLeaderTests {
         }
     }
 
-    @Test("but not when it has voted meanwhile: whom it voted for may lead soon")
+    @Test("a follower does not campaign early if it has voted in the meantime")
     func voted() {
         var follower = Scenario.following(1, timing: Timing())
         let asked = follower.now
@@ -90,7 +90,7 @@ struct DeposedLeaderTests {
         #expect(follower.patience > .milliseconds(200))
     }
 
-    @Test("but not when it has heard the next leader meanwhile")
+    @Test("a follower does not campaign early if it has heard the next leader in the meantime")
     func succeeded() {
         var follower = Scenario.following(1, timing: Timing())
         let asked = follower.now
@@ -100,7 +100,7 @@ struct DeposedLeaderTests {
         #expect(follower.patience > .milliseconds(100))
     }
 
-    @Test("five peers: one that comes back with a higher term costs a few round trips")
+    @Test("in a cluster of five, a peer that returns with a higher term costs a few round trips")
     func returning() throws {
         for seed in UInt64(1)...20 {
             var cluster = Cluster(5, seed: seed)

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Pitfall 47: at every distance a failover is one election, and a forged refusal is none")
+@Suite("Pitfall 47: a failover takes one election at any latency")
 struct DistanceTests {
     /// One way, in microseconds.
     static let delays = [50, 5_000, 10_000, 25_000, 50_000, 100_000]
@@ -22,7 +22,7 @@ struct DistanceTests {
         }
     }
 
-    @Test("a first start is one election", arguments: [3, 5, 7], delays)
+    @Test("a first start takes one election", arguments: [3, 5, 7], delays)
     func firstStart(_ count: Int, delay: Int) throws {
         var cluster = Cluster(count, restoring: .empty, delay: .microseconds(delay))
         _ = try cluster.elect()
@@ -31,7 +31,7 @@ struct DistanceTests {
     }
 
     @Test(
-        "the timing to configure: two lost rounds in a row cost no lease, or what the limit allows",
+        "the recommended timeout lets a lease survive two lost rounds, up to the maximum",
         arguments: [
             (0, 300, 600), (150, 750, 1_500), (250, 1_050, 2_100), (251, 1_060, 2_120),
             (1_000, 3_300, 5_000), (1_010, 3_330, 5_000), (2_897, 3_330, 5_000),
@@ -42,14 +42,14 @@ struct DistanceTests {
         #expect(Timing(electionTimeout: timeout).fits(roundTrip: .milliseconds(roundTrip)))
     }
 
-    @Test("a round trip that no timing fits, and what the default does")
+    @Test("no timing fits a round trip of 2,898 ms, and the default fits up to 170 ms")
     func tooFar() {
         #expect(Timing().electionTimeout(forRoundTrip: .milliseconds(2_898)) == nil)
         #expect(Timing().fits(roundTrip: .milliseconds(170)))
         #expect(!Timing().fits(roundTrip: .milliseconds(171)))
     }
 
-    @Test("what relies on the lease needs time to end, and that counts as if it were farther away")
+    @Test("the lease's notice period counts as extra round-trip time")
     func notice() {
         var timing = Timing()
         timing.leaseNotice = .milliseconds(110)
@@ -76,7 +76,7 @@ struct DistanceTests {
         }
     }
 
-    @Test("a hundred quick replies in a moment do not hide a slow one")
+    @Test("a burst of a hundred fast replies does not hide a slow one")
     func busy() {
         var leader = Scenario.leading()
         let asked = leader.now
@@ -87,7 +87,7 @@ struct DistanceTests {
         #expect(leader.waitForDeadline().messages.contains { $0.message == told })
     }
 
-    @Test("a round trip that no leader can have measured is not believed")
+    @Test("a follower does not trust an implausibly long round trip")
     func absurd() {
         var follower = Scenario.following(1, timing: Timing())
         follower.receive(.append(5, by: 1, roundTrip: .seconds(86_400)), from: 1)
@@ -107,7 +107,7 @@ struct DistanceTests {
         Issue.record("it asks for no pre-votes")
     }
 
-    @Test("probes are waited for as long as the leader is far, and no suspicion comes before")
+    @Test("a follower waits a round trip after its last probe before it suspects the leader")
     func probes() {
         var follower = Scenario.following(1, timing: Timing())
         follower.receive(.append(5, by: 1, roundTrip: .milliseconds(160)), from: 1)

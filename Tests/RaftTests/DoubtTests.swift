@@ -1,9 +1,9 @@
 import Raft
 import Testing
 
-@Suite("A peer does not vote while its file may be an old one, or its disk went back")
+@Suite("A peer does not vote if its configuration might be stale or its disk was rolled back")
 struct DoubtTests {
-    /// A peer of five that remembers term 5, and last followed in another set of peers.
+    /// One of five peers, which remembers term 5 and last followed under a different membership.
     private func doubting(_ state: DurableState = .remembering(5, vote: 2)) -> Scenario {
         var peer = Scenario(peers: [0, 1, 2, 3, 4], restoring: state)
         peer.doubtMembers()
@@ -11,7 +11,7 @@ struct DoubtTests {
         return peer
     }
 
-    @Test("it refuses votes, stands in no election, and says for whom it waits")
+    @Test("a peer in doubt refuses votes, does not campaign, and reports which peers it awaits")
     func waits() {
         var peer = doubting()
         #expect(!peer.node.mayVote)
@@ -23,7 +23,7 @@ struct DoubtTests {
         #expect(observations == [.votingRightsAwaited([1, 2, 3, 4])])
     }
 
-    @Test("a leader of the present set ends the doubt: it acknowledges the heartbeat, and votes")
+    @Test("a leader's heartbeat ends the doubt: the peer acknowledges it and votes again")
     func hearsLeader() {
         var peer = doubting()
         let heartbeat = peer.receive(.append(6, by: 1), from: 1)
@@ -34,7 +34,7 @@ struct DoubtTests {
             peer.receive(.vote(7, for: 2), from: 2).messages == peer.reply(.voted(true, 7), to: 2))
     }
 
-    @Test("so does the answer of a leader to a probe")
+    @Test("a leader's reply to a probe ends the doubt")
     func hearsProbedLeader() {
         var peer = doubting()
         peer.receive(.told(6, isLeader: true), from: 1)
@@ -48,7 +48,7 @@ struct DoubtTests {
         #expect(!peer.node.mayVote)
     }
 
-    @Test("once all others have answered it votes, above their terms and for no older log")
+    @Test("once all others reply, the peer votes only above their terms and not for an older log")
     func everybodyAnswers() {
         var peer = doubting()
         for other: NodeID in [1, 2, 3] { peer.receive(.told(5), from: other) }
@@ -63,7 +63,7 @@ struct DoubtTests {
                 == .voteRefused(1, 9, .logBehind(.at(2, term: 7))))
     }
 
-    @Test("where a majority may be elsewhere, the answers of all others are not enough")
+    @Test("if a majority could exist elsewhere, replies from all other peers are not enough")
     func outvoted() {
         var peer = Scenario(restoring: .remembering(5))
         peer.doubtMembers(.settledByLeader)
@@ -73,7 +73,7 @@ struct DoubtTests {
         #expect(peer.node.mayVote)
     }
 
-    @Test("a cluster of one that was larger waits for the operator's word")
+    @Test("a cluster that shrank to one peer waits for the operator to vouch for it")
     func alone() {
         var peer = Scenario(peers: [0], restoring: .remembering(5))
         peer.doubtMembers(.settledByLeader)
@@ -84,7 +84,7 @@ struct DoubtTests {
         )
     }
 
-    @Test("the operator vouches for it: it keeps its vote, and may cast the next")
+    @Test("a peer that the operator vouches for keeps its vote and may vote again")
     func vouched() {
         var peer = doubting()
         #expect(peer.step(.firstRunVouched).observations == [.votingRightsVouched])
@@ -92,7 +92,7 @@ struct DoubtTests {
         #expect(peer.node.mayVote)
     }
 
-    @Test("an empty peer has asked anyway")
+    @Test("doubt about the membership does not keep an empty peer from bootstrapping")
     func empty() {
         var peer = Scenario.recovering()
         peer.doubtMembers()
@@ -100,7 +100,7 @@ struct DoubtTests {
         #expect(peer.node.mayVote)
     }
 
-    @Test("a disk that went back: it forgets its vote, and learns what it may vote for")
+    @Test("after a disk rollback, a peer forgets its vote and recovers its voting rights")
     func rolledBack() {
         var peer = Scenario(restoring: .remembering(5, vote: 2))
         let outcome = peer.step(.promisesForgotten)
@@ -114,7 +114,7 @@ struct DoubtTests {
         #expect(peer.step(.promisesForgotten).saved?.state?.votingRights == nil)
     }
 
-    @Test("a candidate whose disk went back gives its election up")
+    @Test("a candidate whose disk was rolled back abandons its election")
     func rolledBackCandidate() {
         var peer = Scenario.standing()
         let outcome = peer.step(.promisesForgotten)
@@ -123,7 +123,7 @@ struct DoubtTests {
         #expect(peer.node.state == .follower)
     }
 
-    @Test("a leader goes on until it has handed over")
+    @Test("a leader whose disk was rolled back does not step down at once")
     func rolledBackLeader() {
         var peer = Scenario.leading()
         #expect(peer.step(.promisesForgotten) == .nothing)

@@ -1,9 +1,9 @@
 import Raft
 import Testing
 
-@Suite("A peer that gave the leadership up stays away from it for a while")
+@Suite("A peer that gave up leadership does not campaign for a while")
 struct ElectionCooldownTests {
-    @Test("it does not stand for election before its time is up, and does so then")
+    @Test("a peer campaigns after its cooldown ends, and not before")
     func coolsDown() {
         var node = Scenario.following(0, 1)
         let start = node.now
@@ -18,7 +18,7 @@ struct ElectionCooldownTests {
         }
     }
 
-    @Test("a shorter wish does not end a longer one; a leader that hands over to it is obeyed")
+    @Test("a shorter cooldown does not cancel a longer one, but a hand-over overrides it")
     func wishes() {
         var node = Scenario.following(0, 1)
         let start = node.now

@@ -5,7 +5,7 @@ import Testing
 /// election timer, send RequestVote RPCs to all other servers" (Figure 2, Candidates).
 @Suite("§5.2 Leader election: candidates")
 struct ElectionTests {
-    /// The candidate, and the four others; the candidate is peer 0 once, and once another is.
+    /// The candidate, then the four others; the candidate is peer 0 in only one case.
     static let casts: [[NodeID]] = [[0, 1, 2, 3, 4], [3, 0, 1, 2, 4]]
 
     @Test(
@@ -58,7 +58,7 @@ struct ElectionTests {
         #expect(node.node.state == .candidate)
     }
 
-    @Test("a pre-vote is no vote", arguments: casts)
+    @Test("a pre-vote does not count as a vote", arguments: casts)
     func preVotesDoNotElect(_ peers: [NodeID]) {
         var node = Scenario.standing(peers[0], peers: peers)
         for peer in peers.dropFirst() {
@@ -69,7 +69,7 @@ struct ElectionTests {
     }
 
     @Test(
-        "pitfall 8: a majority of the configured peers, however few are reachable",
+        "pitfall 8: winning takes a majority of all configured peers, reachable or not",
         arguments: casts)
     func configuredMajority(_ peers: [NodeID]) {
         var node = Scenario.standing(peers[0], peers: peers)

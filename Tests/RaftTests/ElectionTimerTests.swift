@@ -9,7 +9,7 @@ import Testing
 struct ElectionTimerTests {
     static let log = Log(terms: [1, 4])
 
-    @Test("by an AppendEntries of the current leader", arguments: [Term(5), 6])
+    @Test("an AppendEntries from the current leader resets the timer", arguments: [Term(5), 6])
     func heartbeat(_ term: Term) {
         var follower = Scenario.following(1, log: Self.log)
         follower.now = follower.node.deadline - .milliseconds(1)
@@ -17,7 +17,7 @@ struct ElectionTimerTests {
         expectReset(follower)
     }
 
-    @Test("by an AppendEntries whose log check fails")
+    @Test("an AppendEntries that fails the log check resets the timer")
     func failedHeartbeat() {
         var follower = Scenario.following(1, log: Self.log)
         follower.now = follower.node.deadline - .milliseconds(1)
@@ -28,7 +28,7 @@ struct ElectionTimerTests {
         expectReset(follower)
     }
 
-    @Test("pitfall 13: by a vote granted", arguments: [Term(5), 6])
+    @Test("pitfall 13: granting a vote resets the timer", arguments: [Term(5), 6])
     func grantedVote(_ term: Term) {
         var follower = Scenario.waiting(log: Self.log)
         follower.now = follower.node.deadline - .milliseconds(1)
@@ -36,7 +36,7 @@ struct ElectionTimerTests {
         expectReset(follower)
     }
 
-    @Test("by an own election, of which asking for pre-votes is the first part")
+    @Test("starting a pre-vote or an election resets the timer")
     func ownElection() {
         var candidate = Scenario.asking()
         expectElectionDeadline(candidate, in: 300...600)
@@ -44,8 +44,9 @@ struct ElectionTimerTests {
         expectElectionDeadline(candidate, in: 5_000...5_000)
     }
 
-    /// What must not reset it: what arrives at a follower of leader 1 in term 5, from whom, and
-    /// how long after the leader was heard.
+    /// A message that must not reset the timer of a follower of leader 1 in term 5.
+    ///
+    /// Includes the sender and the time since the last heartbeat.
     struct Idle: Sendable {
         let name: String
         let message: Message
@@ -79,7 +80,7 @@ struct ElectionTimerTests {
         Idle(name: "a probe's answer by a peer that does not lead", message: .told(5)),
     ]
 
-    @Test("pitfall 12: by nothing else", arguments: idle)
+    @Test("pitfall 12: no other message resets the timer", arguments: idle)
     func notReset(_ idle: Idle) {
         var follower = Scenario.following(1, vote: idle.vote, log: Self.log)
         let before = follower.node.deadline
@@ -105,14 +106,14 @@ struct ElectionTimerTests {
         #expect(outcome.messages.map(\.to) == [1, 2])
     }
 
-    /// The timer starts anew from now.
+    /// Expects that the timer has just restarted.
     private func expectReset(_ scenario: Scenario) {
         #expect(scenario.node.state == .follower)
         let span = scenario.node.deadline - scenario.now
         #expect(Duration.milliseconds(300) ... .milliseconds(600) ~= span)
     }
 
-    /// The election that is held now ends at such a time, and not with the timer from before.
+    /// Expects the current election to time out within this range, not on the previous timer.
     private func expectElectionDeadline(
         _ scenario: Scenario, in milliseconds: ClosedRange<Int>
     ) {

@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-@Suite("A cluster in memory: somebody leads, and somebody else when that one is gone")
+@Suite("An in-memory cluster elects a leader and replaces it when it fails")
 struct FailoverTests {
     static let seeds = UInt64(1)...10
 
@@ -49,7 +49,7 @@ struct FailoverTests {
     }
 
     @Test(
-        "pitfall 46: a leader that comes back at once is replaced in one election, in every size",
+        "pitfall 46: a quick restart of the leader costs one election, at any cluster size",
         arguments: 1...7, seeds)
     func restarted(_ count: Int, seed: UInt64) throws {
         var cluster = Cluster(count, seed: seed)
@@ -65,7 +65,8 @@ struct FailoverTests {
         #expect(cluster.term == term.next)
     }
 
-    @Test("pitfall 8: two of five are no majority, and use up no term", arguments: seeds)
+    @Test(
+        "pitfall 8: two of five peers elect no leader and do not run up the term", arguments: seeds)
     func minority(_ seed: UInt64) throws {
         var cluster = Cluster(5, seed: seed)
         let old = try cluster.elect().leader
@@ -76,7 +77,7 @@ struct FailoverTests {
         #expect(cluster.machines.allSatisfy { $0.disk.term <= term.next })
     }
 
-    @Test("pitfall 16: a follower that restarts, a thousand times, changes nothing")
+    @Test("pitfall 16: a thousand follower restarts do not disturb the leader")
     func restarts() throws {
         var cluster = Cluster(3)
         let leader = try cluster.elect().leader
@@ -91,7 +92,7 @@ struct FailoverTests {
         #expect(cluster.leader == leader)
     }
 
-    @Test("pitfall 30: a transfer whose first orders are lost takes place", arguments: seeds)
+    @Test("pitfall 30: a transfer succeeds even if its first orders are lost", arguments: seeds)
     func transfer(_ seed: UInt64) throws {
         var cluster = Cluster(3, seed: seed)
         let old = try cluster.elect().leader
@@ -106,7 +107,7 @@ struct FailoverTests {
         #expect(new.after < .milliseconds(12))
     }
 
-    @Test("the same seed is the same history")
+    @Test("the same seed produces the same history")
     func deterministic() throws {
         var stories: [String] = []
         for _ in 1...2 {

@@ -4,7 +4,7 @@ import Testing
 @Suite("A new cluster needs a majority of its peers, and no more")
 struct FirstStartTests {
     @Test(
-        "two of three lead, whichever starts first and however late the other is",
+        "two of three peers elect a leader, in either start order and with any delay",
         arguments: [0, 1, 3, 10, 100, 1_000], [true, false])
     func staggered(_ milliseconds: Int, isLowestFirst: Bool) throws {
         var cluster = Cluster(3, restoring: .empty)

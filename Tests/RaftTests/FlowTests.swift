@@ -1,8 +1,8 @@
 import Raft
 import Testing
 
-/// What a leader sends followers that say up to where their disks match its log.
-@Suite("Entries leave as fast as they are acknowledged")
+/// Flow control for followers that report how much of the leader's log they have on disk.
+@Suite("A leader sends entries as fast as they are acknowledged")
 struct FlowTests {
     /// A leader that both followers have answered.
     private func leader(log: Log = Log()) -> Scenario {
@@ -27,7 +27,7 @@ struct FlowTests {
         }
     }
 
-    @Test("a command leaves at once if nothing is under way, and otherwise with the next reply")
+    @Test("a command is sent at once if nothing is in flight, and otherwise on the next reply")
     func nextReply() {
         var leader = leader()
         #expect(sent(leader.step(.proposed(command: [1]))) == [[1]])
@@ -37,7 +37,7 @@ struct FlowTests {
         #expect(sent(acknowledge(3, to: &leader)) == [])
     }
 
-    @Test("a datagram that is full leaves at once, as long as no more than 64 are under way")
+    @Test("a full datagram is sent at once, with at most 64 in flight")
     func window() {
         var leader = leader()
         let command = [UInt8](repeating: 7, count: 300)
@@ -50,7 +50,7 @@ struct FlowTests {
         #expect(sent(leader.waitForDeadline()) == [[11]], "time brings no more")
     }
 
-    @Test("after a loss one request finds out where to go on, and then fewer are under way")
+    @Test("after a loss, one request finds where to resume, and the window shrinks")
     func loss() {
         var leader = leader()
         let command = [UInt8](repeating: 7, count: 300)
@@ -78,7 +78,7 @@ struct FlowTests {
         #expect(leader.node.deadline <= leader.now + .milliseconds(40))
     }
 
-    @Test("a follower whose disk was replaced has nothing any more, and gets everything again")
+    @Test("a follower whose disk was replaced receives the whole log again")
     func replacedDisk() {
         var leader = leader(log: Log(terms: [1, 2, 4]))
         leader.now = leader.now + .milliseconds(1)
@@ -86,7 +86,7 @@ struct FlowTests {
         #expect(leader.node.matchIndices == [0, 3])
     }
 
-    @Test("a new leader adds an entry if any log has one, and never in a cluster that only elects")
+    @Test("a new leader needs an entry of its own only if some peer's log is not empty")
     func emptyEntry() {
         #expect(Scenario.leading(log: Log(terms: [1])).node.lacksOwnEntry)
         var leader = leader()
@@ -98,7 +98,7 @@ struct FlowTests {
         #expect(!leader.node.lacksOwnEntry)
     }
 
-    @Test("a follower with entries says so to a leader without any")
+    @Test("a follower with entries tells a leader with an empty log that it is ahead")
     func ahead() {
         let follower = Scenario.waiting(log: Log(terms: [1]))
         let request = Message.append(5, by: 1)
@@ -148,7 +148,7 @@ struct AcknowledgementTests {
         #expect(saved?.log?.entries.map(\.index) == [2, 3, 4])
     }
 
-    @Test("if three requests arrive early, the entries before them are lost")
+    @Test("after three out-of-order requests, a follower reports the missing entries")
     func lost() {
         var follower = Scenario.following(1)
         _ = hear(entries(1...1), &follower)
@@ -172,7 +172,7 @@ struct AcknowledgementTests {
         #expect(late.messages.count == 1)
     }
 
-    @Test("an entry that comes back before the disk is done counts when it was written last")
+    @Test("an entry that is overwritten and restored counts only after its last write")
     func comesBack() throws {
         var follower = Scenario.following(1)
         let first = try #require(hear(entries(1...1, term: 3), &follower).saved)

@@ -7,7 +7,7 @@ import Testing
 @Suite("§5.2 Heartbeats: at once, then no more than ten in any second")
 struct HeartbeatTests {
     @Test(
-        "the first leaves in the step that wins, the next every 102 ms", arguments: [NodeID(0), 3])
+        "the first heartbeat is sent on winning, then one every 102 ms", arguments: [NodeID(0), 3])
     func rounds(_ id: NodeID) {
         var leader = Scenario.standing(id, peers: [id, 1, 2, 4, 5])
         leader.receive(.voted(true, 5), from: 1)
@@ -21,7 +21,7 @@ struct HeartbeatTests {
         }
     }
 
-    @Test("never more than ten in any second, however often it is called")
+    @Test("a leader sends at most ten heartbeats in any second, however often it is called")
     func tenASecond() {
         var leader = Scenario.leading()
         var sent = [leader.now]
@@ -36,7 +36,7 @@ struct HeartbeatTests {
         }
     }
 
-    @Test("where late heartbeats are noticed, two halves of the others have theirs in turn")
+    @Test("with probing on, heartbeats alternate between two halves of the followers")
     func inTurn() {
         var leader = Scenario.leading(peers: [0, 1, 2, 3, 4], timing: Timing())
         var rounds: [(at: Instant, to: [NodeID])] = []
@@ -59,7 +59,7 @@ struct HeartbeatTests {
         }
     }
 
-    @Test("they keep their turns, whichever half is called late")
+    @Test("the two halves stay staggered, whichever one is served late")
     func turnsKept() {
         for isFirstHalf in [true, false] {
             var leader = Scenario.leading(timing: Timing())
@@ -79,7 +79,7 @@ struct HeartbeatTests {
         }
     }
 
-    @Test("never more than ten in any second to one peer, while the turns drift apart as well")
+    @Test("no peer gets more than ten heartbeats in any second, even while the halves drift apart")
     func tenASecondInTurn() {
         var leader = Scenario.leading(peers: [0, 1, 2, 3, 4], timing: Timing())
         var sent: [NodeID: [Instant]] = [:]
@@ -98,7 +98,7 @@ struct HeartbeatTests {
         #expect(sent.count == 4)
     }
 
-    @Test("a leader that was called late sends one round, and not what it missed")
+    @Test("a leader that is called late sends one round and skips the rounds it missed")
     func late() {
         var leader = Scenario.leading()
         let outcome = leader.wait(.milliseconds(450))
@@ -107,7 +107,7 @@ struct HeartbeatTests {
         #expect(leader.patience == .milliseconds(1))
     }
 
-    @Test("one that leads twice in a moment keeps to the limit across both terms")
+    @Test("a leader that is quickly re-elected keeps to the rate limit across both terms")
     func twice() {
         var leader = Scenario.leading()
         leader.receive(.appended(false, 6), from: 1)
@@ -122,7 +122,7 @@ struct HeartbeatTests {
         #expect(outcome == Outcome(messages: leader.requests(heartbeat, to: [1, 2])))
     }
 
-    @Test("answers bring no further heartbeat forth")
+    @Test("replies do not trigger extra heartbeats")
     func answers() {
         var leader = Scenario.leading()
         for isSuccess in [true, false] {

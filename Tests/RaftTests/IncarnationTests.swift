@@ -2,44 +2,44 @@ import Testing
 
 @testable import Raft
 
-/// A clock begins again at a boot, and may pass the reading of an earlier request once more.
-@Suite("Pitfall 39: replies to requests of an earlier life do not count")
+/// The clock restarts at boot, so it can repeat the timestamp of an earlier request.
+@Suite("Pitfall 39: replies to requests from an earlier incarnation do not count")
 struct IncarnationTests {
-    /// When the earlier life asked; its clock had the same readings as that of the life under test.
+    /// When the earlier incarnation sent its request; both incarnations' clocks read the same.
     private let asked = Scenario.start
 
-    /// The same peer in an earlier life.
+    /// An earlier incarnation of the same peer.
     private let earlier = Scenario(restoring: .remembering(4), seed: 99)
 
-    /// Hands the peer a reply to a request that its earlier life sent at an instant between
-    /// the peer's last requests and now.
+    /// Delivers a reply to a request that the earlier incarnation sent at the current clock
+    /// reading.
     private func replay(_ answer: Message, to peer: inout Scenario) -> Outcome {
         let sequence = earlier.node.sequence(at: peer.now)
         return peer.step(.received(answer, from: 1, sequence: sequence))
     }
 
-    @Test("what a voter said to an earlier life gives nobody the right to vote")
+    @Test("a probe reply to an earlier incarnation does not grant voting rights")
     func recovery() {
         var wiped = Scenario(restoring: .empty)
         #expect(replay(.told(0, isEmpty: true), to: &wiped) == .nothing)
         #expect(wiped.receive(.told(0, isEmpty: true), from: 1).observations == [.bootstrapped])
     }
 
-    @Test("a vote for an earlier life elects nobody")
+    @Test("a vote for an earlier incarnation does not win an election")
     func vote() {
         var candidate = Scenario.standing()
         #expect(replay(.voted(true, 5), to: &candidate) == .nothing)
         #expect(candidate.node.state == .candidate)
     }
 
-    @Test("a pre-vote for an earlier life starts no election")
+    @Test("a pre-vote for an earlier incarnation does not start an election")
     func preVote() {
         var follower = Scenario.asking()
         #expect(replay(.preVoted(true, 4), to: &follower) == .nothing)
         #expect(follower.node.state == .follower)
     }
 
-    @Test("a follower's refusal of an earlier life's entries is no lease and no contact")
+    @Test("a follower's reply to an earlier incarnation does not establish a lease")
     func lease() {
         var leader = Scenario.leading()
         leader.wait(.milliseconds(350))
@@ -49,14 +49,14 @@ struct IncarnationTests {
         #expect(leader.node.lease(at: leader.now) == .milliseconds(297))
     }
 
-    @Test("a leader's answer to an earlier life is no sign of life")
+    @Test("a leader's reply to an earlier incarnation does not count as a heartbeat")
     func probe() {
         var follower = Scenario.waiting()
         #expect(replay(.told(5, isLeader: true), to: &follower) == .nothing)
         #expect(follower.node.leader == nil)
     }
 
-    @Test("an answer to an earlier life does not end a leadership transfer")
+    @Test("a reply to an earlier incarnation does not end a leadership transfer")
     func transfer() {
         var leader = Scenario.leading()
         leader.receive(.appended(true, 5), from: 1)
@@ -65,14 +65,14 @@ struct IncarnationTests {
         #expect(leader.node.isLeader)
     }
 
-    @Test("two lives of a peer number their requests differently")
+    @Test("two incarnations of a peer number their requests differently")
     func epochs() {
         let (one, other) = (Scenario(seed: 1).node, Scenario(seed: 2).node)
         #expect(one.sequence(at: asked) != other.sequence(at: asked))
     }
 
     @Test(
-        "a number says when the request was sent, also where the numbers begin again",
+        "a sequence number encodes when the request was sent, even across a wraparound",
         arguments: [0, 1 << 53 - 1, .max] as [UInt64])
     func roundTrip(_ epoch: UInt64) {
         let incarnation = Incarnation(epoch: epoch)
@@ -83,7 +83,7 @@ struct IncarnationTests {
         }
     }
 
-    @Test("a request that is older than the longest election timeout has no reply any more")
+    @Test("a reply is ignored if its request is older than the maximum election timeout")
     func age() {
         var wiped = Scenario(restoring: .empty)
         wiped.now = wiped.now + .milliseconds(601)
@@ -94,7 +94,7 @@ struct IncarnationTests {
         #expect(outcome.observations == [.bootstrapped])
     }
 
-    @Test("\"I lead\" to a request from before the minimum election timeout makes nobody follow")
+    @Test("a leader's reply is ignored if the probe is as old as the minimum election timeout")
     func lateLeader() {
         var follower = Scenario.waiting()
         let before = follower.now - .milliseconds(300)

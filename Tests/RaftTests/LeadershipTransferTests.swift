@@ -13,7 +13,7 @@ struct LeadershipTransferTests {
     }
 
     @Test(
-        "it tells the follower that is named to take over, and gives the lease up first",
+        "the leader gives up its lease and tells the named follower to take over",
         arguments: [NodeID(0), 3])
     func order(_ id: NodeID) {
         var node = leader(id, peers: [id, 1, 2])
@@ -26,7 +26,7 @@ struct LeadershipTransferTests {
     }
 
     @Test(
-        "without a name, the most up-to-date follower that answered lately",
+        "by default, the leader picks the most up-to-date follower that replied recently",
         arguments: [(NodeID(1), NodeID(2)), (2, 1)])
     func mostUpToDate(_ best: NodeID, _ other: NodeID) {
         var node = Scenario.leading(log: Log(terms: [1, 2]))
@@ -36,7 +36,7 @@ struct LeadershipTransferTests {
         #expect(outcome.observations == [.transferStarted(to: best, 5)])
     }
 
-    @Test("not to one that was silent for the minimum election timeout, nor to a stranger")
+    @Test("the target must be a follower that replied within the minimum election timeout")
     func live() {
         var node = leader(answeredBy: [1])
         for target in [NodeID(2), 7, 0] {
@@ -75,7 +75,7 @@ struct LeadershipTransferTests {
         #expect(heartbeats == 2)
     }
 
-    @Test("pitfall 30: that is so whatever else the leader waits for")
+    @Test("pitfall 30: the order is due again after 10 ms, even with probing on")
     func repeatedInTime() {
         var node = Scenario.leading(timing: Timing())
         for peer: NodeID in [1, 2] { node.receive(.appended(true, 5), from: peer) }
@@ -83,7 +83,7 @@ struct LeadershipTransferTests {
         #expect(node.patience == .milliseconds(10))
     }
 
-    @Test("a leader whose successor does not take over in time stops leading, and orders no more")
+    @Test("a leader steps down and stops sending orders if the transfer times out")
     func failed() {
         var node = leader(answeredBy: [2])
         let began = node.now
@@ -105,7 +105,7 @@ struct LeadershipTransferTests {
         #expect(node.now - lost <= .microseconds(2_500))
     }
 
-    @Test("a leader that cannot hand over, and does not want to lead, does not stand for election")
+    @Test("a leader in cooldown does not campaign after a failed transfer")
     func staysAway() {
         var node = leader(answeredBy: [2])
         node.step(.electionCooldown(for: .seconds(10)))
@@ -114,7 +114,7 @@ struct LeadershipTransferTests {
         #expect(node.waitForDeadline() == .nothing)
     }
 
-    @Test("a successor that does not answer three orders is passed over, and told again later")
+    @Test("a successor that does not answer three orders is skipped and retried later")
     func passedOver() {
         var node = leader()
         node.step(.transferRequested(to: 2))
@@ -138,7 +138,7 @@ struct LeadershipTransferTests {
         #expect(taken.observations.first == .leadershipLost(5, .transferred(to: 1)))
     }
 
-    @Test("a refusal that is read when the time is over ends nothing: the clock does")
+    @Test("a refusal after the deadline is ignored, and the timeout ends the transfer")
     func lateRefusal() {
         var node = leader()
         let began = node.now
@@ -151,7 +151,7 @@ struct LeadershipTransferTests {
         #expect(outcome.observations == [.leadershipLost(5, .transferFailed(to: 2))])
     }
 
-    @Test("successors that all refuse are told every 10 ms, and not as fast as they refuse")
+    @Test("if all successors' hosts refuse, the leader paces its retries until the timeout")
     func allRefuse() {
         var node = leader()
         let began = node.now
@@ -180,7 +180,7 @@ struct LeadershipTransferTests {
         #expect(observations.count == 2)
     }
 
-    @Test("successors that all say that they cannot stand: it stops leading at once")
+    @Test("the leader steps down at once if all successors decline")
     func nobodyCan() {
         var node = leader()
         node.step(.transferRequested(to: 2))
@@ -189,7 +189,7 @@ struct LeadershipTransferTests {
         #expect(outcome == Outcome(observations: [.leadershipLost(5, .transferFailed(to: 1))]))
     }
 
-    @Test("a far successor has the time of a round trip more to answer")
+    @Test("a distant successor gets an extra round trip to answer")
     func farSuccessor() {
         var node = Scenario.leading()
         let asked = node.now
@@ -207,7 +207,7 @@ struct LeadershipTransferTests {
         #expect(last - began == .milliseconds(110))
     }
 
-    @Test("among equals, one that answered one of the last two rounds is told first")
+    @Test("among equal followers, one that answered either of the last two rounds comes first")
     func recent() {
         var node = leader(answeredBy: [1, 2])
         for _ in 1...2 {
@@ -217,7 +217,7 @@ struct LeadershipTransferTests {
         #expect(node.node.successors(at: node.now) == [2, 1])
     }
 
-    @Test("it steps down for its successor although it leads, and votes for it")
+    @Test("the leader steps down and votes for its successor")
     func stepsDown() {
         var node = leader()
         node.step(.transferRequested(to: 2))
@@ -230,7 +230,7 @@ struct LeadershipTransferTests {
             ])
     }
 
-    @Test("a successor that says it stays in the old term cannot stand: the next one is told")
+    @Test("if a successor declines by replying in the old term, the leader tries the next one")
     func incapable() {
         var node = leader()
         node.step(.transferRequested(to: 2))
@@ -239,7 +239,7 @@ struct LeadershipTransferTests {
         #expect(next.observations == [.transferStarted(to: 1, 5)])
     }
 
-    @Test("if nobody else could take over, a leader whose successor cannot stand stops leading")
+    @Test("the leader steps down if its only possible successor declines")
     func nobodyElse() {
         var node = leader(answeredBy: [2])
         node.step(.transferRequested(to: 2))
@@ -247,7 +247,7 @@ struct LeadershipTransferTests {
         #expect(outcome.observations == [.leadershipLost(5, .transferFailed(to: 2))])
     }
 
-    @Test("the answer in the next term ends it, too")
+    @Test("a successor's reply in the next term completes the transfer")
     func acknowledged() {
         var node = leader()
         node.step(.transferRequested(to: 2))

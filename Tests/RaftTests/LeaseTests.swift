@@ -2,13 +2,14 @@ import Raft
 import Testing
 
 /// "The leader would use the normal heartbeat mechanism to maintain a lease" (dissertation §6.4.1).
-@Suite("Dissertation §6.4.1: a lease, measured from the sending of what a majority answered")
+@Suite("Dissertation §6.4.1: a lease runs from the send time of a round that a majority answered")
 struct LeaseTests {
-    /// What is left of a lease whose round was sent so long ago: the minimum election timeout less
-    /// 1 % for the clocks.
+    /// The lease time left this long after the round was sent.
+    ///
+    /// A lease lasts the minimum election timeout minus 1 % for clock drift.
     private func lease(sent milliseconds: Int) -> Duration { .milliseconds(297 - milliseconds) }
 
-    /// A leader that was in office for so many rounds of 102 ms; the last is not answered yet.
+    /// A leader after `rounds` rounds of 102 ms, with the last round still unanswered.
     private func leader(
         peers: [NodeID] = [0, 1, 2], rounds: Int = 3, answeredBy live: [NodeID] = [1, 2]
     ) -> Scenario {
@@ -20,7 +21,7 @@ struct LeaseTests {
         return leader
     }
 
-    @Test("it begins when every earlier lease has certainly run out: 303 ms after the election")
+    @Test("a lease begins 303 ms after the election, when every earlier lease has expired")
     func begins() {
         var node = leader(rounds: 2)
         node.receive(.appended(true, 5), from: 1)
@@ -29,7 +30,7 @@ struct LeaseTests {
         #expect(node.node.lease(at: elected + .milliseconds(303)) == lease(sent: 99))
     }
 
-    @Test("it counts from the sending of the round, however late the answer is")
+    @Test("a lease runs from when the round was sent, however late the reply is")
     func fromSending() {
         var node = leader()
         let round = node.now
@@ -40,7 +41,7 @@ struct LeaseTests {
         #expect(node.node.lease(at: round + .milliseconds(297)) == nil)
     }
 
-    @Test("an answer to an older round prolongs nothing")
+    @Test("a reply to an older round does not extend the lease")
     func lateAnswer() {
         var node = leader()
         let older = node.now
@@ -50,7 +51,7 @@ struct LeaseTests {
         #expect(node.node.lease(at: node.now) == lease(sent: 0))
     }
 
-    @Test("an answer that arrives after a newer one of the same follower takes nothing back")
+    @Test("an out-of-order reply does not shorten the lease")
     func reordered() {
         var node = leader()
         let older = node.now
@@ -60,7 +61,7 @@ struct LeaseTests {
         #expect(node.node.lease(at: node.now) == lease(sent: 0))
     }
 
-    @Test("a majority has to answer: of five, two others")
+    @Test("renewing a lease takes a majority: two followers in a cluster of five")
     func majority() {
         var node = leader(peers: [0, 1, 2, 3, 4], answeredBy: [1, 2])
         node.receive(.appended(true, 5), from: 4)
@@ -69,7 +70,7 @@ struct LeaseTests {
         #expect(node.node.lease(at: node.now) == lease(sent: 0))
     }
 
-    @Test("without an answer in this term there is none")
+    @Test("a leader has no lease without an acknowledgement in its term")
     func noAnswer() {
         var node = leader(answeredBy: [])
         node.receive(.appended(true, 4), from: 1)
@@ -77,7 +78,7 @@ struct LeaseTests {
         #expect(node.node.lease(at: node.now) == nil)
     }
 
-    @Test("it ends with the leadership, and when a transfer begins")
+    @Test("a lease ends when the leader steps down or begins a transfer")
     func ends() {
         for isLeadershipTransfer in [true, false] {
             var node = leader()
@@ -92,7 +93,7 @@ struct LeaseTests {
         }
     }
 
-    @Test("a transfer says whether the next leader may claim its own at once")
+    @Test("a transfer order says whether the successor may claim a lease at once")
     func transfer() {
         var early = leader(rounds: 1)
         let before = early.step(.transferRequested(to: 1))
@@ -103,7 +104,7 @@ struct LeaseTests {
     }
 
     @Test(
-        "a successor claims it at once when it was told so, and waits when it was not",
+        "a successor claims a lease at once only if the order allows it",
         arguments: [true, false])
     func successor(_ isLeaseFree: Bool) {
         var node = Scenario.following(1)
@@ -114,7 +115,7 @@ struct LeaseTests {
         #expect(node.node.lease(at: node.now + .milliseconds(303)) == nil)
     }
 
-    /// What a leader says of a majority that takes so long to answer, in so many rounds.
+    /// The leader's observations over `rounds` rounds if a majority takes `roundTrip` to reply.
     private func saying(
         roundTrip: Duration, rounds: Int = 20, notice: Duration = .zero
     ) -> [Observation] {
@@ -137,7 +138,7 @@ struct LeaseTests {
         return observations
     }
 
-    @Test("a majority so far away that the lease has gaps, or never begins: that is said, once")
+    @Test("a leader reports once that its majority is too slow for a continuous lease")
     func outOfReach() {
         #expect(saying(roundTrip: .milliseconds(190)) == [])
         #expect(
@@ -153,14 +154,14 @@ struct LeaseTests {
         #expect(late.count == 1, "too late for a command that needs a notice")
     }
 
-    @Test("only a leader has one")
+    @Test("only a leader has a lease")
     func others() {
         for scenario in [Scenario.following(1), .standing(), .asking(), .waiting()] {
             #expect(scenario.node.lease(at: scenario.now) == nil)
         }
     }
 
-    @Test("a successor waits for exactly as long as it was told that a lease may run on")
+    @Test("a successor waits out the remaining lease time given in the order")
     func told() {
         for (told, from) in [(100, 102), (0, 0), (9_000, 303)] as [(Int64, UInt64)] {
             var node = Scenario.following(1)
@@ -172,7 +173,7 @@ struct LeaseTests {
         }
     }
 
-    @Test("who could take over is told by the leader, the first in order first, and nobody else is")
+    @Test("only a leader lists successors, best first, and not during a transfer")
     func successors() {
         var node = leader(rounds: 1)
         #expect(node.node.successors(at: node.now).first == NodeID(1))

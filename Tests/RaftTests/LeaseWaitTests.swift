@@ -1,18 +1,18 @@
 import Raft
 import Testing
 
-/// What a new leader waits for is the newest acknowledgement of any earlier leader by any of its
-/// voters, and not its own victory.
-@Suite("A vote says for how long a lease may run on that rests on its voter")
+/// A new leader's wait starts when one of its voters last acknowledged an earlier leader, not when
+/// it wins.
+@Suite("A vote reports the time left on any lease that the voter supported")
 struct LeaseWaitTests {
-    /// What a vote tells of a lease that may run on.
+    /// The remaining lease time that the voter reports with its vote.
     private func told(by voter: inout Scenario, in term: Term = 6) -> Duration? {
         let outcome = voter.receive(.vote(term, for: 2, isLeadershipTransfer: true), from: 2)
         #expect(outcome.messages.last?.message == .voted(true, term))
         return voter.toldLease
     }
 
-    @Test("300 ms after the last acknowledgement, whether the entry fitted or not")
+    @Test("a voter counts 300 ms from its last reply, whether or not the log check passed")
     func acknowledged() {
         for isFitting in [true, false] {
             var voter = Scenario.following(1)
@@ -24,7 +24,7 @@ struct LeaseWaitTests {
         }
     }
 
-    @Test("none if it has acknowledged nobody for that long; asked again, what is left by then")
+    @Test("a repeated vote reports the time left by then, down to zero")
     func silent() {
         var voter = Scenario.following(1)
         voter.now = voter.now + .milliseconds(299)
@@ -65,7 +65,7 @@ struct LeaseWaitTests {
         #expect(told(by: &voter) == .milliseconds(300))
     }
 
-    @Test("a vote that is refused says nothing, nor does a pre-vote")
+    @Test("refused votes and pre-votes report no lease time")
     func refused() {
         var voter = Scenario.waiting(vote: 1)
         let no = voter.receive(.vote(5, for: 2), from: 2)
@@ -76,7 +76,7 @@ struct LeaseWaitTests {
         #expect(voter.toldLease == nil)
     }
 
-    /// A peer of five that stands in term 5, 300 ms after it may have acknowledged anything.
+    /// A candidate in term 5 among five peers, 300 ms after its last possible acknowledgement.
     private func candidate() -> Scenario { .standing(peers: [0, 1, 2, 3, 4]) }
 
     private func freeFrom(_ votes: [(NodeID, Duration?)]) -> Duration? {
@@ -86,20 +86,20 @@ struct LeaseWaitTests {
         return node.node.leaseFreeFrom.map { $0 - node.now }
     }
 
-    @Test("the new leader waits for the longest that its voters told, and 2 % for the clocks")
+    @Test("a new leader waits for the longest reported lease, plus 2 % for clock drift")
     func longest() {
         #expect(freeFrom([(1, .milliseconds(200)), (2, .milliseconds(50))]) == .milliseconds(204))
         #expect(freeFrom([(1, .milliseconds(50)), (2, .milliseconds(200))]) == .milliseconds(204))
         #expect(freeFrom([(1, .zero), (2, .zero)]) == .zero)
     }
 
-    @Test("a voter that says nothing is waited for as long as any lease may run")
+    @Test("a missing or excessive lease time counts as the longest possible lease")
     func untold() {
         #expect(freeFrom([(1, .zero), (2, nil)]) == .milliseconds(303))
         #expect(freeFrom([(1, .seconds(9)), (2, .zero)]) == .milliseconds(303))
     }
 
-    @Test("what is told counts from when it arrives")
+    @Test("a reported lease time runs from the arrival of the vote")
     func slowVote() {
         var node = candidate()
         let asked = node.now
@@ -126,14 +126,14 @@ struct LeaseWaitTests {
         #expect(node.node.leaseFreeFrom == node.now + .milliseconds(303))
     }
 
-    @Test("a successor that was told that no lease runs says so to the next candidate, too")
+    @Test("a successor that knows the lease was released tells the next candidate")
     func failedSuccessor() {
         var voter = Scenario.following(1)
         voter.receive(.timeoutNow(5, from: 1, isLeaseFree: true), from: 1)
         #expect(told(by: &voter, in: 7) == .zero)
     }
 
-    @Test("the first leader ever need not wait: it has a lease as soon as a majority answers")
+    @Test("the very first leader has a lease as soon as a majority answers")
     func firstLeader() {
         var node = Scenario(restoring: .empty)
         for peer: NodeID in [1, 2] { node.receive(.told(0, isEmpty: true), from: peer) }

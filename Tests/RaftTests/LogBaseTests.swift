@@ -2,12 +2,12 @@ import Raft
 import Testing
 
 /// "The snapshot also includes … the last included index … and the last included term" (§7).
-@Suite("§7: a log may begin after what a snapshot has")
+@Suite("§7: a log can begin after a snapshot")
 struct LogBaseTests {
-    /// Entries 4 to 6, after a snapshot of what was before.
+    /// Entries 4 to 6, after a snapshot of entries 1 to 3.
     private let log = Log(LogEntry.of([3, 3, 5], after: 3), after: .at(3, term: 2))
 
-    @Test("its entries are found by their indexes, and before the base there are none")
+    @Test("entries are found by index, and there are none before the base")
     func indexes() {
         #expect(log.last == .at(6, term: 5))
         #expect((2...7).map { log.term(at: LogIndex($0)) } == [nil, 2, 3, 3, 5, nil])
@@ -18,7 +18,7 @@ struct LogBaseTests {
         #expect(Log(after: .at(3, term: 2)).last == .at(3, term: 2))
     }
 
-    @Test("what is before the base is committed, and is not handed out again")
+    @Test("entries up to the base count as committed and are not delivered again")
     func committed() {
         var follower = Scenario.following(1, log: log)
         #expect(follower.node.commitIndex == 3)
@@ -26,7 +26,7 @@ struct LogBaseTests {
         #expect(follower.receive(request, from: 1).committed.map(\.index) == [4, 5])
     }
 
-    @Test("entries from before the base are there already")
+    @Test("a follower skips incoming entries that its snapshot covers")
     func overlap() {
         var follower = Scenario.following(1, log: log)
         let entries = LogEntry.of([2, 3, 3, 5, 5], after: 2)
@@ -36,7 +36,7 @@ struct LogBaseTests {
         #expect(outcome.saved?.log == LogChange(start: 7, entries: [entries[4]]))
     }
 
-    @Test("an entry that contradicts the base is not obeyed")
+    @Test("an entry that contradicts the base is rejected")
     func contradiction() {
         var follower = Scenario.following(1, log: log)
         let entries = LogEntry.of([4], after: 2)
@@ -45,7 +45,7 @@ struct LogBaseTests {
         #expect(outcome == Outcome(observations: [.contradicted(by: 1, 5)]))
     }
 
-    @Test("a hint never names what a snapshot has")
+    @Test("a conflict hint never points into the snapshot")
     func hint() {
         var follower = Scenario.following(1, log: log)
         let outcome = follower.receive(.append(5, by: 1, after: .at(5, term: 4)), from: 1)

@@ -2,7 +2,7 @@ import Raft
 import Testing
 
 /// "Updated on stable storage before responding to RPCs" (Figure 2, Persistent state).
-@Suite("What must be saved is saved before anything is sent")
+@Suite("Durable state is saved before any reply is sent")
 struct OutputTests {
     struct DiskFailed: Error {}
 
@@ -16,7 +16,7 @@ struct OutputTests {
         step(.waiting(), .received(.vote(6, for: 1), from: 1, sequence: 3))
     }
 
-    @Test("a save that fails yields no reply: neither a grant nor an entry taken")
+    @Test("a failed save releases neither a vote nor an acknowledgement")
     func failure() {
         let entries = Message.append(5, by: 1, LogEntry.of([5], after: 0))
         for output in [grant(), step(.waiting(), .received(entries, from: 1, sequence: 3))] {
@@ -30,7 +30,7 @@ struct OutputTests {
         }
     }
 
-    @Test("a save that succeeds is asked for once, and then yields the messages")
+    @Test("a change is saved once, and then the replies are released")
     func success() {
         var saves: [DurableChange] = []
         let messages = grant().release { saves.append($0) }.replies
@@ -38,7 +38,7 @@ struct OutputTests {
         #expect(messages == [Envelope(to: 1, sequence: 3, message: .voted(true, 6, lease: .zero))])
     }
 
-    @Test("a candidate asks for votes before its own is saved, and answers after that")
+    @Test("a candidate requests votes before saving its own vote, but replies only afterwards")
     func candidacy() {
         let order = Message.timeoutNow(5, from: 1)
         let output = step(.following(1), .received(order, from: 1, sequence: 3))
@@ -49,7 +49,7 @@ struct OutputTests {
         #expect(replies.map(\.message.brief) == ["ack6"])
     }
 
-    @Test("where nothing changed, nothing is saved")
+    @Test("nothing is saved if nothing changed")
     func unchanged() {
         let output = step(.following(1), .received(.append(5, by: 1), from: 1, sequence: 3))
         let messages = output.release { _ in Issue.record("there is nothing to save") }.replies

@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-@Suite("Cut links unseat no good leader, and keep nobody without one")
+@Suite("Partitions neither unseat a healthy leader nor leave a majority without one")
 struct PartitionTests {
     static let seeds = UInt64(1)...10
 
@@ -34,7 +34,7 @@ struct PartitionTests {
     }
 
     @Test(
-        "pitfall 27: with 4–2 and 5–3 alone beside the leader's links, it leads on",
+        "pitfall 27: a leader stays if only its own links and the links 4–2 and 5–3 are up",
         arguments: seeds)
     func chain(_ seed: UInt64) throws {
         var cluster = Cluster(5, seed: seed)
@@ -47,7 +47,7 @@ struct PartitionTests {
     }
 
     @Test(
-        "pitfall 25: a leader that reaches one of four keeps nobody from electing another",
+        "pitfall 25: a leader that reaches only one of four followers is replaced",
         arguments: seeds)
     func partialPartition(_ seed: UInt64) throws {
         var cluster = Cluster(5, seed: seed)
@@ -61,7 +61,7 @@ struct PartitionTests {
     }
 
     @Test(
-        "pitfall 21: terms 5, 5 and 1, and the leader gone: somebody leads within 5 s",
+        "pitfall 21: two survivors in terms 5 and 1 elect a leader within 5 s",
         arguments: seeds)
     func differentTerms(_ seed: UInt64) throws {
         var cluster = Cluster(3, seed: seed)

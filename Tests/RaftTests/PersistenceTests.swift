@@ -3,7 +3,7 @@ import Testing
 
 /// "The leader can write to its disk in parallel with replicating to the followers and them writing
 /// to their disks" (dissertation §10.2.1).
-@Suite("A flush that takes long stops nobody, and nothing counts before it is over")
+@Suite("A slow flush does not block a peer, and nothing counts until it is flushed")
 struct PersistenceTests {
     private let entry = LogEntry(term: 5, index: 1, command: [7])
 
@@ -20,7 +20,7 @@ struct PersistenceTests {
     }
 
     @Test(
-        "an election that is won but for its own vote's flush is not lost, however long that takes")
+        "a candidate with a majority does not time out while its own vote is being flushed")
     func slowOwnVote() throws {
         var node = Scenario.following(1)
         let order = Event.received(.timeoutNow(5, from: 1), from: 1, sequence: 3)
@@ -47,7 +47,7 @@ struct PersistenceTests {
         #expect(voter.patience >= .milliseconds(300))
     }
 
-    @Test("what was saved for an earlier term is no vote in this one")
+    @Test("a save from an earlier term does not count as a vote in the current term")
     func earlierTerm() throws {
         var node = Scenario.standing()
         let earlier = DurableChange(state: .remembering(5, vote: 0), log: nil)
@@ -68,7 +68,7 @@ struct PersistenceTests {
         }
     }
 
-    @Test("on a full disk a vote counts, and the entries before it do not until there is room")
+    @Test("on a full disk a vote counts, but earlier entries count only once they are saved")
     func fullDisk() throws {
         var node = Scenario.following(1)
         let append = Event.received(.append(5, by: 1, [entry]), from: 1, sequence: 2)
@@ -83,7 +83,7 @@ struct PersistenceTests {
         #expect(node.node.persisted == 1)
     }
 
-    @Test("its own entry counts once it is on its disk: with one follower that is a majority")
+    @Test("the leader's own copy counts toward a majority once it is on disk")
     func ownEntry() {
         var leader = busyLeader()
         sendRound(of: &leader)
@@ -103,7 +103,7 @@ struct PersistenceTests {
     }
 
     @Test(
-        "with disks that take up to 400 ms and peers that die, no term has two leaders, and what is committed stays",
+        "with crashes and flushes of up to 400 ms, no term has two leaders and commits survive",
         arguments: UInt64(1)...20)
     func slowDisks(_ seed: UInt64) throws {
         var chance = SplitMix64(seed: seed)
@@ -127,7 +127,7 @@ struct PersistenceTests {
         #expect(cluster.applied.count > before)
     }
 
-    /// A leader that all have answered, and that has just taken a command; its disk is not done.
+    /// A leader that all followers have answered, with a new command that is not yet on disk.
     private func busyLeader() -> Scenario {
         var leader = Scenario.leading()
         for peer: NodeID in [1, 2] { leader.receive(.appended(true, 5), from: peer) }
@@ -154,7 +154,7 @@ struct PersistenceTests {
             sequence: node.node.sequence(at: node.now))
     }
 
-    /// Stands in the next term, without a disk that is done.
+    /// Starts an election in the next term without completing the save.
     private func standAgain(_ node: inout Scenario) -> Outcome {
         let term = node.node.durable.term
         while true {
@@ -170,7 +170,6 @@ struct PersistenceTests {
 }
 
 extension Message {
-    /// The entries that it carries.
     fileprivate var entries: [LogEntry] {
         if case .appendEntries(let request) = self { request.entries } else { [] }
     }

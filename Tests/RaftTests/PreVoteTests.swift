@@ -4,7 +4,7 @@ import Testing
 @Suite("Dissertation §9.6: pre-vote")
 struct PreVoteTests {
     @Test(
-        "a peer that reaches nobody asks less and less; one that is answered, as often as ever")
+        "a peer backs off if it gets no replies, but not if it gets refusals")
     func patience() {
         for isAnswered in [false, true] {
             var node = Scenario.asking()
@@ -37,7 +37,7 @@ struct PreVoteTests {
     }
 
     @Test(
-        "refusing changes nothing either; the answer carries the voter's own term",
+        "refusing changes nothing at the voter, and the reply carries the voter's term",
         arguments: casts)
     func refusalChangesNothing(_ cast: [NodeID]) {
         for (scenario, term, refusal) in [
@@ -55,7 +55,7 @@ struct PreVoteTests {
         }
     }
 
-    @Test("asking changes nothing but the own timer; the asker is a follower still")
+    @Test("a peer that requests pre-votes stays a follower and keeps its term and vote")
     func asking() {
         let asker = Scenario.asking()
         #expect(asker.node.state == .follower)
@@ -72,7 +72,7 @@ struct PreVoteTests {
         #expect(outcome.observations == [.electionStarted(5, .timeout)])
     }
 
-    @Test("without a majority no term is used up, however long it asks")
+    @Test("without a majority, pre-votes never advance the term")
     func noMajority() {
         var asker = Scenario.asking()
         for _ in 0..<1_000 { #expect(asker.waitForDeadline().saved == nil) }
@@ -99,7 +99,7 @@ struct PreVoteTests {
         }
     }
 
-    @Test("pitfall 21: a lower term is refused with the term, and the asker asks above it")
+    @Test("pitfall 21: a refusal carries the voter's higher term, and the peer retries above it")
     func lowerTerm() {
         var voter = Scenario.waiting(1, term: 5)
         let answer = voter.receive(.preVote(2, for: 0), from: 0)
@@ -112,7 +112,9 @@ struct PreVoteTests {
         #expect(again.messages == asker.requests(.preVote(6, for: 0), to: [1, 2]))
     }
 
-    @Test("pitfall 24: two that ask at once grant each other, and one goes on", arguments: casts)
+    @Test(
+        "pitfall 24: two peers that ask at once grant each other, and only one proceeds",
+        arguments: casts)
     func bothAsk(_ cast: [NodeID]) {
         var asker = Scenario.asking(cast[0])
         let before = asker.node
@@ -123,7 +125,7 @@ struct PreVoteTests {
         #expect(asker.node.state == (cast[0] < cast[1] ? .candidate : .follower))
     }
 
-    @Test("a leader that is heard again ends the asking")
+    @Test("a heartbeat from the leader cancels the pre-vote")
     func leaderIsHeard() {
         var asker = Scenario.asking()
         asker.receive(.append(4, by: 2), from: 2)
@@ -132,7 +134,7 @@ struct PreVoteTests {
         #expect(Duration.milliseconds(300) ... .milliseconds(600) ~= asker.patience)
     }
 
-    @Test("a vote granted ends the asking")
+    @Test("granting a vote cancels the pre-vote")
     func votedMeanwhile() {
         var asker = Scenario.asking()
         asker.receive(.vote(5, for: 2), from: 2)
@@ -140,7 +142,7 @@ struct PreVoteTests {
         #expect(asker.node.durable == .remembering(5, vote: 2))
     }
 
-    @Test("dissertation §4.2.3: a vote is refused while a leader was heard, to the microsecond")
+    @Test("dissertation §4.2.3: a follower refuses votes for exactly 300 ms after a heartbeat")
     func leaderIsAlive() {
         var voter = Scenario.following(2)
         let lastContact = voter.now
@@ -154,7 +156,7 @@ struct PreVoteTests {
         #expect(granted.messages == voter.reply(.voted(true, 9), to: 1))
     }
 
-    @Test("a leader that a majority answered lately refuses a vote of a later term, too")
+    @Test("a leader with a recent majority refuses a vote, even in a later term")
     func leaderRefuses() {
         var leader = Scenario.leading()
         let outcome = leader.receive(.vote(9, for: 1), from: 1)

@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Priorities: who goes first, who takes over, and who never leads")
 struct PriorityTests {
-    /// A leader whose heartbeats these peers answer, for so long.
+    /// A leader whose heartbeats these peers have answered for `span`.
     private func leading(
         _ priorities: [NodeID: Int], for span: Duration = .zero,
         answeredBy live: [NodeID] = [1, 2],
@@ -27,14 +27,14 @@ struct PriorityTests {
         node.node.preferredSuccession(at: node.now, isPreempting: true)?.successor
     }
 
-    @Test("a peer has the priority that is configured, or 1; a stranger has none")
+    @Test("a peer's priority defaults to 1, and an unknown peer's is 0")
     func configured() {
         let membership = Membership([3, 0, 2], priorities: [3: 100, 2: 0])
         #expect([0, 2, 3, 9].map { membership.priority(of: $0) } == [1, 0, 100, 0])
         #expect(Membership([1, 2]) == Membership([2, 1], priorities: [1: 1]))
     }
 
-    /// How long after a suspicion it asks for pre-votes, in turns of 10 ms.
+    /// The delay from suspicion to pre-vote, in turns of 10 ms.
     private func turn(_ id: NodeID, _ priorities: [NodeID: Int], leader: NodeID = 0) -> Int64 {
         var node = Scenario.following(
             leader, id, peers: [0, 1, 2, 3], priorities: priorities, timing: Timing())
@@ -47,7 +47,7 @@ struct PriorityTests {
         return (node.now - suspected).milliseconds / 10
     }
 
-    @Test("among those that suspect their leader the one of highest priority stands first")
+    @Test("among peers that suspect the leader, the highest priority campaigns first")
     func order() {
         #expect([1, 2, 3].map { turn($0, [:]) } == [0, 1, 2])
         #expect([1, 2, 3].map { turn($0, [3: 9]) } == [1, 2, 0])
@@ -57,7 +57,7 @@ struct PriorityTests {
     }
 
     @Test(
-        "of two that ask for pre-votes at once, the one of lower priority yields",
+        "if two peers request pre-votes at once, the one with lower priority yields",
         arguments: [1, 9])
     func yields(_ priority: Int) {
         var node = Scenario.following(0, 1, peers: [0, 1, 2], priorities: [2: priority])
@@ -68,7 +68,7 @@ struct PriorityTests {
         #expect(node.node.state == (priority == 1 ? .candidate : .follower))
     }
 
-    @Test("a witness never stands for election, whatever it suspects, nor takes over")
+    @Test("a witness neither campaigns on a suspicion nor accepts a hand-over")
     func witness() {
         var node = Scenario.following(0, 1, priorities: [1: 0], timing: Timing())
         node.step(.connectionRefused(by: 0))
@@ -106,7 +106,7 @@ struct PriorityTests {
         #expect(node.node.transferRefusal(to: 1, at: node.now) == .unwilling(1))
     }
 
-    @Test("the log comes before the priority")
+    @Test("an up-to-date log outranks priority")
     func logFirst() {
         var node = Scenario.leading(priorities: [2: 100], log: Log(terms: [1]))
         node.receive(.appended(true, 5), from: 1)
@@ -114,14 +114,14 @@ struct PriorityTests {
         #expect(node.node.successors(at: node.now) == [1, 2])
     }
 
-    @Test("one that answered neither of the last two rounds comes after one of lower priority")
+    @Test("a follower that missed the last two rounds ranks below one with lower priority")
     func recentFirst() {
         var node = leading([2: 100])
         lead(&node, for: .milliseconds(200), [1])
         #expect(node.node.successors(at: node.now) == [1, 2])
     }
 
-    @Test("a leader gives way to a peer of higher priority once it was heard for 30 s")
+    @Test("a peer with higher priority preempts the leader after 30 s of contact")
     func preempts() {
         var node = leading([2: 5], for: .seconds(29))
         #expect(preempted(node) == nil)
@@ -130,14 +130,14 @@ struct PriorityTests {
         #expect(node.node.preferredSuccession(at: node.now, isPreempting: false) == nil)
     }
 
-    @Test("not to one of the same or of lower priority, and not to a witness")
+    @Test("a witness or a peer with equal or lower priority never preempts the leader")
     func noReason() {
         for priorities: [NodeID: Int] in [[:], [0: 5, 1: 4], [1: 0, 2: 0]] {
             #expect(preempted(leading(priorities, for: .seconds(31))) == nil)
         }
     }
 
-    @Test("30 s without a break: not after a pause of the minimum election timeout")
+    @Test("silence for the minimum election timeout restarts the 30 s wait for preemption")
     func pause() {
         var node = leading([2: 5], for: .seconds(20))
         lead(&node, for: .milliseconds(400), [1])
@@ -149,7 +149,7 @@ struct PriorityTests {
         #expect(preempted(node) == nil, "it is not heard now")
     }
 
-    @Test("a heartbeat that is lost breaks nothing")
+    @Test("one lost heartbeat does not restart the wait for preemption")
     func lost() {
         var node = leading([2: 5], for: .seconds(20))
         lead(&node, for: .milliseconds(100), [1])
@@ -157,7 +157,7 @@ struct PriorityTests {
         #expect(preempted(node) == 2)
     }
 
-    @Test("30 s of wanting to lead: one that resigned is not asked again at once")
+    @Test("a peer that resigned must be willing for 30 s before it preempts the leader")
     func resigned() {
         var node = leading([2: 5], for: .seconds(29))
         node.receive(.appended(true, 5, isWilling: false), from: 2)
@@ -167,7 +167,7 @@ struct PriorityTests {
         #expect(preempted(node) == 2)
     }
 
-    @Test("not to one that lacks an entry")
+    @Test("a peer that lacks an entry does not preempt the leader")
     func behind() {
         var node = Scenario.leading(priorities: [2: 5], log: Log(terms: [1]))
         for _ in 0..<400 {

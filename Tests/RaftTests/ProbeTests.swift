@@ -1,15 +1,15 @@
 import Raft
 import Testing
 
-@Suite("Probing: a late heartbeat is asked for before the leader is suspected")
+@Suite("Probing: a follower probes a late leader before suspecting it")
 struct ProbeTests {
-    /// A follower of leader 1 that probes, just after it heard it.
+    /// A follower with probing on that has just heard leader 1.
     private func watcher(_ id: NodeID = 0, peers: [NodeID] = [0, 1, 2]) -> Scenario {
         .following(1, id, peers: peers, timing: Timing())
     }
 
     @Test(
-        "a heartbeat that is 8 ms late is asked for, then every 20 ms, four times in all",
+        "a follower probes when a heartbeat is 8 ms late, then every 20 ms, four times in all",
         arguments: [NodeID(0), 3])
     func silent(_ id: NodeID) {
         var follower = watcher(id, peers: [id, 1, 2])
@@ -41,7 +41,7 @@ struct ProbeTests {
         #expect(refused.observations.first == .preVoteRefused(2, 6, .leaderIsAlive(1)))
     }
 
-    @Test("an answer that says that it no longer leads makes a suspicion")
+    @Test("a follower suspects a leader that replies that it no longer leads")
     func deposed() {
         var follower = watcher()
         follower.waitForDeadline()
@@ -49,7 +49,7 @@ struct ProbeTests {
         #expect(outcome == Outcome(observations: [.leaderSuspected(1, .deposed)]))
     }
 
-    @Test("a reply to a request from before the last heartbeat says nothing")
+    @Test("a reply to a probe from before the last heartbeat is ignored")
     func lateAnswer() {
         var follower = watcher()
         let before = follower.node
@@ -60,7 +60,7 @@ struct ProbeTests {
         #expect(follower.node == before)
     }
 
-    @Test("pitfall 28: a refused datagram of the leader makes a suspicion at once")
+    @Test("pitfall 28: a follower suspects the leader as soon as its host refuses a datagram")
     func refused() {
         var follower = watcher()
         let outcome = follower.step(.connectionRefused(by: 1))
@@ -70,7 +70,7 @@ struct ProbeTests {
         #expect(follower.step(.connectionRefused(by: 1)) == .nothing, "one suspicion is enough")
     }
 
-    @Test("a forged refusal: the leader is asked, and has a millisecond more than it needs")
+    @Test("the leader gets a round trip plus 1 ms to disprove a forged refusal")
     func forgedRefusal() {
         var follower = watcher()
         follower.step(.connectionRefused(by: 1))
@@ -79,7 +79,7 @@ struct ProbeTests {
         #expect(outcome == Outcome(observations: [.suspicionLifted(leader: 1)]))
     }
 
-    @Test("a refused datagram of anybody else means nothing; nor one where probing is off")
+    @Test("a refused datagram is ignored if it was not sent to the leader or probing is off")
     func otherRefusals() {
         var follower = watcher()
         let before = follower.node
@@ -105,7 +105,7 @@ struct ProbeTests {
         #expect(follower.patience == .milliseconds(110))
     }
 
-    @Test("a heartbeat may be as late as one seen lately; a lost heartbeat is no jitter")
+    @Test("a follower allows for recent jitter, but a lost heartbeat does not count as jitter")
     func jitter() {
         var follower = watcher()
         follower.now = follower.now + .milliseconds(107)
@@ -117,7 +117,7 @@ struct ProbeTests {
         #expect(follower.patience == .milliseconds(110))
     }
 
-    @Test("who hears that the leader is late asks it too, and may suspect it before its own is due")
+    @Test("a follower that is warned of a late leader probes at once and can suspect it early")
     func warned() {
         for asker: NodeID in [0, 2] {
             var follower = watcher(3, peers: [0, 1, 2, 3])
@@ -134,7 +134,7 @@ struct ProbeTests {
         }
     }
 
-    @Test("such a word of another term, or a probe without it, moves nobody to ask")
+    @Test("neither a plain probe nor a warning from an earlier term triggers probing")
     func notWarned() {
         var follower = watcher()
         for probe in [Message.probe(4, isLeaderLate: true), .probe(5)] {
@@ -146,7 +146,7 @@ struct ProbeTests {
         #expect(leader.receive(.probe(5, isLeaderLate: true), from: 2).messages.count == 1)
     }
 
-    @Test("a leader that answers whom it was told about is trusted again")
+    @Test("a warned follower trusts the leader again once it replies")
     func contradicted() {
         var follower = watcher()
         follower.receive(.probe(5, isLeaderLate: true), from: 2)
@@ -154,7 +154,7 @@ struct ProbeTests {
         #expect(follower.patience == .milliseconds(110))
     }
 
-    @Test("with slow heartbeats as well no more than 50 ms of jitter are waited for")
+    @Test("the jitter allowance is at most 50 ms, even with slow heartbeats")
     func slowHeartbeats() {
         let timing = Timing(
             heartbeatInterval: .seconds(1), electionTimeout: .seconds(3) ... .seconds(5))
@@ -177,7 +177,7 @@ struct ProbeTests {
         #expect(follower.patience < .milliseconds(111))
     }
 
-    @Test("an answer may be as late as two heartbeats seen lately, one for each way")
+    @Test("a probe allows for twice the recent jitter, once for each direction")
     func patientProbes() {
         var follower = watcher()
         follower.now = follower.now + .milliseconds(102 + 20)
@@ -189,7 +189,7 @@ struct ProbeTests {
         }
     }
 
-    @Test("who is probed tells its term, whether anybody leads and whether it is empty")
+    @Test("a probe reply gives the term, whether there is a leader, and whether the peer is empty")
     func told() {
         for (scenario, isLeader) in [
             (Scenario.leading(log: Log(terms: [1, 3])), true),

@@ -1,8 +1,8 @@
 import Raft
 import Testing
 
-/// "A leader in Raft steps down if an election timeout elapses without a successful round of heartbeats
-/// to a majority of its cluster" (dissertation §6.2).
+/// "A leader in Raft steps down if an election timeout elapses without a successful round of
+/// heartbeats to a majority of its cluster" (dissertation §6.2).
 @Suite("Dissertation §6.2: a leader without answers from a majority steps down")
 struct QuorumCheckTests {
     /// Lets the leader send its rounds for two seconds, each answered by these peers.
@@ -19,7 +19,7 @@ struct QuorumCheckTests {
     }
 
     @Test(
-        "after an election timeout without answers it sends no more heartbeats",
+        "a leader stops sending heartbeats after an election timeout without replies",
         arguments: [NodeID(0), 3])
     func noAnswers(_ id: NodeID) {
         var leader = Scenario.leading(id, peers: [id, 1, 2])
@@ -33,7 +33,7 @@ struct QuorumCheckTests {
         #expect(leader.disk == .remembering(5, vote: id))
     }
 
-    @Test("with a majority it leads on, with one answer too few it does not")
+    @Test("a leader stays with a bare majority and steps down with one reply fewer")
     func majority() {
         var leader = Scenario.leading(peers: [0, 1, 2, 3, 4])
         #expect(lead(&leader, answeredBy: [2, 4]) == [])
@@ -42,7 +42,7 @@ struct QuorumCheckTests {
         #expect(lead(&leader, answeredBy: [4]) == [.leadershipLost(5, .lostQuorum)])
     }
 
-    @Test("a refusal is an answer too; one of an earlier term is none")
+    @Test("a refusal counts as a reply, but a reply from an earlier term does not")
     func answers() {
         var leader = Scenario.leading()
         for _ in 0..<20 {
@@ -57,7 +57,7 @@ struct QuorumCheckTests {
         #expect(!leader.node.isLeader)
     }
 
-    @Test("it is counted from the sending of what was answered, not from the answer")
+    @Test("the timeout runs from when the request was sent, not from the reply")
     func fromSending() {
         var leader = Scenario.leading()
         let round = leader.now
@@ -75,7 +75,7 @@ struct QuorumCheckTests {
         #expect(leader.node.isLeader)
     }
 
-    @Test("after stepping down, nothing late acts as a leader")
+    @Test("after stepping down, a peer ignores late replies and rejects commands and transfers")
     func late() {
         var leader = Scenario.leading(log: Log(terms: [1]))
         let asked = leader.now
@@ -92,7 +92,7 @@ struct QuorumCheckTests {
         #expect(leader.node.state == .follower)
     }
 
-    @Test("pitfall 24: an ex-leader protects nobody: it grants the first pre-vote it is asked for")
+    @Test("pitfall 24: an ex-leader grants the first pre-vote that it is asked for")
     func exLeaderGrants() {
         var leader = Scenario.leading()
         _ = lead(&leader, answeredBy: [])

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Pitfall 47: a refused datagram counts once the leader had the time to contradict it")
+@Suite("Pitfall 47: a refused datagram counts only after the leader has had time to disprove it")
 struct RefusalTests {
     /// A follower of leader 1, which is 80 ms away and whose host has just refused a datagram.
     private func refused() -> Scenario {
@@ -12,7 +12,7 @@ struct RefusalTests {
         return follower
     }
 
-    @Test("a refusal grants a pre-vote at once, a vote once the leader had the time to answer")
+    @Test("after a refusal, a peer grants pre-votes at once but waits before it grants a vote")
     func voter() {
         var voter = refused()
         let early = voter.receive(.preVote(6, for: 2), from: 2)
@@ -25,7 +25,7 @@ struct RefusalTests {
         #expect(vote.messages == voter.reply(.voted(true, 6), to: 2))
     }
 
-    @Test("a leader that refuses a pre-vote because it leads contradicts the refusal of its host")
+    @Test("a leader disproves its host's refusal by denying a pre-vote as leader")
     func contradictsItself() {
         for isLeader in [true, false] {
             var follower = refused()
@@ -40,7 +40,7 @@ struct RefusalTests {
         #expect(outcome.messages.last?.message == .preVoted(false, 5, isLeader: true))
     }
 
-    @Test("an older refusal of the leader contradicts nothing")
+    @Test("the leader's denial of an older pre-vote disproves nothing")
     func olderRefusal() {
         var follower = refused()
         follower.waitForDeadline()
@@ -51,7 +51,7 @@ struct RefusalTests {
         #expect(follower.node.state == .candidate)
     }
 
-    @Test("who has a majority for itself stands only once the leader had the time to answer")
+    @Test("a peer with enough pre-votes campaigns only after the leader has had time to reply")
     func candidate() {
         var follower = refused()
         let refusedAt = follower.now
@@ -62,7 +62,7 @@ struct RefusalTests {
         #expect(follower.node.state == .candidate)
     }
 
-    @Test("one that finds its leader by asking around knows how far away it is")
+    @Test("a peer that finds its leader by probing also learns the round trip")
     func foundLeader() {
         var node = Scenario(timing: Timing())
         let asked = node.now
@@ -74,12 +74,12 @@ struct RefusalTests {
             let outcome = node.waitForDeadline()
             if outcome.observations.contains(.leaderSuspected(1, .silent)) { break }
         }
-        // Four probes, 20 ms apart, and the last one is waited for until the first have been answered,
-        // at twice the distance.
+        // Four probes, 20 ms apart. After the last one, the peer waits about twice the round trip
+        // for replies.
         #expect(Duration.milliseconds(110 + 450) ... .milliseconds(110 + 510) ~= node.now - found)
     }
 
-    @Test("one that stands asks for votes alone, though a pre-vote was due as well")
+    @Test("a new candidate sends only vote requests, even if a pre-vote retry was due")
     func noPreVote() {
         var follower = refused()
         follower.waitForDeadline()
@@ -89,8 +89,7 @@ struct RefusalTests {
         #expect(outcome.messages.map(\.message) == [.vote(6, for: 0), .vote(6, for: 0)])
     }
 
-    /// A follower that knows the distance of its leader, has heard it late, and has its datagram
-    /// refused.
+    /// A follower that knows the round trip, got a late heartbeat, and then had a datagram refused.
     private func refused(roundTrip: Int64, late: Int64) -> Scenario {
         var follower = Scenario.following(1, timing: Timing())
         follower.receive(.append(5, by: 1, roundTrip: .milliseconds(roundTrip)), from: 1)
@@ -100,10 +99,9 @@ struct RefusalTests {
         return follower
     }
 
-    /// A round trip and its eighth, one millisecond, and what the heartbeat was late: 6 ms, or the
-    /// round trip.
+    /// The wait is a round trip plus an eighth, plus 1 ms, plus the jitter (at most a round trip).
     @Test(
-        "before a peer stands, a leader that is late has more time to answer, a round trip at most",
+        "before campaigning, a peer gives a jittery leader up to one extra round trip",
         arguments: [(80, 6, 97_000), (20, 40, 43_500)])
     func jitter(roundTrip: Int64, late: Int64, patience: Int64) {
         var follower = refused(roundTrip: roundTrip, late: late)
@@ -115,7 +113,7 @@ struct RefusalTests {
         #expect(follower.now - refusedAt == .microseconds(patience))
     }
 
-    @Test("a peer that is asked for its vote does not wait for that")
+    @Test("a voter does not wait extra time for jitter")
     func jitterOfVoters() {
         var follower = refused(roundTrip: 80, late: 6)
         follower.wait(.microseconds(90_999))
@@ -126,7 +124,7 @@ struct RefusalTests {
         #expect(granted.messages.contains { $0.message.brief == "yes6" })
     }
 
-    @Test("a leader whose distance is not known has a heartbeat's time to answer")
+    @Test("if the round trip is unknown, the leader gets about a heartbeat interval to reply")
     func unmeasured() {
         var follower = Scenario.waiting(timing: Timing())
         follower.receive(.append(5, by: 1), from: 1)
@@ -139,7 +137,7 @@ struct RefusalTests {
         #expect(follower.node.state == .candidate)
     }
 
-    @Test("a leader that contradicts a refusal ends it all, and no other refusal counts")
+    @Test("once a leader disproves a refusal, further refusals from its host are ignored")
     func contradicted() {
         var follower = refused()
         follower.waitForDeadline()
@@ -155,7 +153,7 @@ struct RefusalTests {
         )
     }
 
-    @Test("a candidate that comes later in the order takes its request back, and asks again")
+    @Test("a peer whose turn is later withdraws its pre-vote once, then retries")
     func yields() {
         var follower = refused()
         follower.waitForDeadline()
@@ -173,7 +171,7 @@ struct RefusalTests {
         #expect(follower.node.state == .candidate, "it yields once")
     }
 
-    @Test("the first goes on, though others ask")
+    @Test("the peer whose turn is first proceeds even if others request pre-votes")
     func first() {
         var follower = Scenario.following(2, timing: Timing())
         follower.suspect(2, .refused)

@@ -6,7 +6,7 @@ import Testing
 struct ReplicationTests {
     static let log = Log(terms: [1, 2, 4])
 
-    /// What the next round says to follower 1.
+    /// The request to follower 1 in the next round.
     private func nextRequest(of leader: inout Scenario) -> Message? {
         leader.waitForDeadline().messages(to: 1).first?.withoutRoundTrip
     }
@@ -34,7 +34,7 @@ struct ReplicationTests {
         #expect(nextRequest(of: &leader) == append(after: .at(3, term: 4)))
     }
 
-    @Test("a follower's hint makes the way back shorter, and never longer")
+    @Test("a follower's hint can speed up backtracking, but never slows it down")
     func hint() {
         for (conflict, previous) in [
             (1, LogPosition.zero), (2, .at(1, term: 1)), (3, .at(2, term: 2)),
@@ -46,7 +46,7 @@ struct ReplicationTests {
         }
     }
 
-    @Test("a refusal that arrives twice takes nextIndex back once")
+    @Test("a duplicated refusal decrements nextIndex only once")
     func duplicateRefusal() {
         var leader = Scenario.leading(log: Self.log)
         let asked = leader.now
@@ -55,7 +55,7 @@ struct ReplicationTests {
         #expect(nextRequest(of: &leader) == append(after: .at(2, term: 2)))
     }
 
-    @Test("a refusal of an earlier request takes nothing back")
+    @Test("a refusal of an earlier request does not decrement nextIndex")
     func lateRefusal() {
         var leader = Scenario.leading(log: Self.log)
         let first = leader.now
@@ -67,7 +67,7 @@ struct ReplicationTests {
         #expect(nextRequest(of: &leader) == append(after: .at(3, term: 4)))
     }
 
-    @Test("a success of an earlier request does not stand for a later one")
+    @Test("a success reply to an earlier request does not acknowledge a later one")
     func lateSuccess() {
         var leader = Scenario.leading(log: Self.log)
         let first = leader.now
@@ -78,7 +78,7 @@ struct ReplicationTests {
         #expect(nextRequest(of: &leader) == append(after: .at(2, term: 2)))
     }
 
-    @Test("a reply of another term, to no request, or of no follower moves nothing")
+    @Test("a reply from another term, to no request, or from an unknown peer is ignored")
     func foreignAnswers() {
         var leader = Scenario.leading(log: Self.log)
         leader.receive(.appended(false, 4), from: 1)
@@ -88,7 +88,7 @@ struct ReplicationTests {
         #expect(nextRequest(of: &leader) == append(after: .at(3, term: 4)))
     }
 
-    @Test("what is not answered is sent again, for ever")
+    @Test("an unanswered request is resent indefinitely")
     func retry() {
         var leader = Scenario.leading(log: Self.log)
         leader.receive(.appended(false, 5), from: 1)
@@ -98,7 +98,7 @@ struct ReplicationTests {
         }
     }
 
-    @Test("an answer to any sending of the request is an answer to it")
+    @Test("a reply to any copy of a resent request counts")
     func resent() {
         var leader = Scenario.leading(log: Self.log)
         leader.receive(.appended(false, 5), from: 1)
@@ -109,7 +109,7 @@ struct ReplicationTests {
         #expect(nextRequest(of: &leader) == append(after: .at(3, term: 4)))
     }
 
-    @Test("nextIndex and matchIndex start anew in every leadership")
+    @Test("nextIndex and matchIndex are reinitialized after each election")
     func anew() {
         var leader = Scenario.leading(log: Self.log)
         leader.receive(.appended(false, 5), from: 1)

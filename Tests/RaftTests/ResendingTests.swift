@@ -3,10 +3,10 @@ import Testing
 
 @Suite("§5.1 \"Servers retry RPCs if they do not receive a response in a timely manner\"")
 struct ResendingTests {
-    /// A request that is repeated after twice the pause each time, up to a heartbeat's.
+    /// The retry delay doubles each time, up to the heartbeat interval.
     static let pauses = [5, 10, 20, 40, 80, 100]
 
-    @Test("a candidate asks again those who have not answered, and nobody else")
+    @Test("a candidate resends its request only to peers that have not replied")
     func votes() {
         var node = Scenario.standing(peers: [0, 1, 2, 3, 4])
         node.receive(.voted(true, 5), from: 1)
@@ -19,7 +19,7 @@ struct ResendingTests {
         }
     }
 
-    @Test("a reply to a request that was sent again counts, whichever it answers")
+    @Test("a vote counts whether it answers the original request or a retry")
     func answers() {
         var node = Scenario.standing(peers: [0, 1, 2, 3, 4])
         let asked = node.now
@@ -42,7 +42,7 @@ struct ResendingTests {
         #expect(node.node.state == .candidate)
     }
 
-    @Test("pre-votes are asked for again also of those who refused: they may change their minds")
+    @Test("pre-vote requests are also resent to peers that refused")
     func preVotes() {
         var node = Scenario.asking(peers: [0, 1, 2, 3, 4])
         node.receive(.preVoted(true, 4), from: 1)
@@ -55,7 +55,7 @@ struct ResendingTests {
         }
     }
 
-    @Test("pitfall 20: a silent peer costs an election nothing")
+    @Test("pitfall 20: a silent peer does not delay an election")
     func silentPeer() {
         var node = Scenario.asking()
         node.receive(.preVoted(true, 4), from: 2)

@@ -4,7 +4,7 @@ import Testing
 @Suite("A peer that restarts keeps what it promised (pitfall 16)")
 struct RestartTests {
     @Test(
-        "pitfall 16: it refuses votes for the minimum election timeout, and takes on no term",
+        "pitfall 16: it refuses votes and their terms for the minimum election timeout",
         arguments: [NodeID(0), 3])
     func refusesVotes(_ id: NodeID) {
         var peer = Scenario(id, peers: [id, 1, 2])
@@ -30,7 +30,7 @@ struct RestartTests {
         #expect(outcome.observations == [.preVoteStarted(6, .timeout)])
     }
 
-    @Test("its vote of this term is still cast, its term still counts", arguments: [NodeID(0), 3])
+    @Test("a restarted peer remembers its term and vote", arguments: [NodeID(0), 3])
     func remembers(_ id: NodeID) {
         var peer = Scenario.waiting(id, peers: [id, 1, 2], vote: 1)
         let refused = peer.receive(.vote(5, for: 2), from: 2)
@@ -42,7 +42,7 @@ struct RestartTests {
         #expect(stale.messages == peer.reply(.appended(false, 5), to: 2))
     }
 
-    @Test("who restarts just after it has saved its vote gives it again")
+    @Test("a peer that restarts just after saving its vote grants the same vote again")
     func repeatsVote() {
         var peer = Scenario(restoring: .remembering(5, vote: 1))
         let again = peer.receive(.vote(5, for: 1), from: 1)
@@ -60,7 +60,7 @@ struct RestartTests {
         #expect(peer.node.state == .follower)
     }
 
-    @Test("its commit index starts anew, and its log does not")
+    @Test("a restart resets the commit index but keeps the log")
     func log() {
         let peer = Scenario(log: Log(terms: [1, 4]))
         #expect(peer.node.commitIndex == 0)
@@ -83,7 +83,7 @@ struct RestartTests {
         return peer.receive(.vote(6, for: 1), from: 1).messages.last?.message == .voted(true, 6)
     }
 
-    @Test("it asks whether anybody leads, and asks those again who may know of somebody")
+    @Test("a restarted peer probes for a leader and retries the peers that might know one")
     func asks() {
         var peer = asking()
         peer.receive(.told(5, isLeaderless: true), from: 1)
@@ -92,7 +92,7 @@ struct RestartTests {
         #expect(again == Outcome(messages: peer.requests(.probe(5), to: [2])))
     }
 
-    @Test("all others say that nobody leads: it votes at once, and stands in its turn")
+    @Test("if all others report no leader, the peer votes at once and campaigns in its turn")
     func nobodyLeads() {
         var peer = asking()
         peer.receive(.told(5, isLeaderless: true), from: 1)
@@ -104,7 +104,7 @@ struct RestartTests {
         #expect(peer.now < Scenario.start + .milliseconds(20))
     }
 
-    @Test("those that restarted together stand in turns, as far apart as they are")
+    @Test("peers that restart together space their turns by the round trip")
     func standsFarApart() {
         var peer = Scenario(3, peers: [3, 1, 2], timing: Timing())
         peer.waitForDeadline()
@@ -119,7 +119,7 @@ struct RestartTests {
         #expect(turn + .microseconds(1_250)...turn + .microseconds(2_500) ~= peer.now - told)
     }
 
-    @Test("a process that is not running leads nobody")
+    @Test("a peer whose process is down counts as reporting no leader")
     func refusedConnection() {
         var peer = asking()
         peer.step(.connectionRefused(by: 1))
@@ -128,7 +128,7 @@ struct RestartTests {
         #expect(mayVote(peer))
     }
 
-    @Test("one of them hears a leader, or says nothing of that: it keeps its promise")
+    @Test("the peer keeps its promise unless all others report that there is no leader")
     func somebodyMayLead() {
         var peer = asking()
         peer.receive(.told(5, isLeaderless: true), from: 1)
@@ -141,7 +141,7 @@ struct RestartTests {
         #expect(mayVote(peer))
     }
 
-    @Test("a leader is heard: it asks nobody any more, and protects that one")
+    @Test("a peer that finds a leader stops searching and refuses to vote against it")
     func leaderHeard() {
         var peer = asking()
         peer.receive(.told(5, isLeaderless: true), from: 1)
@@ -154,7 +154,7 @@ struct RestartTests {
         #expect(peer.now >= Scenario.start + .milliseconds(102))
     }
 
-    @Test("a peer that neither leads nor hears a leader says so; a restarted peer has heard nobody")
+    @Test("a probe reply says when the peer knows no live leader, as after a restart")
     func leaderless() {
         func answer(_ scenario: Scenario) -> Message? {
             var scenario = scenario
@@ -169,9 +169,9 @@ struct RestartTests {
         #expect(answer(silent) == .told(5, isLeaderless: true))
     }
 
-    @Test("those that all restart go in turn after the one that they voted for, which comes last")
+    @Test("after a full restart, turns begin after the peer they voted for, which goes last")
     func yields() {
-        // Of peer 1, by whom it voted for: to whom it yields when both have asked.
+        // For each saved vote of peer 1: the peers that it yields to if both request pre-votes.
         let orders: [(vote: NodeID?, yieldsTo: [NodeID])] = [
             (1, [0, 2]), (0, []), (2, [0]), (nil, [0]),
         ]
@@ -192,7 +192,7 @@ struct RestartTests {
         }
     }
 
-    @Test("it yields for as long as the way takes, though somebody still hears a leader")
+    @Test("a peer yields for two round trips, even if another peer still hears a leader")
     func yieldsFar() {
         var peer = Scenario(restoring: .remembering(5, vote: 0), timing: Timing())
         peer.waitForDeadline()
@@ -214,7 +214,7 @@ struct RestartTests {
     }
 
     @Test(
-        "all peers restart at once: one of them leads with the first heartbeat",
+        "if all peers restart together, there is a leader within about one heartbeat interval",
         arguments: [3, 5])
     func all(_ count: Int) throws {
         var cluster = Cluster(count)
@@ -225,7 +225,7 @@ struct RestartTests {
         #expect(try cluster.elect().after < .milliseconds(110))
     }
 
-    @Test("it follows the leader that it hears at once")
+    @Test("a restarted peer follows a leader as soon as it hears one")
     func follows() {
         var peer = Scenario()
         let outcome = peer.receive(.append(5, by: 2, cause: .timeout), from: 2)

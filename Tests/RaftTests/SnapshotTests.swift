@@ -1,8 +1,8 @@
 import Raft
 import Testing
 
-/// "Although servers normally take snapshots independently, the leader must occasionally send snapshots to
-/// followers that lag behind" (§7).
+/// "Although servers normally take snapshots independently, the leader must occasionally send
+/// snapshots to followers that lag behind" (§7).
 @Suite("§7: a snapshot takes the place of the entries before it")
 struct SnapshotTests {
     private let log = Log(terms: [1, 2, 4, 4])
@@ -28,7 +28,7 @@ struct SnapshotTests {
         }
     }
 
-    @Test("it is taken of what is committed, and then the entries before it are gone")
+    @Test("a snapshot covers only committed entries and removes them from the log")
     func taken() {
         var follower = Scenario.following(1, log: log)
         follower.receive(.append(5, by: 1, after: .at(4, term: 4), commit: 3), from: 1)
@@ -41,7 +41,7 @@ struct SnapshotTests {
         #expect(follower.step(.snapshotTaken(snapshot)) == .nothing, "an old one changes nothing")
     }
 
-    @Test("pieces count in their order; a late or missing one is asked for by what is there")
+    @Test("a follower accepts pieces only in order and reports how many bytes it has")
     func pieces() {
         var follower = Scenario.following(1, log: Log(terms: [1, 1]))
         let told = received([0..<400, 800..<1_000, 0..<400, 400..<800], by: &follower)
@@ -54,7 +54,7 @@ struct SnapshotTests {
         #expect(follower.toldMatch == 3)
     }
 
-    @Test("a follower that has its last entry needs none, and keeps what follows")
+    @Test("a follower that has the snapshot's last entry skips the snapshot and keeps its log")
     func matching() {
         var follower = Scenario.following(1, log: log)
         #expect(follower.receive(piece(0..<400), from: 1).saved == nil)
@@ -62,7 +62,7 @@ struct SnapshotTests {
         #expect(follower.toldMatch == 3)
     }
 
-    @Test("the state machine begins anew from it, before the entries that follow")
+    @Test("the state machine is restored from the snapshot before later entries are applied")
     func promised() {
         var follower = Scenario.following(1)
         _ = received([0..<400, 400..<800], by: &follower)
@@ -74,7 +74,7 @@ struct SnapshotTests {
         #expect(follower.receive(next, from: 1).committed == [entry])
     }
 
-    @Test("a leader sends it to a follower that lacks what only the snapshot has, then the rest")
+    @Test("a leader sends the snapshot to a follower that lacks compacted entries")
     func sent() {
         var leader = Scenario.leading(log: log)
         for peer: NodeID in [1, 2] {
@@ -98,7 +98,7 @@ struct SnapshotTests {
         #expect(leader.node.matchIndices.first == 3)
     }
 
-    /// A reply comes, to a request of a moment ago; which pieces leave then.
+    /// Delivers a reply to the latest request and returns the pieces that the leader then sends.
     @discardableResult
     private func tell(
         _ reply: AppendEntries.Reply, _ peer: NodeID, _ leader: inout Scenario

@@ -2,10 +2,10 @@ import Testing
 
 @testable import Raft
 
-@Suite("§5.2 Split votes: soon given up, and not split again")
+@Suite("§5.2 Split votes end quickly and do not repeat")
 struct SplitVoteTests {
     @Test(
-        "a peer that has lost an election lets another one go first, by the distance it has seen",
+        "a peer that lost an election yields to another for two round trips",
         arguments: UInt64(1)...10)
     func loserYields(_ seed: UInt64) {
         var loser = Scenario.standing(timing: Timing(), seed: seed)
@@ -22,7 +22,7 @@ struct SplitVoteTests {
         #expect(loser.now - lost >= .milliseconds(2 * 80 + 20))
     }
 
-    @Test("a peer whose timer is about to run out lets a candidate go first, and once")
+    @Test("a peer whose timer is about to expire yields to a candidate, but only once")
     func timerYields() {
         var follower = Scenario.following(1)
         follower.now = follower.node.deadline - .milliseconds(5)
@@ -33,7 +33,7 @@ struct SplitVoteTests {
         #expect(follower.waitForDeadline().observations == [.preVoteStarted(6, .timeout)])
     }
 
-    @Test("who has heard a leader again yields anew")
+    @Test("a peer can yield again after it hears a leader")
     func yieldsAnew() {
         var follower = Scenario.following(1)
         for _ in 1...2 {
@@ -44,7 +44,7 @@ struct SplitVoteTests {
         }
     }
 
-    @Test("a peer whose timer has long to run goes by it, whoever asks")
+    @Test("a pre-vote request does not move a timer that has enough time left")
     func timerStays() {
         var follower = Scenario.following(1)
         let end = follower.node.deadline
@@ -56,7 +56,7 @@ struct SplitVoteTests {
         #expect(follower.patience == .milliseconds(20), "it has not yielded before")
     }
 
-    @Test("where somebody refuses the silent are waited for as long as the others took, and 100 ms")
+    @Test("after a refusal, a candidate gives silent peers another round trip plus 100 ms")
     func split() {
         var candidate = Scenario.standing(peers: [0, 1, 2, 3, 4], timing: Timing())
         let asked = candidate.now
@@ -70,7 +70,7 @@ struct SplitVoteTests {
         #expect(candidate.node.durable.term == 5, "its next try is not at once")
     }
 
-    @Test("after each election that was lost the silent are waited for twice as long")
+    @Test("each lost election doubles the wait for silent peers")
     func splitAgain() {
         var candidate = Scenario.standing(peers: [0, 1, 2, 3, 4], timing: Timing())
         candidate.receive(.voted(false, 5), from: 2)
@@ -83,7 +83,7 @@ struct SplitVoteTests {
         #expect(candidate.node.state == .follower)
     }
 
-    @Test("who is silent is waited for as long as nobody refuses: it may be saving its vote")
+    @Test("if no peer refuses, a candidate keeps waiting for peers that might be saving a vote")
     func silent() {
         var candidate = Scenario.standing(peers: [0, 1, 2, 3, 4], timing: Timing())
         candidate.receive(.voted(true, 5), from: 1)

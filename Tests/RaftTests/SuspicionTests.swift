@@ -1,16 +1,16 @@
 import Raft
 import Testing
 
-@Suite("A suspicion has to be shared before anything changes, and leads to an election in order")
+@Suite("Only a shared suspicion starts an election, and peers campaign in turn")
 struct SuspicionTests {
-    /// A follower of leader 1 that suspects it, and has given it the time to contradict that.
+    /// A follower that suspects leader 1 and has given it time to reply.
     private func suspecting(_ id: NodeID = 0, peers: [NodeID] = [0, 1, 2]) -> Scenario {
         var follower = Scenario.following(1, id, peers: peers, timing: Timing())
         follower.suspect(1, .refused)
         return follower
     }
 
-    @Test("pitfall 28: who suspects the leader grants a pre-vote at once, and a vote")
+    @Test("pitfall 28: a peer that suspects the leader grants a pre-vote and a vote at once")
     func grants() {
         var voter = suspecting()
         let preVote = voter.receive(.preVote(6, for: 2), from: 2)
@@ -19,7 +19,7 @@ struct SuspicionTests {
         #expect(vote.messages == voter.reply(.voted(true, 6), to: 2))
     }
 
-    @Test("who does not suspect it refuses, and asks the leader at once")
+    @Test("a peer that does not suspect the leader refuses a pre-vote and probes the leader")
     func verifies() {
         var voter = Scenario.following(1, timing: Timing())
         let request = Envelope(
@@ -35,7 +35,7 @@ struct SuspicionTests {
         #expect(granted.messages == voter.reply(.preVoted(true, 5), to: 2))
     }
 
-    @Test("one peer's suspicion uses up no term, however long the others do not share it")
+    @Test("a suspicion that no other peer shares never advances the term")
     func notShared() {
         var loner = suspecting()
         for _ in 0..<200 {
@@ -48,7 +48,7 @@ struct SuspicionTests {
     }
 
     @Test(
-        "a shared suspicion is an election a round trip later, which names its cause",
+        "a shared suspicion starts an election one round trip later and is named as its cause",
         arguments: [ElectionCause.refused, .silent, .deposed])
     func shared(_ cause: ElectionCause) {
         var follower = Scenario.following(1, timing: Timing())
@@ -63,7 +63,7 @@ struct SuspicionTests {
     }
 
     @Test(
-        "they go in the order of their ids after the leader's, 10 ms apart",
+        "peers campaign 10 ms apart in id order, starting after the leader",
         arguments: [NodeID(0), 1, 3, 4])
     func order(_ leader: NodeID) {
         let peers: [NodeID] = [0, 1, 2, 3, 4]
@@ -77,7 +77,7 @@ struct SuspicionTests {
         }
     }
 
-    @Test("a suspicion never puts an election off")
+    @Test("a suspicion never delays an election")
     func neverLater() {
         var follower = Scenario.following(
             1, 0, peers: [0, 1, 2, 3, 4], timing: Timing(), seed: 3)
@@ -88,7 +88,7 @@ struct SuspicionTests {
         #expect(follower.patience <= .milliseconds(32))
     }
 
-    @Test("nobody waits for the vote of the peer that is suspected")
+    @Test("a candidate does not wait for the suspected leader's vote")
     func suspectedLeader() {
         var candidate = suspecting()
         candidate.waitForDeadline()
@@ -98,7 +98,7 @@ struct SuspicionTests {
         #expect(outcome == Outcome(observations: [.electionLost(6)]))
     }
 
-    @Test("a suspected leader that votes after all counts like any other")
+    @Test("a vote from the suspected leader counts like any other")
     func absentVotes() {
         var candidate = suspecting(peers: [0, 1, 2, 3, 4])
         candidate.waitForDeadline()
@@ -111,7 +111,7 @@ struct SuspicionTests {
 }
 
 extension Scenario {
-    /// Brings a follower that probes to suspect its leader for this cause.
+    /// Makes a probing follower suspect its leader for this cause.
     mutating func suspect(_ leader: NodeID, _ cause: ElectionCause) {
         switch cause {
         case .refused:

@@ -3,7 +3,9 @@ import Testing
 
 @Suite("Dissertation §3.10: a follower takes over")
 struct TakeOverTests {
-    @Test("it stands at once in the next term, without a pre-vote", arguments: [NodeID(0), 3])
+    @Test(
+        "the successor campaigns at once in the next term, without a pre-vote",
+        arguments: [NodeID(0), 3])
     func obeys(_ id: NodeID) {
         var target = Scenario.following(1, id, peers: [id, 1, 2])
         let outcome = target.receive(.timeoutNow(5, from: 1), from: 1)
@@ -15,7 +17,7 @@ struct TakeOverTests {
         #expect(outcome.saved == DurableChange(state: .remembering(6, vote: id), log: nil))
     }
 
-    @Test("an order that the leader left with its guard is obeyed because the leader died")
+    @Test("an order from a dead leader's guard starts an election with the cause `refused`")
     func lastOrder() {
         var target = Scenario.following(1)
         let order = TimeoutNow(term: 5, leader: 1, lease: nil, isLeaderDead: true)
@@ -60,7 +62,7 @@ struct TakeOverTests {
         #expect(target.node.isLeader)
     }
 
-    @Test("votes that are split are known to be split when the leader's host says that it is gone")
+    @Test("a successor detects a split vote when the old leader's host refuses a datagram")
     func split() {
         var target = Scenario.following(1, timing: Timing())
         target.receive(.timeoutNow(5, from: 1), from: 1)
@@ -71,7 +73,7 @@ struct TakeOverTests {
         #expect(target.patience <= .milliseconds(40), "the next election is near")
     }
 
-    @Test("a refusal costs a candidate nothing that may still win, and a leader's vote counts")
+    @Test("a refused datagram does not end a winnable election, and the old leader's vote counts")
     func refusalBeforeVotes() {
         var target = Scenario.following(1, timing: Timing())
         target.receive(.timeoutNow(5, from: 1), from: 1)
@@ -80,7 +82,7 @@ struct TakeOverTests {
         #expect(target.node.isLeader)
     }
 
-    @Test("an order of somebody who does not lead is not obeyed")
+    @Test("an order from a peer that is not the leader is declined")
     func notTheLeader() {
         var target = Scenario.following(1)
         let outcome = target.receive(.timeoutNow(5, from: 2), from: 2)
@@ -94,7 +96,7 @@ struct TakeOverTests {
         #expect(outcome.messages == voter.reply(.voted(true, 6), to: 0))
     }
 
-    @Test("a transfer that does not win ends as an election like any other")
+    @Test("a successor can lose its election like any other candidate")
     func lost() {
         var target = Scenario.following(1)
         target.receive(.timeoutNow(5, from: 1), from: 1)

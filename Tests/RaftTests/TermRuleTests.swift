@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-/// One line of the table: a message of a term, and what it makes of a peer of term 5.
+/// One row of the table: a message, its term, and its effect on a peer in term 5.
 struct TermRow: Sendable, CustomTestStringConvertible {
     let testDescription: String
     let message: String
@@ -23,7 +23,7 @@ struct TermRow: Sendable, CustomTestStringConvertible {
 struct TermRuleTests {
     private static let later = "C7:transfer7×2+ack7"
 
-    /// What becomes of a peer of term 5: follower, candidate or leader, its term, what it sends.
+    /// Each cell gives the resulting role and term of a peer in term 5, and the messages it sends.
     ///
     /// The words are those of `Message.brief`. The columns: a follower that has just heard leader
     /// 2; one that has heard nobody for the minimum election timeout; a candidate; a leader that a
@@ -73,7 +73,9 @@ struct TermRuleTests {
         obeyed      6  F6:      F6:       F6:      F6:        F6:
         """.split(separator: "\n").map(TermRow.init)
 
-    @Test("what each message does to each role", arguments: table, [[0, 1, 2], [3, 1, 2]])
+    @Test(
+        "each role handles each message as the table specifies", arguments: table,
+        [[0, 1, 2], [3, 1, 2]])
     func row(_ row: TermRow, peers: [NodeID]) throws {
         for (scenario, expected) in zip(Self.columns(peers), row.outcomes) {
             var scenario = scenario
@@ -86,8 +88,9 @@ struct TermRuleTests {
         }
     }
 
-    /// A reply goes to who asked, under its number, and "contains currentTerm": the one that
-    /// holds *after* the message was handled.
+    /// A reply goes to the requester, with its sequence number.
+    ///
+    /// It "contains currentTerm" as of *after* the message was handled.
     private func expectAnswers(_ outcome: Outcome, _ scenario: Scenario) {
         for answer in outcome.messages where answer.message.isReply {
             #expect(answer.to == 2)
@@ -124,7 +127,7 @@ extension Message {
 }
 
 extension [Envelope] {
-    /// What is said to anybody, with equal messages in a row told once.
+    /// All messages in short form, with consecutive duplicates collapsed.
     var brief: String {
         var words: [(text: String, count: Int)] = []
         for text in map(\.message.brief) {

@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-/// Whose numbers are written down beforehand.
+/// A generator that returns predefined numbers.
 struct Script: RandomNumberGenerator {
     var numbers: [UInt64]
 
@@ -10,7 +10,7 @@ struct Script: RandomNumberGenerator {
 
 @Suite("§5.2 \"Election timeouts are chosen randomly from a fixed interval\"")
 struct TimeoutTests {
-    @Test("pitfall 14: drawn anew and evenly: chi-square over 10,000 draws in 20 parts")
+    @Test("pitfall 14: timeouts are uniform (chi-square over 10,000 draws in 20 bins)")
     func even() {
         var follower = Scenario.following(1)
         var counts = [Int](repeating: 0, count: 20)
@@ -25,11 +25,11 @@ struct TimeoutTests {
         let deviation = counts.reduce(0.0) { sum, count in
             sum + (Double(count) - expected) * (Double(count) - expected) / expected
         }
-        // 19 degrees of freedom: between the 0.1 % and the 99.9 % point. Too even is a cycle.
+        // 19 degrees of freedom, 0.1 % to 99.9 % quantile. Too even a spread suggests a cycle.
         #expect(5.41...43.82 ~= deviation)
     }
 
-    @Test("pitfall 14: each wait is drawn anew, also those of elections")
+    @Test("pitfall 14: each heartbeat draws a new timeout")
     func anew() {
         var follower = Scenario.following(1)
         var seen: Set<Duration> = []
@@ -41,7 +41,7 @@ struct TimeoutTests {
         #expect(seen.count > 95)
     }
 
-    @Test("pitfall 14: looking at the clock draws nothing")
+    @Test("pitfall 14: a clock tick does not draw a new timeout")
     func ticks() {
         var follower = Scenario.following(1)
         let deadline = follower.node.deadline
@@ -51,7 +51,7 @@ struct TimeoutTests {
         }
     }
 
-    @Test("pitfall 14: two peers whose first draw is the same part with the second")
+    @Test("pitfall 14: two peers with the same first timeout diverge on the second")
     func part() {
         var scripts = [Script(numbers: [7, 1, 2]), Script(numbers: [7, 3, 4])]
         var nodes = scripts.indices.map { index in
@@ -71,7 +71,7 @@ struct TimeoutTests {
         #expect(deadlines[0] != deadlines[1])
     }
 
-    @Test("a follower stands at its deadline, not before and not after", arguments: [NodeID(0), 3])
+    @Test("a follower starts a pre-vote exactly at its deadline", arguments: [NodeID(0), 3])
     func onTime(_ id: NodeID) {
         var follower = Scenario.following(1, id, peers: [id, 1, 2])
         let deadline = follower.node.deadline

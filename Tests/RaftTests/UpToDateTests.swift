@@ -37,7 +37,8 @@ struct UpToDateTests {
         LogComparison([1, 1, 2], [1, 2, 2], true),
     ]
 
-    @Test("a vote", arguments: table)
+    @Test(
+        "a vote is granted only if the candidate's log is at least as up to date", arguments: table)
     func vote(_ row: LogComparison) {
         for (voterID, candidateID) in [(NodeID(0), NodeID(1)), (1, 0)] {
             var voter = Scenario.waiting(voterID, log: Log(terms: row.voter))
@@ -49,7 +50,9 @@ struct UpToDateTests {
         }
     }
 
-    @Test("a pre-vote", arguments: table)
+    @Test(
+        "a pre-vote is granted only if the candidate's log is at least as up to date",
+        arguments: table)
     func preVote(_ row: LogComparison) {
         for (voterID, candidateID) in [(NodeID(0), NodeID(1)), (1, 0)] {
             var voter = Scenario.waiting(voterID, log: Log(terms: row.voter))
@@ -60,7 +63,7 @@ struct UpToDateTests {
         }
     }
 
-    @Test("a candidate tells the index and the term of its last entry")
+    @Test("a candidate sends the index and term of its last entry")
     func candidateTells() {
         var candidate = Scenario.asking(0, log: Log(terms: [1, 1, 3]))
         let outcome = candidate.receive(.preVoted(true, 4), from: 1)

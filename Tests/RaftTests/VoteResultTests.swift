@@ -3,14 +3,16 @@ import Testing
 
 @Suite("§5.2 The tally: won with a majority, lost when it is out of reach, pending between")
 struct VoteResultTests {
-    /// What an election of `peers` comes to with so many grants and refusals of others.
+    /// The result of an election among `peers`, given the other peers' grants and refusals.
     private func expected(_ peers: Int, granted: Int, refused: Int) -> State {
         let needed = peers / 2 + 1
         if granted + 1 >= needed { return .leader }
         return peers - refused < needed ? .follower : .candidate
     }
 
-    @Test("every number of grants and refusals", arguments: 2...7, [true, false])
+    @Test(
+        "every combination of grants and refusals gives the expected result", arguments: 2...7,
+        [true, false])
     func table(_ count: Int, isGrantFirst: Bool) {
         for granted in 0..<count {
             for refused in 0..<(count - granted) {
@@ -46,7 +48,7 @@ struct VoteResultTests {
         return node.node.state
     }
 
-    @Test("failed elections are forgotten when a leader is heard: the next pause is short again")
+    @Test("hearing a leader resets the backoff from failed elections")
     func forgotten() {
         var node = Scenario.standing()
         for _ in 0..<6 {
@@ -62,7 +64,7 @@ struct VoteResultTests {
         #expect(node.patience <= .milliseconds(40))
     }
 
-    @Test("a leader once suspected does not stay away for good: once heard of, it may vote again")
+    @Test("a candidate waits for a once-suspected leader's vote after another peer has led")
     func suspectedOnce() {
         var node = Scenario.following(1, peers: [0, 1, 2, 3], timing: Timing())
         node.step(.connectionRefused(by: 1))
@@ -89,7 +91,7 @@ struct VoteResultTests {
         #expect(node.waitForDeadline().observations == [.preVoteStarted(6, .timeout)])
     }
 
-    @Test("a leader that is gone is not waited for, and not in the next election either")
+    @Test("a candidate does not wait for a dead leader's vote, even in later elections")
     func absentLeader() {
         var node = Scenario.following(0, 1, peers: [0, 1, 2, 3, 4], timing: Timing())
         node.step(.connectionRefused(by: 0))
@@ -103,7 +105,7 @@ struct VoteResultTests {
         }
     }
 
-    @Test("the pause grows with each election that fails, up to the greatest timeout")
+    @Test("the backoff grows with each failed election, up to the maximum timeout")
     func backOff() {
         var node = Scenario.standing()
         for failures in 0..<12 {
@@ -116,7 +118,7 @@ struct VoteResultTests {
         }
     }
 
-    @Test("a refusal that a resent request turned into a grant is a grant; never the other way")
+    @Test("a grant overrides an earlier refusal, but a refusal never overrides a grant")
     func changes() {
         var node = Scenario.standing(peers: [0, 1, 2, 3, 4])
         node.receive(.voted(false, 5), from: 1)

@@ -89,7 +89,7 @@ struct VoteTests {
         #expect(outcome.saved == DurableChange(state: .remembering(9, vote: cast[2]), log: nil))
     }
 
-    @Test("a higher term is taken on even when the vote is refused", arguments: casts)
+    @Test("a higher term is adopted even when the vote is refused", arguments: casts)
     func laterTermRefused(_ cast: [NodeID]) {
         var voter = Scenario.waiting(cast[0], vote: cast[1], log: Log(terms: [1, 5]))
         let outcome = voter.receive(
@@ -103,7 +103,7 @@ struct VoteTests {
         #expect(outcome.saved == DurableChange(state: .remembering(9), log: nil))
     }
 
-    @Test("a peer that speaks for another, a stranger, and oneself are not listened to")
+    @Test("a peer ignores messages from itself, from strangers, or sent in another peer's name")
     func strangers() {
         for (message, sender) in [
             (Message.vote(9, for: 1), NodeID(2)), (.preVote(9, for: 1), 2),

@@ -2,9 +2,9 @@ import Raft
 import Testing
 
 /// Pitfall 9: a peer whose disk was replaced must not vote twice in a term that it has forgotten.
-@Suite("Who remembers nothing does not vote before it has learned what it may vote for (pitfall 9)")
+@Suite("A peer with an empty disk must recover its voting rights before it votes (pitfall 9)")
 struct VotingRightsTests {
-    @Test("it asks everybody at once, and again those who have not answered")
+    @Test("an empty peer probes all others at once and retries those that have not replied")
     func asks() {
         var peer = Scenario(restoring: .empty)
         #expect(peer.patience == .zero)
@@ -20,7 +20,7 @@ struct VotingRightsTests {
     }
 
     @Test(
-        "until then it refuses votes and pre-votes, and stands in no election",
+        "a recovering peer refuses votes and pre-votes and does not campaign",
         arguments: [NodeID(0), 3])
     func refuses(_ id: NodeID) {
         var peer = Scenario.recovering(id, peers: [id, 1, 2])
@@ -42,7 +42,7 @@ struct VotingRightsTests {
     }
 
     @Test(
-        "a majority that is empty, itself included, has never elected anybody",
+        "a peer bootstraps once a majority, including itself, is empty",
         arguments: [(3, 1), (5, 2), (7, 3)])
     func bootstrapping(_ count: Int, _ needed: Int) {
         for id in [0, count - 1] {
@@ -61,7 +61,7 @@ struct VotingRightsTests {
         }
     }
 
-    @Test("bootstrapping peers wait for one who is missing, for an election timeout, and ask on")
+    @Test("a bootstrapping peer keeps probing a missing peer before it campaigns")
     func missingPeer() {
         var peer = Scenario.recovering()
         peer.receive(.told(0, isEmpty: true), from: 2)
@@ -76,7 +76,7 @@ struct VotingRightsTests {
         #expect(peer.now - .zero >= .milliseconds(300))
     }
 
-    @Test("a peer that bootstraps does so no more once somebody remembers")
+    @Test("a peer stops bootstrapping once another peer reports saved state")
     func lateVeto() {
         var peer = Scenario.recovering()
         peer.receive(.told(0, isEmpty: true), from: 2)
@@ -85,7 +85,7 @@ struct VotingRightsTests {
         #expect(peer.node.durable.votingRights == VotingRights(floor: 4, log: .zero))
     }
 
-    @Test("who bootstraps no more takes back what it has asked for")
+    @Test("a peer that stops bootstrapping cancels its pre-vote")
     func lateVetoOfPreVote() {
         var peer = Scenario.recovering(peers: [0, 1, 2, 3, 4])
         for other: NodeID in [1, 2] { peer.receive(.told(0, isEmpty: true), from: other) }
@@ -96,7 +96,7 @@ struct VotingRightsTests {
         #expect(peer.node.state == .follower)
     }
 
-    @Test("until then it follows, and acknowledges nothing: it could prolong a lease it has ended")
+    @Test("a recovering peer follows but sends no acknowledgement, which could extend a lease")
     func acknowledgesNothing() {
         var peer = Scenario.recovering()
         let heartbeat = peer.receive(.append(4, by: 1), from: 1)
@@ -116,7 +116,7 @@ struct VotingRightsTests {
         #expect(peer.node.leader == 1, "the other one led an earlier term")
     }
 
-    @Test("where one peer has saved something, the cluster is not new")
+    @Test("the cluster is not new if any peer has saved state")
     func veto() {
         var peer = Scenario.recovering(peers: [0, 1, 2, 3, 4])
         let others = peer.node.others
@@ -129,7 +129,7 @@ struct VotingRightsTests {
     }
 
     @Test(
-        "a bootstrapping peer says that it is empty until it enters a term, and then saves its right"
+        "a bootstrapping peer stays empty until it enters a term, then saves its voting rights"
     )
     func bootstrappingIsEmpty() {
         var peer = Scenario.recovering()
@@ -141,7 +141,7 @@ struct VotingRightsTests {
         #expect(vote.saved?.state?.term == 1)
     }
 
-    @Test("bootstrapping peers do not sit out a timeout: they stand in the order of their ids")
+    @Test("bootstrapping peers campaign in id order without waiting for a timeout")
     func bootstrappingStand() {
         for (id, rank) in [(NodeID(0), 0), (1, 1), (2, 2)] {
             var peer = Scenario.recovering(id)
@@ -153,7 +153,7 @@ struct VotingRightsTests {
         }
     }
 
-    @Test("otherwise all others must have answered; then it votes above the highest of them")
+    @Test("in an existing cluster, a peer waits for all others, then votes above their terms")
     func wiped() {
         var peer = Scenario.recovering(peers: [0, 1, 2, 3, 4])
         peer.receive(.told(0, isEmpty: true), from: 1)
@@ -185,7 +185,7 @@ struct VotingRightsTests {
         }
     }
 
-    @Test("it does not stand while its own log is behind what it may vote for")
+    @Test("a peer does not campaign while its own log is too old for it to vote for")
     func standsWithLogOnly() {
         let votingRights = VotingRights(floor: 7, log: .at(1, term: 6))
         let state = DurableState(term: 7, vote: nil, votingRights: votingRights)
@@ -205,7 +205,7 @@ struct VotingRightsTests {
         }
     }
 
-    @Test("who has seen a term does not bootstrap, however empty the others are")
+    @Test("a peer that has seen a term does not bootstrap, even if others are empty")
     func noBootstrap() {
         var peer = Scenario.recovering()
         peer.receive(.append(3, by: 1), from: 1)
@@ -214,7 +214,7 @@ struct VotingRightsTests {
         #expect(outcome.observations == [.votingRightsRecovered(above: 3)])
     }
 
-    @Test("it asks back, once, if its next question to the peer that asks is not due soon")
+    @Test("a recovering peer probes back once, unless its next probe is due soon")
     func asksBack() {
         var peer = Scenario.recovering()
         func answer() -> [Envelope] {
@@ -227,7 +227,7 @@ struct VotingRightsTests {
         #expect(peer.receive(.probe(0), from: 2).messages == answer(), "and not once more at once")
     }
 
-    @Test("two that are too far apart to hear an answer in time do not flood each other")
+    @Test("two peers too far apart for timely replies do not flood each other")
     func farApart() {
         var cluster = Cluster(3, restoring: .empty, delay: .milliseconds(400))
         cluster.unplug(2)

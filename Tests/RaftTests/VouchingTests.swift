@@ -2,9 +2,9 @@ import Raft
 import Testing
 
 /// Pitfall 9: a peer whose disk was replaced must not vote twice in a term that it has forgotten.
-@Suite("Who cannot vote says so, and its operator may vouch for it (pitfall 9)")
+@Suite("A peer reports that it cannot vote, and the operator can vouch for it (pitfall 9)")
 struct VouchingTests {
-    @Test("it says whom it waits for after a second, and again when that changes")
+    @Test("a peer reports which peers it awaits after a delay, and again when they change")
     func awaited() {
         var peer = Scenario.recovering(peers: [0, 1, 2, 3, 4])
         let started = peer.now
@@ -24,7 +24,7 @@ struct VouchingTests {
         #expect(peer.node.awaitedPeers.isEmpty)
     }
 
-    @Test("the operator vouches that it has never run: it votes, in the term that it is in")
+    @Test("a peer whose first run is vouched for gets its voting rights at once")
     func vouched() {
         var peer = Scenario.recovering(peers: [0, 1, 2, 3, 4])
         peer.receive(.append(3, by: 1), from: 1)
@@ -40,7 +40,7 @@ struct VouchingTests {
         #expect(vote.messages == peer.reply(.voted(true, 4), to: 2))
     }
 
-    @Test("four of five were ever started, and the leader dies: the operator's word ends that")
+    @Test("vouching unblocks an election if only four of five peers ever ran and the leader dies")
     func stuckMajority() throws {
         var cluster = Cluster(5, restoring: .empty)
         for id: NodeID in [3, 4] { cluster.unplug(id) }
@@ -55,7 +55,7 @@ struct VouchingTests {
         _ = try cluster.elect(otherThan: leader)
     }
 
-    @Test("who was vouched for in a new cluster is still empty, and says so: the others can begin")
+    @Test("a vouched-for peer in a new cluster stays empty, so the others can bootstrap")
     func newCluster() throws {
         var cluster = Cluster(3, restoring: .empty)
         for id in cluster.membership.members { cluster.unplug(id) }
@@ -67,7 +67,7 @@ struct VouchingTests {
         _ = try cluster.elect()
     }
 
-    @Test("the word counts for as long as the process lives, though others remember something")
+    @Test("vouching stays in effect even if other peers later report saved state")
     func lateVeto() {
         var peer = Scenario.recovering()
         #expect(peer.step(.firstRunVouched).saved == nil)
@@ -75,7 +75,7 @@ struct VouchingTests {
         #expect(peer.node.durable == .remembering(4))
     }
 
-    @Test("a cluster of one needs nobody's word")
+    @Test("a cluster of one needs no vouching")
     func alone() {
         var peer = Scenario(peers: [0], restoring: .empty)
         #expect(peer.step(.clockAdvanced).observations == [.bootstrapped])

@@ -18,7 +18,7 @@ struct WillingnessTests {
         node.receive(.append(5, by: 1), from: 1).messages(to: 1).last
     }
 
-    @Test("it says so in every answer to a heartbeat, from when it is drained until it is not")
+    @Test("a peer reports that it is unwilling in its heartbeat replies while it is drained")
     func drained() {
         var node = Scenario.following(1)
         #expect(answer(&node) == .appended(true, 5))
@@ -29,7 +29,7 @@ struct WillingnessTests {
         #expect(answer(&node) == .appended(true, 5))
     }
 
-    @Test("so does one that stays away for a while, as long as it does")
+    @Test("a peer reports that it is unwilling during its cooldown")
     func cooldown() {
         var node = Scenario.following(1)
         node.step(.electionCooldown(for: .seconds(10)))
@@ -38,7 +38,7 @@ struct WillingnessTests {
         #expect(answer(&node) == .appended(true, 5))
     }
 
-    @Test("so does one that lacks entries which it may have acknowledged and forgotten")
+    @Test("a peer reports that it is unwilling if it might have lost acknowledged entries")
     func behind() {
         let state = DurableState(
             term: 5, vote: nil, votingRights: VotingRights(floor: 4, log: .at(1, term: 1)))
@@ -58,7 +58,7 @@ struct WillingnessTests {
         #expect(!node.waitForDeadline().messages.isEmpty)
     }
 
-    @Test("a drained peer votes as ever")
+    @Test("a drained peer still votes")
     func votes() {
         var node = Scenario.waiting()
         node.step(.willingness(false))
@@ -66,7 +66,7 @@ struct WillingnessTests {
         #expect(outcome.messages == node.reply(.voted(true, 6), to: 1))
     }
 
-    @Test("it does not take over, and says so at once")
+    @Test("a drained peer declines a hand-over at once")
     func refusesOrders() {
         var node = Scenario.following(1)
         node.step(.willingness(false))
@@ -74,7 +74,7 @@ struct WillingnessTests {
         #expect(outcome == Outcome(messages: node.reply(.timeoutNowReply(5), to: 1)))
     }
 
-    @Test("what it was asking for is taken back", arguments: [true, false])
+    @Test("draining or a cooldown cancels a pre-vote or an election", arguments: [true, false])
     func takenBack(_ isDrained: Bool) {
         let event = isDrained ? Event.willingness(false) : .electionCooldown(for: .seconds(5))
         var asking = Scenario.asking()
@@ -87,7 +87,7 @@ struct WillingnessTests {
         #expect(standing.node.state == .follower)
     }
 
-    @Test("the successor is the best of the willing, though another one has more of the log")
+    @Test("the successor is the best willing follower, even if another has a longer log")
     func bestOfTheWilling() {
         var node = Scenario.leading(log: Log(terms: [1]))
         node.receive(.appended(true, 5, isWilling: false), from: 1)
@@ -97,7 +97,7 @@ struct WillingnessTests {
         #expect(outcome.observations == [.transferStarted(to: 2, 5)])
     }
 
-    @Test("the newest answer counts, in whatever order they arrive")
+    @Test("the newest reply counts, even if replies arrive out of order")
     func newest() {
         var node = leader()
         let older = node.now
@@ -110,7 +110,7 @@ struct WillingnessTests {
         #expect(node.node.successors(at: node.now) == [1, 2])
     }
 
-    @Test("nobody is willing: the leader says so, and leads on with its lease")
+    @Test("if no follower is willing, the leader refuses the transfer and keeps leading")
     func nobody() {
         var node = leader(unwilling: [1, 2])
         #expect(node.node.transferRefusal(to: nil, at: node.now) == .unwilling(nil))
@@ -123,7 +123,7 @@ struct WillingnessTests {
         #expect(!node.waitForDeadline().messages.isEmpty, "it goes on sending heartbeats")
     }
 
-    @Test("a drained leader leads on, and prefers the best successor that there is")
+    @Test("a drained leader keeps leading until a successor is willing")
     func drainedLeader() {
         var node = leader(unwilling: [1, 2])
         #expect(node.node.preferredSuccession(at: node.now, isPreempting: false) == nil)
@@ -137,7 +137,7 @@ struct WillingnessTests {
         #expect(node.node.preferredSuccession(at: node.now, isPreempting: false) == nil)
     }
 
-    @Test("if all the others are drained, no election is held, and none is lost")
+    @Test("a drained peer still grants pre-votes")
     func allDrained() {
         var node = Scenario.following(1)
         node.step(.willingness(false))

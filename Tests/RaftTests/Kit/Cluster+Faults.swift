@@ -2,7 +2,7 @@ import Raft
 import Testing
 
 extension Cluster {
-    /// The peer that leads, and that a majority of the configured peers says leads, in one term.
+    /// The leader that a majority of the configured peers recognizes in the same term.
     var leader: NodeID? {
         let nodes = machines.compactMap(\.node)
         return nodes.first { node in
@@ -12,10 +12,10 @@ extension Cluster {
         }?.id
     }
 
-    /// The term of the peer that leads.
+    /// The leader's term.
     var term: Term? { leader.flatMap { self[$0].node?.durable.term } }
 
-    /// Waits for a leader that is agreed on, other than this one, and says how long it took.
+    /// Waits until the peers agree on a leader other than `former`, and returns the time it took.
     mutating func elect(
         otherThan former: NodeID? = nil, within limit: Duration = .seconds(5)
     ) throws -> (leader: NodeID, after: Duration) {
@@ -26,13 +26,13 @@ extension Cluster {
         return (leader, now - began)
     }
 
-    /// Ends a process without a warning; its host refuses what is sent to it.
+    /// Kills the process, so that its host refuses datagrams.
     mutating func kill(_ id: NodeID) {
         self[id].node = nil
         self[id].writes = []
     }
 
-    /// Takes a whole host away; nobody answers any more.
+    /// Takes the whole host down, so that datagrams are dropped silently.
     mutating func unplug(_ id: NodeID) {
         kill(id)
         self[id].isHostUp = false
@@ -45,7 +45,7 @@ extension Cluster {
         }
     }
 
-    /// Cuts everything but these ways, each in both directions.
+    /// Cuts all links except these, which stay up in both directions.
     mutating func cutAll(but ways: [(NodeID, NodeID)]) {
         for one in membership.members {
             for other in membership.members where one != other {
@@ -57,7 +57,6 @@ extension Cluster {
         }
     }
 
-    /// Everybody but these.
     func others(than ids: NodeID...) -> [NodeID] {
         membership.members.filter { !ids.contains($0) }
     }
@@ -65,7 +64,7 @@ extension Cluster {
     /// How many elections were won so far.
     var elections: Int { winners.count }
 
-    /// What happened since, one event a line: milliseconds, peer, and the observation's words.
+    /// The events since `start`, one per line: milliseconds, peer, observation.
     func story(since start: Instant) -> String {
         trace.filter { $0.at >= start }.map { entry in
             "\((entry.at - start).milliseconds) \(entry.id) \(entry.what)"

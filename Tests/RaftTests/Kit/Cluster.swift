@@ -7,12 +7,12 @@ struct Machine {
     var node: RaftNode?
     var disk: DurableState
     var log: Log
-    /// Whether the host answers for a process that is gone: with a refusal.
+    /// Whether the host refuses datagrams for a dead process, rather than dropping them.
     var isHostUp = true
-    /// What its disk has yet to write, in order, and what waits for that.
+    /// The pending disk writes, in order.
     var writes: [Write] = []
 
-    /// One step's change, and what the step promises with it.
+    /// One step's change, and the promises that wait for it.
     struct Write {
         let change: DurableChange?
         let promises: Output.Promises
@@ -20,18 +20,18 @@ struct Machine {
     }
 }
 
-/// One direction of the way between two peers.
+/// One direction of the link between two peers.
 struct Link: Hashable {
     let from: NodeID
     let to: NodeID
 }
 
-/// Peers that step each other's messages in memory, with one clock and one delay.
+/// Peers that exchange messages in memory, with a shared clock and a fixed delay.
 ///
-/// Nothing is random but what the peers draw, and that comes from the seed. What arrives at an
-/// instant is handled before what is due then, as a socket is drained before timers are looked at.
-/// It needs the algorithm only, builds in seconds, and is the one place where a peer goes on while its
-/// disk is busy; the simulator's clusters run whole servers, which wait.
+/// All randomness comes from the seed. Within an instant, messages are handled before timers, as a
+/// server drains its socket first. This cluster depends only on the algorithm and builds in
+/// seconds. Only here does a peer keep running while its disk is busy; the simulator runs whole
+/// servers, which wait.
 struct Cluster {
     let membership: Membership
     let timing: Timing
@@ -49,13 +49,13 @@ struct Cluster {
     private var chance: SplitMix64
     private var turns = 0
 
-    /// How much may happen in one instant; more means that a peer's deadline never moves on.
+    /// The maximum number of turns per instant; more means that a peer's deadline is stuck.
     private static let turnsAtOnce = 10_000
 
-    /// How long a datagram is on its way.
+    /// The one-way delay of a datagram.
     let delay: Duration
 
-    /// How long a disk takes to write a change, while its peer goes on; no time at all if it is none.
+    /// How long a disk write takes while the peer keeps running; `nil` for instant writes.
     var flush: ClosedRange<Duration>?
 
     private struct Flight {
@@ -64,7 +64,7 @@ struct Cluster {
         let event: Event
     }
 
-    /// A new cluster whose processes all start now, by default with a past.
+    /// Starts all peers at once, by default with saved state.
     init(
         _ count: Int, seed: UInt64 = 1, timing: Timing = Timing(),
         restoring disk: DurableState = .remembering(1), delay: Duration = .microseconds(500)
@@ -90,12 +90,11 @@ struct Cluster {
             log: self[id].log, at: now, using: &chance)
     }
 
-    /// Lets time pass.
     mutating func run(for span: Duration) {
         run(until: now + span) { _ in false }
     }
 
-    /// Lets time pass until something holds; true if it came to that before the end.
+    /// Runs until the condition holds, or returns `false` if `end` comes first.
     @discardableResult
     mutating func run(until end: Instant, _ isDone: (Cluster) -> Bool) -> Bool {
         while !isDone(self) {
@@ -136,7 +135,7 @@ struct Cluster {
         }
     }
 
-    /// Takes a step at a peer: saves, sends, and writes down what happened.
+    /// Runs one step of a peer: saves, sends, and records what happened.
     mutating func handle(_ event: Event, at id: NodeID) {
         guard var node = self[id].node else { return }
         let output = node.handle(event, at: now, using: &chance)
@@ -149,7 +148,7 @@ struct Cluster {
         save(change, promises, at: id)
     }
 
-    /// Writes a change at once, or has it wait for those before it and for the disk.
+    /// Writes a change at once, or queues it until the disk is done.
     private mutating func save(
         _ change: DurableChange?, _ promises: Output.Promises, at id: NodeID
     ) {
@@ -159,7 +158,7 @@ struct Cluster {
         if end > now { self[id].writes.append(write) } else { finish(write, at: id) }
     }
 
-    /// What a step promises leaves, now that its change is on the disk.
+    /// Releases a step's promises once its change is on disk.
     private mutating func finish(_ write: Machine.Write, at id: NodeID) {
         if let state = write.change?.state { self[id].disk = state }
         if let change = write.change { self[id].log.apply(change) }

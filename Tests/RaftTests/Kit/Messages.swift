@@ -75,7 +75,7 @@ extension Message {
 }
 
 extension Message {
-    /// What is said in as few characters as a table has room for: the term last.
+    /// A short form of the message for tables, ending in the term.
     var brief: String {
         switch self {
         case .requestVote(let request) where request.isPreVote: "preVote\(term)"
@@ -94,7 +94,6 @@ extension Message {
 }
 
 extension Message {
-    /// The same message, but a heartbeat does not say how far away its follower is.
     var withoutRoundTrip: Message {
         guard case .appendEntries(let request) = self else { return self }
         return .append(

@@ -36,7 +36,7 @@ extension Scenario {
         return scenario
     }
 
-    /// A follower of the term before this one that has just asked for pre-votes.
+    /// A follower in `term - 1` that has just requested pre-votes.
     static func asking(
         _ id: NodeID = 0, peers: [NodeID] = [0, 1, 2], priorities: [NodeID: Int] = [:],
         term: Term = 5, log: Log = Log(), timing: Timing = .withoutProbes, seed: UInt64 = 1
@@ -48,7 +48,7 @@ extension Scenario {
         return scenario
     }
 
-    /// A peer that stands for election in this term, and has its own vote alone.
+    /// A candidate in this term that has only its own vote.
     static func standing(
         _ id: NodeID = 0, peers: [NodeID] = [0, 1, 2], priorities: [NodeID: Int] = [:],
         term: Term = 5, log: Log = Log(), timing: Timing = .withoutProbes, seed: UInt64 = 1

@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-/// What one step brought about: all of it, so that a test can say "and nothing else".
+/// All effects of one step, so that a test can check that nothing else happened.
 struct Outcome: Equatable {
     var messages: [Envelope] = []
     var observations: [Observation] = []
@@ -9,10 +9,9 @@ struct Outcome: Equatable {
     var committed: [LogEntry] = []
     var proposal: ProposalOutcome?
 
-    /// Nothing was sent, saved or noticed.
+    /// Nothing was sent, saved or observed.
     static let nothing = Outcome()
 
-    /// What was sent to this peer.
     func messages(to peer: NodeID) -> [Message] {
         messages.filter { $0.to == peer }.map(\.message)
     }
@@ -20,8 +19,8 @@ struct Outcome: Equatable {
 
 /// One peer under test; the test plays all the others.
 ///
-/// The clock stands still until the test moves it. After each step the disk must hold what the
-/// peer believes: every scenario checks that without being asked.
+/// Only the test advances the clock. After each step, the scenario checks that the disk matches the
+/// peer's state in memory.
 struct Scenario {
     private(set) var node: RaftNode
     var now: Instant
@@ -30,17 +29,16 @@ struct Scenario {
     var chance: SplitMix64
     private var waits = 0
 
-    /// For how long a lease may run on, as the last vote told; it is left out of the messages.
+    /// The remaining lease time in the last vote, which is stripped from the messages.
     private(set) var toldLease: Duration?
 
-    /// Up to which entry its disk matches its leader's log, as the last reply told; it is left out of the
-    /// messages.
+    /// The match index in the last reply, which is stripped from the messages.
     private(set) var toldMatch: LogIndex?
 
     /// When the peer starts.
     static let start = Instant(microseconds: 10_000_000)
 
-    /// A peer that starts, by default with a past and the right to vote.
+    /// Starts a peer, by default with saved state and the right to vote.
     init(
         _ id: NodeID = 0, peers: [NodeID] = [0, 1, 2],
         priorities: [NodeID: Int] = [:], restoring state: DurableState = .remembering(5),
@@ -55,13 +53,13 @@ struct Scenario {
             restoring: state, log: log, at: now, using: &chance)
     }
 
-    /// The peer finds another set of peers in its file than the one that it knew.
+    /// Simulates a configuration whose membership differs from the one the peer remembers.
     mutating func doubtMembers(_ doubt: MembersDoubt = .settledByAll) {
         node.doubtMembers(doubt, at: now)
         step(.clockAdvanced)
     }
 
-    /// Takes one step, writes to the disk what it says, and tells the peer so.
+    /// Takes one step, saves its change, and notifies the peer of the save.
     @discardableResult
     mutating func step(_ event: Event) -> Outcome {
         var outcome = stepWithoutDisk(event)
@@ -79,7 +77,7 @@ struct Scenario {
         return outcome
     }
 
-    /// What a step would bring about, as it comes from the peer.
+    /// The raw output that a step would produce.
     func output(_ event: Event) -> Output {
         var (node, chance) = (node, chance)
         return node.handle(event, at: now, using: &chance)
@@ -100,7 +98,7 @@ struct Scenario {
         return outcome
     }
 
-    /// The message without what few tests look at: that is noted instead.
+    /// Strips the fields that few tests check, and records them separately.
     private mutating func noting(_ message: Message) -> Message {
         switch message {
         case .requestVoteReply(let reply):
@@ -117,7 +115,7 @@ struct Scenario {
         }
     }
 
-    /// A peer's message arrives; it has the number of a request sent just now, or then.
+    /// Delivers a message with the sequence number of a request sent at `asked`, by default now.
     @discardableResult
     mutating func receive(
         _ message: Message, from peer: NodeID, asked: Instant? = nil
@@ -132,9 +130,9 @@ struct Scenario {
         return step(.clockAdvanced)
     }
 
-    /// Waits until the peer wants to be called, and calls it.
+    /// Advances the clock to the peer's deadline and calls the peer.
     ///
-    /// No test waits for that ten thousand times, unless for something that never comes.
+    /// Traps after ten thousand calls, because the test must be stuck.
     @discardableResult
     mutating func waitForDeadline() -> Outcome {
         waits += 1
@@ -143,22 +141,22 @@ struct Scenario {
         return step(.clockAdvanced)
     }
 
-    /// How long until the peer wants to be called.
+    /// The time until the peer's deadline.
     var patience: Duration { node.deadline - now }
 
-    /// The messages that answer one request, to its asker and under its number.
+    /// The expected reply to `peer`, with the request's sequence number.
     func reply(_ message: Message, to peer: NodeID) -> [Envelope] {
         [Envelope(to: peer, sequence: node.sequence(at: now), message: message)]
     }
 
-    /// One request, to each of these peers, under the number that the clock gives it.
+    /// The expected request to each of these peers, with the current sequence number.
     func requests(_ message: Message, to peers: [NodeID]) -> [Envelope] {
         peers.map { Envelope(to: $0, sequence: node.sequence(at: now), message: message) }
     }
 }
 
 extension Log {
-    /// Does to the log on the disk what was done to the one in memory.
+    /// Applies a change of the in-memory log to the log on disk.
     mutating func apply(_ change: DurableChange) {
         if let last = change.snapshot?.last {
             self = Log(

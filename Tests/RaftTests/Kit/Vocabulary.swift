@@ -2,31 +2,29 @@ public import Raft
 
 /// So that tests can write a peer as its number.
 extension NodeID: ExpressibleByIntegerLiteral {
-    /// The one of this number.
+    /// Creates the id with this number.
     public init(integerLiteral number: UInt64) { self.init(number) }
 }
 
 /// So that tests can write a term as its number.
 extension Term: ExpressibleByIntegerLiteral {
-    /// The one of this number.
+    /// Creates the term with this number.
     public init(integerLiteral number: UInt64) { self.init(number) }
 }
 
 /// So that tests can write an index as its number.
 extension LogIndex: ExpressibleByIntegerLiteral {
-    /// The one of this number.
+    /// Creates the index with this number.
     public init(integerLiteral number: UInt64) { self.init(number) }
 }
 
 extension LogPosition {
-    /// The position of an entry.
     static func at(_ index: LogIndex, term: Term) -> LogPosition {
         LogPosition(term: term, index: index)
     }
 }
 
 extension Log {
-    /// A log whose entries are of these terms.
     init(terms: [Term]) {
         self.init(LogEntry.of(terms, after: .zero))
     }
@@ -36,7 +34,7 @@ extension Log {
 }
 
 extension LogEntry {
-    /// Entries of these terms, the first of them behind this index.
+    /// Entries with these terms, starting after `index`.
     static func of(_ terms: [Term], after index: LogIndex) -> [LogEntry] {
         var index = index
         return terms.map { term in
@@ -47,14 +45,14 @@ extension LogEntry {
 }
 
 extension DurableState {
-    /// What a peer remembers that has the right to vote.
+    /// The durable state of a peer that has the right to vote.
     static func remembering(_ term: Term, vote: NodeID? = nil) -> DurableState {
         DurableState(term: term, vote: vote, votingRights: .unlimited)
     }
 }
 
 extension Timing {
-    /// The default spans, but no follower asks before its election timeout.
+    /// The default timing, except that followers do not probe.
     static let withoutProbes = Timing(isProbing: false)
 }
 
@@ -63,13 +61,12 @@ extension ReplicationLimits {
     static let small = ReplicationLimits(requestBytes: 526, entryBytes: 64)
 }
 
-/// What a server is, without what it owns.
+/// A role without its associated data.
 enum State: String, Hashable, Sendable, CaseIterable {
     case follower, candidate, leader
 }
 
 extension RaftNode {
-    /// Which of the three states the server is in.
     var state: State {
         switch role {
         case .follower: .follower
