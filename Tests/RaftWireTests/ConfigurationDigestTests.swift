@@ -2,7 +2,7 @@ import Raft
 import RaftWire
 import Testing
 
-@Suite("What a configuration is, in a few digits")
+@Suite("The configuration digest")
 struct ConfigurationDigestTests {
     private func digest(
         _ ids: [UInt64], heartbeat: Int = 100, _ timeout: ClosedRange<Int> = 300...600,
@@ -16,14 +16,14 @@ struct ConfigurationDigestTests {
                     ... .milliseconds(timeout.upperBound)), layout: layout)
     }
 
-    @Test("peers that were given the same have the same, in every process and version")
+    @Test("the same configuration has the same digest in every process and version")
     func same() {
         #expect(digest([1, 2, 3]).safety == "03a8815774c6d5c3")
         #expect(digest([1, 2, 3]).layout == "0415e670")
         #expect(digest([1, 2, 3]).difference(of: digest([3, 2, 1])) == nil)
     }
 
-    @Test("another set of ids and another timing are told apart, and named")
+    @Test("different ids and different timing are detected and named")
     func differences() {
         let own = digest([1, 2, 3])
         let all: [(ConfigurationDigest, String)] = [
@@ -41,7 +41,7 @@ struct ConfigurationDigestTests {
         for (other, difference) in all { #expect(own.difference(of: other) == difference) }
     }
 
-    @Test("other addresses are no difference that safety rests on")
+    @Test("different addresses change only the layout digest")
     func layout() {
         let own = digest([1, 2, 3])
         let other = digest([1, 2, 3], layout: ["a", "c"])
@@ -50,7 +50,7 @@ struct ConfigurationDigestTests {
     }
 
     @Test(
-        "a digest that is none makes its datagram malformed",
+        "an invalid digest makes its datagram malformed",
         arguments: [
             #""03a8815774c6d5c""#, #""03A8815774C6D5C3""#, "3", #""03a8815774c6d5c3","layout":"1""#,
             #""03a8815774c6d5cg""#,

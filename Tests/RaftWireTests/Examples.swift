@@ -2,10 +2,10 @@ import Raft
 import RaftWire
 import Testing
 
-/// What the tests speak as: the cluster of the examples in the documentation.
+/// The codec for the cluster in the documentation's examples.
 let codec = DatagramCodec(cluster: "demo")
 
-/// A datagram and the JSON object that it is on the wire.
+/// A datagram and its JSON encoding.
 struct Example: Sendable, CustomTestStringConvertible {
     let json: String
     let datagram: Datagram
@@ -19,7 +19,7 @@ struct Example: Sendable, CustomTestStringConvertible {
 }
 
 extension Example {
-    /// What a peer says that remembers an answer of the asker.
+    /// A probe reply from a peer that remembers the requester's term.
     private static var remembering: Probe.Reply {
         var reply = Probe.Reply(term: Term(3), isLeader: false, isEmpty: false, lastLog: .zero)
         (reply.rememberedTerm, reply.rememberedSpan) = (Term(2), .milliseconds(70))
@@ -153,7 +153,7 @@ extension Example {
                 configuration: digest)),
     ]
 
-    /// What a cluster of the peers 0, 1 and 2 with the default timing was given.
+    /// The digest of a cluster of peers 0, 1 and 2 with the default timing.
     static let digest = ConfigurationDigest(
         Membership([NodeID(0), NodeID(1), NodeID(2)]), Timing(), layout: ["here"])
 

@@ -2,7 +2,7 @@ import Raft
 import RaftWire
 import Testing
 
-@Suite("No bytes can do harm")
+@Suite("Fuzzing the decoder")
 struct FuzzTests {
     private static let seeds = (Example.published + Example.others).map { [UInt8]($0.json.utf8) }
 
@@ -17,7 +17,7 @@ struct FuzzTests {
         }
     }
 
-    @Test("what a mutated datagram still says can be said again", arguments: UInt64(0)..<4)
+    @Test("a mutated datagram that still decodes also round-trips", arguments: UInt64(0)..<4)
     func mutated(seed: UInt64) throws {
         var generator = SplitMix64(seed: seed)
         var understood = 0
@@ -27,7 +27,7 @@ struct FuzzTests {
             understood += 1
             #expect(try codec.decode(codec.encode(datagram)) == datagram)
         }
-        // Neither all, or nothing was mutated, nor none, or nothing was tested.
+        // If all decode, nothing was mutated. If none decode, nothing was tested.
         #expect(100...800 ~= understood)
     }
 
@@ -59,7 +59,7 @@ struct FuzzTests {
         bytes[place] = digits.randomElement(using: &generator) ?? bytes[place]
     }
 
-    @Test("every beginning of a datagram is refused", arguments: Example.published)
+    @Test("every truncated datagram is refused", arguments: Example.published)
     func beginnings(_ example: Example) {
         let bytes = [UInt8](example.json.utf8)
         for count in 0..<bytes.count {

@@ -1,6 +1,6 @@
 import FoundationEssentials
 
-/// A JSON value, to compare two texts whatever the order of their fields is.
+/// A JSON value, for comparing texts regardless of field order.
 enum JSON: Decodable, Equatable {
     case null
     case bool(Bool)
@@ -26,10 +26,8 @@ enum JSON: Decodable, Equatable {
         }
     }
 
-    /// The value that this text is.
     init(_ text: String) throws { try self.init([UInt8](text.utf8)) }
 
-    /// The value that these bytes are.
     init(_ bytes: [UInt8]) throws {
         self = try JSONDecoder().decode(JSON.self, from: Data(bytes))
     }

@@ -16,14 +16,14 @@ struct LimitTests {
         #expect(throws: WireError.tooLong(bytes: count)) { try codec.decode(padded) }
     }
 
-    @Test("1,200 bytes are not too long")
+    @Test("a datagram of 1,200 bytes is accepted")
     func longest() throws {
         let bytes = [UInt8](Example.published[4].json.utf8)
         let padded = bytes + Array(repeating: 0x20, count: 1_200 - bytes.count)
         #expect(try codec.decode(padded) == .query(.state, sequence: 5))
     }
 
-    @Test("5,000 brackets are refused, and so are those that fit a datagram")
+    @Test("deeply nested brackets are refused, whether or not they fit in a datagram")
     func nesting() {
         #expect(throws: WireError.tooLong(bytes: 5_000)) {
             try codec.decode(Array(repeating: UInt8(ascii: "["), count: 5_000))
@@ -36,7 +36,7 @@ struct LimitTests {
     }
 
     @Test(
-        "a query is padded, so that its answer may be as long",
+        "a query is padded to leave room for its reply",
         arguments: [
             (Query.state, 768), (.transfer(to: NodeID(2)), 768), (.history(after: 0), 1_200),
             (.metrics(after: Limits.number), 1_200),
@@ -50,7 +50,7 @@ struct LimitTests {
     }
 
     @Test(
-        "the longest answer to GetState, without what can be left out, is no longer than the query"
+        "the longest GetState reply without its optional parts is no larger than the query"
     )
     func longestState() throws {
         let id = NodeID(greatest)
@@ -86,7 +86,7 @@ struct LimitTests {
         #expect(try codec.decode(bytes) == .reply(.state(report), from: id, sequence: greatest))
     }
 
-    @Test("a piece of a question or of an answer about the store leaves room for a signature")
+    @Test("a piece of a store question or answer leaves room for a signature")
     func longestPiece() throws {
         let piece = Piece(
             offset: Int(greatest) / Limits.pieceBytes * Limits.pieceBytes - Limits.pieceBytes,
@@ -121,7 +121,7 @@ struct LimitTests {
         }
     }
 
-    @Test("a number that no reader would take fails at the sender")
+    @Test("an out-of-range number fails at the sender")
     func numberTooGreat() {
         #expect(throws: WireError.malformed(field: "args.term")) {
             try codec.encode(append([], after: .zero, term: Limits.number + 1))
@@ -132,7 +132,7 @@ struct LimitTests {
     }
 
     @Test(
-        "entries that fit can be sent, however great the numbers and however long the name",
+        "entries within the limit fit, even with the largest numbers and longest cluster name",
         arguments: [1, 2, 3, 5, 8, 9])
     func fitting(_ count: Int) throws {
         let previous = LogPosition(term: Term(greatest), index: LogIndex(greatest - 20))
@@ -163,7 +163,7 @@ struct LimitTests {
         #expect(fitting(431) == 0)
     }
 
-    @Test("a round trip that is longer than any timeout is read as the longest, and costs nothing")
+    @Test("a round trip above the maximum timeout is clamped, not rejected")
     func roundTrip() throws {
         for told: Int64 in [0, 4_999_999, 5_000_000, 5_000_001, 1 << 53 - 1] {
             let request = AppendEntries(

@@ -2,7 +2,7 @@ import Raft
 import RaftWire
 import Testing
 
-@Suite("Answers in pages")
+@Suite("Paginated replies")
 struct PageTests {
     private let changes = (1...100).map { number in
         LeaderChange(
@@ -33,7 +33,7 @@ struct PageTests {
         #expect(pages == [300: 50, 512: 25, 1_200: 9][maximumBytes])
     }
 
-    @Test("a page takes as many as fit, not one less")
+    @Test("a page holds as many changes as fit")
     func fullPage() throws {
         let bytes = try codec.encode(changes, from: NodeID(1), sequence: 2, maximumBytes: 1_200)
         guard case .reply(.history(let page), _, _) = try codec.decode(bytes) else {
@@ -47,14 +47,14 @@ struct PageTests {
         }
     }
 
-    @Test("no change at all is an empty page")
+    @Test("an empty history gives an empty page")
     func noHistory() throws {
         let bytes = try codec.encode([], from: NodeID(1), sequence: 2, maximumBytes: 1_200)
         let page = HistoryPage(changes: [], hasMore: false)
         #expect(try codec.decode(bytes) == .reply(.history(page), from: NodeID(1), sequence: 2))
     }
 
-    @Test("a page without room for one change is refused, so that nobody asks for ever")
+    @Test("a page too small for one change is refused, so that clients do not loop forever")
     func noRoom() {
         #expect(throws: WireError.self) {
             try codec.encode(changes, from: NodeID(1), sequence: 2, maximumBytes: 100)
@@ -79,7 +79,7 @@ struct PageTests {
         #expect(text == lines.map { $0 + "\n" }.joined())
     }
 
-    @Test("a place behind the last line is the end", arguments: [2, Limits.number])
+    @Test("an offset past the last line gives an empty final page", arguments: [2, Limits.number])
     func behindTheEnd(_ after: UInt64) throws {
         let bytes = try codec.encode(
             metrics: ["one", "two"], after: after, from: NodeID(1), sequence: 2,

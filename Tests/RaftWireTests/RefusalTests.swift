@@ -2,7 +2,7 @@ import Raft
 import RaftWire
 import Testing
 
-/// A datagram that is none, and what is wrong with it.
+/// An invalid datagram and the expected error.
 struct Refused: Sendable, CustomTestStringConvertible {
     let json: String
     let reason: WireError
@@ -18,7 +18,7 @@ struct Refused: Sendable, CustomTestStringConvertible {
 }
 
 extension Refused {
-    /// A RequestVote in which one field was exchanged for another text, or taken out.
+    /// A RequestVote with one field replaced or removed.
     static func vote(_ old: String, _ new: String, _ field: String) -> Refused {
         Refused(Example.published[0].json.exchanging(old, new), field)
     }
@@ -37,7 +37,7 @@ extension Refused {
 }
 
 extension String {
-    /// The text with one part exchanged for another; the part is there exactly once.
+    /// Replaces `old`, which must occur exactly once.
     func exchanging(_ old: String, _ new: String) -> String {
         let parts = split(separator: old, omittingEmptySubsequences: false)
         precondition(parts.count == 2, "\(old) is not once in \(self)")
@@ -45,10 +45,10 @@ extension String {
     }
 }
 
-@Suite("What is no datagram of this cluster is refused with the reason")
+@Suite("Invalid datagrams are refused with a reason")
 struct RefusalTests {
     @Test(
-        "it is no JSON object",
+        "anything other than one JSON object is refused",
         arguments: [
             "", " ", "hello", "{", "}", "[]", "null", "7", "\"v\"", #"{"v":1"#, #"{"v":1}}"#,
             #"{"v":1} {"v":1}"#, #"{'v':1}"#, "\u{0}",
@@ -58,7 +58,7 @@ struct RefusalTests {
         #expect(throws: WireError.notJSON) { try codec.decode([UInt8](text.utf8)) }
     }
 
-    @Test("it is JSON, but not in UTF-8")
+    @Test("JSON that is not UTF-8 is refused")
     func notUTF8() {
         let json = #"{"v":1,"cluster":"demo","seq":5,"rpc":"GetState","args":{}}"#
         let units = json.utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
@@ -67,7 +67,7 @@ struct RefusalTests {
     }
 
     @Test(
-        "its version, its cluster or its RPC is unknown, in this order, whatever else it holds",
+        "an unknown version, cluster or RPC is reported first, in that order",
         arguments: [
             Refused(#"{"v":2}"#, .otherVersion(2)),
             Refused(#"{"v":0,"cluster":7}"#, .otherVersion(0)),
@@ -79,7 +79,7 @@ struct RefusalTests {
     func unknown(_ refused: Refused) { check(refused) }
 
     @Test(
-        "a field around the message is missing or wrong",
+        "a missing or invalid envelope field is refused",
         arguments: [
             Refused("{}", "v"),
             Refused(#"{"v":"1"}"#, "v"),
@@ -104,7 +104,7 @@ struct RefusalTests {
     func frame(_ refused: Refused) { check(refused) }
 
     @Test(
-        "a number is none from 0 to 2⁵³ − 1",
+        "a number must be an integer from 0 to 2⁵³ − 1",
         arguments: [
             "-1", "1.5", "9007199254740992", "18446744073709551615", "18446744073709551616",
             "1e300",
@@ -115,7 +115,7 @@ struct RefusalTests {
     }
 
     @Test(
-        "an argument or a result is missing or wrong",
+        "a missing or invalid argument or result is refused",
         arguments: [
             .vote(#""term":3,"#, "", "args.term"),
             .vote(#""candidateId":1"#, #""candidate":1"#, "args.candidateId"),
@@ -132,7 +132,7 @@ struct RefusalTests {
     func messages(_ refused: Refused) { check(refused) }
 
     @Test(
-        "no log could hold the entries",
+        "entries that no valid log could contain are refused",
         arguments: [
             .entries("null"), .entries("{}"), .entries("[7]", "args.entries[0]"),
             .entries(#"[{"term":2,"index":4,"command":""}]"#),
@@ -152,7 +152,7 @@ struct RefusalTests {
         ] as [Refused])
     func logs(_ refused: Refused) { check(refused) }
 
-    @Test("an entry after the last possible index cannot be")
+    @Test("an entry beyond the maximum index is refused")
     func lastIndex() {
         let json = Example.published[2].json
             .exchanging(#""prevLogIndex":0"#, #""prevLogIndex":9007199254740991"#)
@@ -161,7 +161,7 @@ struct RefusalTests {
     }
 
     @Test(
-        "a query or an answer of a client is missing something",
+        "a client query or reply with a missing or invalid field is refused",
         arguments: [
             .client("Transfer", #""args":{"to":"3"}"#, "args.to"),
             .client("History", #""args":{}"#, "args.after"),

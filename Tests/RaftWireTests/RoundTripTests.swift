@@ -2,15 +2,15 @@ import Raft
 import RaftWire
 import Testing
 
-@Suite("Datagrams and back")
+@Suite("Encoding and decoding datagrams")
 struct RoundTripTests {
-    @Test("the published examples mean what they say", arguments: Example.published)
+    @Test("the published examples decode and encode as documented", arguments: Example.published)
     func published(_ example: Example) throws {
         try check(example)
     }
 
     @Test(
-        "every other message, query and answer, with its optional fields",
+        "every other message, query and reply round-trips with its optional fields",
         arguments: Example.others)
     func others(_ example: Example) throws {
         try check(example)
@@ -23,7 +23,7 @@ struct RoundTripTests {
         #expect(try codec.decode(bytes) == example.datagram)
     }
 
-    @Test("the bytes of a datagram are the same in every process: fields stand in a fixed order")
+    @Test("fields are encoded in a fixed order, so every process produces the same bytes")
     func order() throws {
         let bytes = try codec.encode(
             .peer(from: NodeID(1), to: NodeID(2), sequence: 3, .probe(Probe(term: Term(4)))))
@@ -33,14 +33,14 @@ struct RoundTripTests {
         )
     }
 
-    @Test("every cause of an election arrives", arguments: ElectionCause.allCases)
+    @Test("every election cause round-trips", arguments: ElectionCause.allCases)
     func cause(_ cause: ElectionCause) throws {
         let datagram = heartbeat(cause: cause)
         #expect(try codec.decode(codec.encode(datagram)) == datagram)
     }
 
     @Test(
-        "a cause that a later version may add costs no heartbeat",
+        "a heartbeat with an unknown cause is still accepted",
         arguments: [#""boredom""#, "7", "null", "{}"])
     func unknownCause(_ cause: String) throws {
         let json = """
@@ -71,7 +71,7 @@ struct RoundTripTests {
                 == .peer(from: NodeID(1), to: NodeID(2), sequence: 3, .probe(Probe(term: Term(4)))))
     }
 
-    @Test("GetState asks for the lease, too, unless it says that it does not")
+    @Test("GetState requests the lease by default")
     func lease() throws {
         for (args, query) in [
             ("{}", Query.lease), (#"{"lease":null}"#, .lease), (#"{"lease":true}"#, .lease),
@@ -82,7 +82,7 @@ struct RoundTripTests {
         }
     }
 
-    @Test("of a field that stands there twice the first one counts")
+    @Test("if a field appears twice, the first value counts")
     func duplicates() throws {
         let json = #"{"v":1,"v":2,"cluster":"demo","seq":5,"seq":6,"rpc":"GetState","args":{}}"#
         #expect(try codec.decode([UInt8](json.utf8)) == .query(.lease, sequence: 5))
