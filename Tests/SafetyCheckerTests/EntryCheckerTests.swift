@@ -2,16 +2,16 @@
 import SafetyChecker
 import Testing
 
-@Suite("The checker of entries")
+@Suite("The entry checker")
 struct EntryCheckerTests {
-    /// The first entries of a log, of these terms; a command says of which log it is.
+    /// The first entries of a log, with these terms; `command` distinguishes logs.
     private func entries(_ terms: UInt64..., command: UInt8 = 0) -> [LogEntry] {
         terms.enumerated().map { index, term in
             LogEntry(term: Term(term), index: LogIndex(UInt64(index) + 1), command: [command])
         }
     }
 
-    /// A peer in this term with this log, of which so much is committed.
+    /// A peer with this log, commit index and term.
     private func node(_ log: [LogEntry], committed: UInt64 = 0, term: UInt64 = 9) -> RaftNode {
         var chance = SplitMix64(seed: 1)
         let state = DurableState(term: Term(term), vote: nil, votingRights: .unlimited)
@@ -34,7 +34,7 @@ struct EntryCheckerTests {
         return checker
     }
 
-    @Test("entries of one index and term have one command (Log Matching, Figure 3)")
+    @Test("entries with the same index and term have the same command (Log Matching, Figure 3)")
     func sameCommand() {
         var checker = checker(entries(1, 2))
         let other = LogChange(start: LogIndex(1), entries: entries(1, 2, command: 1))
@@ -45,7 +45,7 @@ struct EntryCheckerTests {
             ])
     }
 
-    @Test("and follow an entry of one term, be it in the change or before it")
+    @Test("matching entries have predecessors of the same term, within or before the change")
     func samePredecessor() {
         var checker = checker(entries(1, 3))
         let broken = ["two different logs contain entry 2 of term 3 (log matching, Figure 3)"]
@@ -56,7 +56,7 @@ struct EntryCheckerTests {
         #expect(checker.note(second, to: Log(entries(1))) == [])
     }
 
-    @Test("what is committed is neither deleted nor replaced (§5.3)")
+    @Test("committed entries are neither deleted nor replaced (§5.3)")
     func deletions() {
         let log = entries(1, 1, 1)
         var checker = checker(log, committed: 2)
@@ -82,7 +82,7 @@ struct EntryCheckerTests {
                 == ["entry 2 is committed as two different ones (Figure 3)"])
     }
 
-    @Test("a peer hands out what is committed one entry after the other, and all of it (Figure 2)")
+    @Test("a peer applies all committed entries in order (Figure 2)")
     func order() {
         let log = entries(1, 2, 2)
         var checker = checker(log, committed: 1)
@@ -96,7 +96,7 @@ struct EntryCheckerTests {
         #expect(checker.noteApplied([log[2]], by: 1, peer) == [])
     }
 
-    @Test("a peer that starts again hands out its log from the first entry on")
+    @Test("a restarted peer applies its log again from the first entry")
     func restart() {
         let log = entries(1, 2)
         var checker = checker(log, committed: 2)
@@ -124,7 +124,7 @@ struct EntryCheckerTests {
                 == ["it leads term 6 without \(first) \(suffix)"])
     }
 
-    @Test("what a leader knows to be on a follower's disk is there (Figure 2, matchIndex)")
+    @Test("entries up to matchIndex are on the follower's disk (Figure 2)")
     func matchIndex() {
         var checker = EntryChecker()
         let leader = node(entries(9, 9))

@@ -14,7 +14,7 @@ struct LinearizabilityTests {
     }
 
     @Test(
-        "a read that goes back in time is a contradiction, and what has no part in it is left out")
+        "a stale read is a contradiction, and the report omits unrelated operations")
     func staleRead() {
         let history: [KeyOperation] = [
             .write("a", from: 0, to: 1), .read("a", from: 2, to: 3), .write("b", from: 4, to: 9),
@@ -28,7 +28,7 @@ struct LinearizabilityTests {
     }
 
     @Test(
-        "what one copy of a key cannot do is noticed",
+        "a history that a single copy of a key could not produce is detected",
         arguments: [
             // An acknowledged change is lost.
             [.write("a", from: 0, to: 1), .read(nil, from: 2, to: 3)],
@@ -46,7 +46,7 @@ struct LinearizabilityTests {
                 .write("a", from: 0, to: nil), .read("a", from: 1, to: 2),
                 .write("b", from: 3, to: 4), .read("a", from: 5, to: 6),
             ],
-            // A change is refused though what it expects is there.
+            // A change is refused although its condition holds.
             [.write("a", from: 0, to: 1), .conflict(with: "a", from: 2, to: 3)],
             // A key that was deleted comes back.
             [
@@ -58,7 +58,7 @@ struct LinearizabilityTests {
         #expect(Linearizability.contradiction(in: history) != nil)
     }
 
-    @Test("the search agrees with one that tries every order, in 5,000 small histories")
+    @Test("the search agrees with brute force on 5,000 small histories")
     func everyOrder() {
         var chance = SplitMix64(seed: 27)
         var contradictions = 0
@@ -74,7 +74,7 @@ struct LinearizabilityTests {
         #expect((1_000...4_000).contains(contradictions))
     }
 
-    /// Up to six operations on few values, so that many histories are possible only just.
+    /// Up to six operations on a few values, so that many histories are borderline.
     private func randomHistory(_ chance: inout SplitMix64) -> [KeyOperation] {
         func below(_ limit: UInt64) -> Int64 { Int64(chance.next() % limit) }
         let values = [nil, "a", "b", "c"]
@@ -92,7 +92,7 @@ struct LinearizabilityTests {
         }
     }
 
-    /// Tries each operation first that began before all others had ended, and then the rest.
+    /// Tries each operation that could come first, then recurses on the rest.
     private func hasOrder(_ history: ArraySlice<KeyOperation>, _ value: String?) -> Bool {
         guard let firstEnd = history.compactMap(\.end).min() else { return true }
         return history.indices.contains { index in
@@ -106,12 +106,12 @@ struct LinearizabilityTests {
         }
     }
 
-    @Test("a long history with hundreds of unknown outcomes is decided at once")
+    @Test("a long history with hundreds of unknown outcomes is decided quickly")
     func unknownOutcomes() {
         var history: [KeyOperation] = []
         for round in 0..<3_000 as Range<Int64> {
             let (time, last) = (round * 10, "\(round - 1)")
-            // One of three has no answer, and one of these is seen.
+            // One write in three gets no answer, and some of those are read.
             let isSeen = round % 9 != 0
             history.append(
                 .write("\(round)", from: time, to: round % 3 == 0 ? nil : time + 25))

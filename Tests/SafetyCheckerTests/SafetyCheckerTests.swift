@@ -8,7 +8,7 @@ struct SafetyCheckerTests {
     private let two = NodeID(2)
     private let three = NodeID(3)
 
-    @Test("a peer votes for one candidate in a term, as often as it is asked (§5.2)")
+    @Test("a peer votes for only one candidate in a term, but may repeat that vote (§5.2)")
     func oneVote() {
         var checker = ElectionChecker()
         #expect(checker.note(vote: two, of: one, in: Term(4)) == [])
@@ -20,7 +20,7 @@ struct SafetyCheckerTests {
         #expect(checker.vote(of: one, in: Term(4)) == two)
     }
 
-    @Test("a wiped peer may give again what it gave to itself, and nothing else")
+    @Test("a wiped peer may vote again in a term only if it had voted for itself")
     func wipe() {
         var checker = ElectionChecker()
         _ = checker.note(vote: one, of: one, in: Term(4))
@@ -32,7 +32,7 @@ struct SafetyCheckerTests {
                 == ["peer 1 votes twice in term 3: for peer 2 and for peer 3"])
     }
 
-    @Test("a vote for a candidacy that was never saved is worth nothing, unless its life saves one")
+    @Test("a vote for an unsaved candidacy does not count, unless the candidacy is saved later")
     func unsavedCandidacy() {
         for isSavedLater in [false, true] {
             var checker = ElectionChecker()
@@ -45,7 +45,7 @@ struct SafetyCheckerTests {
         }
     }
 
-    @Test("it is worth nothing either if the candidacy ends after the voter's disk was lost")
+    @Test("a vote for an unsaved candidacy does not count, even if the voter was wiped first")
     func unsavedAfterWipe() {
         var checker = ElectionChecker()
         _ = checker.note(vote: two, of: one, in: Term(3))
@@ -65,7 +65,7 @@ struct SafetyCheckerTests {
         #expect(checker.leaderCount == 2)
     }
 
-    @Test("two who lead a term at once are noticed, in whatever order they were seen")
+    @Test("two leaders in one term are detected, in whichever order they are seen")
     func leadersSideBySide() {
         var checker = ElectionChecker()
         #expect(checker.note(leader: one, in: Term(1)) == [])
