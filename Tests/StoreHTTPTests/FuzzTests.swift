@@ -5,7 +5,7 @@ import Testing
 
 @testable import StoreHTTP
 
-/// A client that has heard how others ask, and gets it wrong.
+/// A client that sends corrupted versions of valid requests.
 private struct FuzzingClient {
     private var generator: SplitMix64
 
@@ -31,7 +31,7 @@ private struct FuzzingClient {
 
     mutating func below(_ limit: Int) -> Int { Int(generator.next() % UInt64(limit)) }
 
-    /// One or two requests, of which some bytes are wrong.
+    /// One or two requests with some corrupted bytes.
     mutating func next() -> [UInt8] {
         var bytes: [UInt8] = []
         for _ in 0...below(2) { bytes += Array(Self.requests[below(Self.requests.count)].utf8) }
@@ -45,7 +45,7 @@ private struct FuzzingClient {
 }
 
 extension StoreDesk {
-    /// Lets time pass, while all clients take what they are sent; yields the statuses.
+    /// Advances the clock, reads all responses, and returns their statuses.
     fileprivate mutating func pass(_ span: Duration) -> Set<Int> {
         now += span
         service.advance(to: now)
@@ -58,10 +58,10 @@ extension StoreDesk {
     }
 }
 
-@Suite("Nonsense over HTTP")
+@Suite("Fuzzing the HTTP interface")
 struct FuzzTests {
     @Test(
-        "whatever clients send, in whatever pieces, nothing is held for good, and others are served",
+        "corrupted and fragmented requests leak nothing and do not block other clients",
         arguments: [1, 2, 3, 4] as [UInt64])
     func nonsense(seed: UInt64) {
         var desk = StoreDesk()

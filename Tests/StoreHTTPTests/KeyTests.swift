@@ -26,7 +26,7 @@ struct KeyTests {
     }
 
     @Test(
-        "a change with a condition that is not met changes nothing, and names the revision",
+        "a change whose condition fails has no effect, and the response gives the revision",
         arguments: [
             ("PUT", "If-None-Match: *", true), ("PUT", "If-Match: \"7\"", true),
             ("DELETE", "If-Match: \"7\"", true), ("PUT", "If-Match: *", false),
@@ -46,7 +46,7 @@ struct KeyTests {
     }
 
     @Test(
-        "a change with a condition that is met takes effect",
+        "a change whose condition holds takes effect",
         arguments: [
             ("PUT", "If-None-Match: *", false), ("PUT", "If-Match: \"0\"", false),
             ("PUT", "If-Match: \"1\"", true), ("PUT", "If-Match: *", true),
@@ -60,7 +60,7 @@ struct KeyTests {
         #expect(desk.store.revision == LogIndex(2))
     }
 
-    @Test("a key in a path is percent-encoded, and a plus is a plus")
+    @Test("a key in a path is percent-decoded, and a plus sign stays literal")
     func encoding() {
         var desk = StoreDesk()
         _ = desk.ask("PUT /store/a%2Fb+c%20%C3%A9/%25", content: "1")
@@ -68,7 +68,7 @@ struct KeyTests {
     }
 
     @Test(
-        "what is no request for the store is refused, with the reason in JSON",
+        "an invalid request is refused, with the reason in JSON",
         arguments: [
             ("GET /", 404, "notFound"), ("GET /stores", 404, "notFound"),
             ("GET /store/", 400, "badRequest"), ("GET /store/%", 400, "badRequest"),
@@ -91,7 +91,7 @@ struct KeyTests {
         #expect(desk.store.entries.isEmpty)
     }
 
-    @Test("fields that name no revision are refused, and change nothing")
+    @Test("invalid conditional headers are refused and change nothing")
     func fields() {
         var desk = StoreDesk()
         for field in ["If-Match: \"x\"", "If-Match: \"1\", \"2\"", "If-None-Match: \"1\""] {
@@ -101,7 +101,7 @@ struct KeyTests {
         #expect(desk.store.entries.isEmpty)
     }
 
-    @Test("the longest key and the longest value fit, and one byte more is named with its limit")
+    @Test("the longest key and value fit, and one more byte gets a 413 with the limit")
     func limits() {
         var desk = StoreDesk()
         let (key, value) = (
@@ -123,7 +123,7 @@ struct KeyTests {
         }
     }
 
-    @Test("a store that is full says so, and takes what makes it smaller")
+    @Test("a full store returns 507 but accepts changes that shrink it")
     func full() {
         var desk = StoreDesk()
         let value = String(repeating: "v", count: 65_536)

@@ -10,21 +10,21 @@ struct StoreDesk {
     var service = StoreService(in: Term(3))
     var store = Store()
     var now = Duration.zero
-    /// What the leader was asked and has not answered.
+    /// The requests that the leader has not answered yet.
     var unanswered: [ServerInput] = []
     /// The term of the entries that the leader appends.
     var term = Term(3)
     private var index: UInt64 = 0
     private var lastConnection = 0
 
-    /// A response, without the fields that all have.
+    /// A response without the common headers.
     struct Answer: Hashable {
         var status: Int
         var tag: String?
         var body: String
     }
 
-    /// Sends bytes over a connection of their own, and lets the leader look at what they ask for.
+    /// Sends bytes over a new connection and queues the resulting requests for the leader.
     mutating func send(_ bytes: [UInt8]) -> Int {
         lastConnection += 1
         service.server.open(lastConnection, at: now)
@@ -41,7 +41,7 @@ struct StoreDesk {
         return send(Array((head.joined(separator: "\r\n") + "\r\n\r\n").utf8) + content)
     }
 
-    /// The leader answers everything that it was asked, and the listings are made.
+    /// Answers all pending requests as the leader and builds the listings.
     mutating func answer() {
         while !unanswered.isEmpty {
             let answers = unanswered.compactMap { answer(to: $0) }
@@ -64,7 +64,7 @@ struct StoreDesk {
         }
     }
 
-    /// What a connection was sent; `nil` if it still waits.
+    /// The response on a connection; `nil` if there is none yet.
     mutating func response(_ number: Int) -> Answer? {
         var bytes: [UInt8] = []
         while case let output = service.server.output(of: number), !output.isEmpty {
@@ -74,7 +74,7 @@ struct StoreDesk {
         return Answer(bytes)
     }
 
-    /// Sends a request and has it answered.
+    /// Sends a request and returns its response.
     mutating func ask(
         _ line: String, _ fields: String..., content: String = ""
     ) -> Answer? {
@@ -101,7 +101,7 @@ extension StoreDesk.Answer {
         body = String(text[end.upperBound...])
     }
 
-    /// The word for programs, and what belongs to it.
+    /// The machine-readable error code in the body.
     var error: String {
         String(body.prefix { $0 != "," }.dropFirst(#"{"error":""#.count).dropLast())
     }

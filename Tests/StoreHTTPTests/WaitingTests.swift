@@ -10,7 +10,7 @@ private typealias Answer = StoreDesk.Answer
 
 @Suite("Clients that wait for the store")
 struct WaitingTests {
-    @Test("a client that knows a revision waits until the key has another one")
+    @Test("a client that passes a revision waits until the key's revision changes")
     func key() {
         var desk = StoreDesk()
         let created = desk.send("GET /store/a?after=0")
@@ -27,7 +27,7 @@ struct WaitingTests {
         #expect(desk.ask("GET /store/a?after=2")?.status == 404)
     }
 
-    @Test("a client that waits for any key is told what there is then")
+    @Test("a client that waits on a listing gets the current keys after any change")
     func store() {
         var desk = StoreDesk()
         _ = desk.ask("PUT /store/a", content: "1")
@@ -40,7 +40,7 @@ struct WaitingTests {
                 == Array(repeating: "{\"revision\":2,\"keys\":[]}\n", count: 3))
     }
 
-    @Test("nothing has changed in time: 304, after 30 seconds unless the client says so")
+    @Test("a wait without a change ends with 304, by default after 30 seconds")
     func time() {
         var desk = StoreDesk()
         _ = desk.ask("PUT /store/a", content: "1")
@@ -59,7 +59,7 @@ struct WaitingTests {
     }
 }
 
-@Suite("What a leader that cannot answer means for a client")
+@Suite("Responses when the leader cannot answer")
 struct LeaderTests {
     private static func answer(
         _ outcome: ClientAnswer.Outcome, to line: String, _ content: String = ""
@@ -77,7 +77,7 @@ struct LeaderTests {
         return desk.response(number)
     }
 
-    @Test("only an applied entry refuses a change for good: otherwise it is busy, or unknown")
+    @Test("a change that was not applied is reported as busy or unknown, never as a final refusal")
     func changes() {
         for refusal in [ProposalRefusal.notLeader(nil), .transferUnderWay(to: NodeID(2))] {
             let answer = Self.answer(.refused(refusal), to: "PUT /store/a", "1")
@@ -89,7 +89,7 @@ struct LeaderTests {
         #expect(answer?.error == "unknown")
     }
 
-    @Test("a read is refused for good when the leadership is over")
+    @Test("a read is fenced once leadership has ended")
     func reads() {
         let answer = Self.answer(.refused(.notLeader(nil)), to: "GET /store/a")
         #expect(answer?.status == 409)
@@ -106,7 +106,7 @@ struct LeaderTests {
         #expect(desk.store.entries.isEmpty)
     }
 
-    @Test("a leader that says nothing for ten seconds leaves a change unknown, and a read undone")
+    @Test("after ten seconds without an answer, a change gets 504 and a read gets 503")
     func silence() {
         var desk = StoreDesk()
         let numbers = [desk.send("PUT /store/a", [], [1]), desk.send("GET /store/a")]
@@ -118,7 +118,7 @@ struct LeaderTests {
         #expect(desk.store.entries.count == 1, "the change took effect later, and nobody was told")
     }
 
-    @Test("at the end of the leadership everybody is answered")
+    @Test("all waiting clients get a response when leadership ends")
     func end() {
         var desk = StoreDesk()
         let watching = desk.send("GET /store/a?after=0")
@@ -128,7 +128,7 @@ struct LeaderTests {
         #expect([watching, changing].map { desk.response($0)?.status } == [409, 504])
     }
 
-    @Test("changes that wait for a disk that stands still take no more than so much memory")
+    @Test("changes that wait for a stalled disk use bounded memory")
     func stalled() {
         var desk = StoreDesk()
         let value = [UInt8](repeating: 1, count: 65_536)

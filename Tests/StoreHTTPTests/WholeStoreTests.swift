@@ -64,7 +64,7 @@ struct WholeStoreTests {
     }
 
     @Test(
-        "content that could mean two things, or nothing, changes nothing",
+        "an ambiguous or malformed body is refused and changes nothing",
         arguments: [
             "", "{", "[]", #"{"do":{}}"#, #"{"do":[{"put":"a"}]}"#, #"{"do":[{"value":"a"}]}"#,
             #"{"do":[{"put":"a","value":"1"},{"delete":"a"}]}"#,
@@ -82,7 +82,7 @@ struct WholeStoreTests {
         #expect(desk.store.entries.isEmpty)
     }
 
-    @Test("a request of the greatest size fits, and a greater one is named with its limit")
+    @Test("the largest request fits, and a larger one gets a 413 with the limit")
     func limits() {
         var desk = StoreDesk()
         func content(_ changes: Int, _ bytes: Int) -> String {
