@@ -10,7 +10,7 @@ extension RealProcesses {
         static let hosts = ["127.0.0.1", "[::1]", "localhost"].filter(isOfThisMachine)
 
         @Test(
-            "Peers at IPv4, IPv6 and named addresses elect, and replace a dead leader",
+            "Peers at IPv4, IPv6 and named addresses elect a leader, and replace a dead one",
             arguments: hosts)
         func election(host: String) throws {
             var plan = ClusterPlan(raftd, peers: 3)

@@ -7,10 +7,11 @@ import RaftTesting
 import RaftWire
 import Testing
 
-/// A cluster with keys, and an attacker between its peers, who hears everything and can send in the
-/// name of each peer, but has no key.
+/// A cluster with keys, and an attacker between its peers.
+///
+/// The attacker captures everything and can spoof any peer's address, but has no key.
 private final class Attack {
-    /// A datagram in the name of a peer.
+    /// A datagram that appears to come from a peer.
     typealias Forgery = (route: Route, bytes: [UInt8])
 
     let cluster: Cluster
@@ -59,7 +60,7 @@ private final class Attack {
         return [plain, plain.flatMap(withSignaturesOfOthers)]
     }
 
-    /// The datagram with each of the latest signatures that were heard on its route.
+    /// The datagram with each of the latest signatures that were captured on its route.
     private func withSignaturesOfOthers(_ datagram: Forgery) -> [Forgery] {
         let signed = heard.filter { $0.route == datagram.route }.suffix(5)
         return signed.compactMap { other -> Forgery? in
@@ -72,7 +73,7 @@ private final class Attack {
 extension RealProcesses {
     @Suite("An attacker on the wire of a cluster with keys")
     struct AttackTests {
-        @Test("forges the highest term, heartbeats, votes, orders, answers: no effect")
+        @Test("forged terms, heartbeats, votes, orders and replies have no effect")
         func forged() throws {
             let attack = try Attack()
             let leadership = try attack.settle()
@@ -97,7 +98,7 @@ extension RealProcesses {
             AppendEntries(term: term, leader: leader, previous: .zero, commit: .zero)
         }
 
-        @Test("changes bits of what comes by: no effect")
+        @Test("captured datagrams with a flipped bit have no effect")
         func flipped() throws {
             let attack = try Attack()
             let leadership = try attack.settle()
@@ -109,7 +110,7 @@ extension RealProcesses {
             try attack.send(changed, expecting: leadership)
         }
 
-        @Test("plays back all it heard: at once, after the leader died, after all were restarted")
+        @Test("a replay has no effect: at once, after a failover, or after all peers restart")
         func replayed() throws {
             let attack = try Attack()
             let cluster = attack.cluster
@@ -129,14 +130,14 @@ extension RealProcesses {
             try cluster[first.leader].start()
             #expect(try attack.settle() == second)
             try attack.send(attack.heard, expecting: second)
-            // Now none of the processes is left whose datagrams were heard.
+            // Replace all processes whose datagrams were captured.
             for id in cluster.ids { try cluster[id].kill() }
             try cluster.startAll()
             let third = try attack.settle(after: second.term)
             try attack.send(attack.heard, expecting: third)
         }
 
-        @Test("replays the heartbeats of a leader that just died: failover takes its usual course")
+        @Test("replayed heartbeats of a dead leader do not disturb the failover")
         func replayedDuringFailover() throws {
             let attack = try Attack()
             let cluster = attack.cluster
@@ -149,7 +150,7 @@ extension RealProcesses {
                 second.term == first.term.next, "\(cluster.peers.map(\.log).joined())")
         }
 
-        @Test("a signed Transfer is obeyed from wherever it comes, an unsigned one is not")
+        @Test("a signed Transfer is accepted from any address, and an unsigned one is ignored")
         func transfer() throws {
             let cluster = try startedKeyedCluster(3)
             let old = try cluster.waitForLeader()
@@ -181,7 +182,7 @@ extension RealProcesses {
             try cluster.expectUnchanged(new, for: .milliseconds(500))
         }
 
-        @Test("raftctl transfers with the key, and changes nothing without")
+        @Test("raftctl transfer succeeds with the key, and changes nothing without it")
         func control() throws {
             let cluster = try startedKeyedCluster(3)
             let old = try cluster.waitForLeader()

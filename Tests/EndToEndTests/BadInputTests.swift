@@ -8,7 +8,7 @@ import Testing
 extension RealProcesses {
     @Suite("Bad input")
     struct BadInputTests {
-        /// The number in all bad datagrams, which a reply to one of them would have too.
+        /// The sequence number of all bad datagrams, which any reply to them would echo.
         private static let sequence: UInt64 = 42
 
         @Test("10,000 bad datagrams change nothing, delay nothing, and are not answered")
@@ -61,7 +61,7 @@ extension RealProcesses {
     }
 }
 
-/// Datagrams that no peer may believe.
+/// Datagrams that every peer must reject.
 private struct BadDatagrams {
     private let codec = DatagramCodec(cluster: "test")
     private let honest: [[UInt8]]

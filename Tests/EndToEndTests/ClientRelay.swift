@@ -14,8 +14,7 @@ final class ClientRelay: Sendable {
     /// The cluster as clients see it through the relay.
     let configuration: ClusterConfiguration
 
-    /// A third of the datagrams is delayed by up to this many microseconds: long after the client
-    /// has gone on.
+    /// The longest delay in microseconds; a third of the datagrams are delayed.
     static let delay: UInt64 = 400_000
 
     /// The sockets that stand in for the peers.
@@ -26,7 +25,6 @@ final class ClientRelay: Sendable {
     /// The last datagrams of the clients.
     private let sent = Mutex<[[UInt8]]>([])
 
-    /// Makes a relay to the peers of a cluster.
     init(to cluster: Cluster) throws {
         let peers = cluster.peers.map(\.address)
         let fronts = try peers.indices.map { try Path(to: $0, from: peers[$0]) }
@@ -109,7 +107,7 @@ final class ClientRelay: Sendable {
         }
     }
 
-    /// Makes no, one or two copies of a datagram, each of which is sent at once or late.
+    /// Makes zero, one or two copies of a datagram, each of which is sent at once or late.
     private func copies(of bytes: [UInt8], on path: Int, isReply: Bool) -> [Delivery] {
         let count = [0, 1, 1, 1, 2, 2][Int.random(in: 0..<6)]
         return (0..<count).map { _ in

@@ -17,7 +17,7 @@ extension RealProcesses {
                 "/bin/bash", ["-c", script, "bash", raftctl, cluster.configurationPath])
         }
 
-        @Test("the exit status of every command says whether it did what it was asked for")
+        @Test("the exit status of every command says whether it succeeded")
         func statuses() throws {
             let cluster = try startedCluster(3)
             let old = try cluster.waitForLeader()
@@ -69,7 +69,7 @@ extension RealProcesses {
                      .returncode)
             """
 
-        @Test("metrics and history of peers behind a path that loses what is long are shown")
+        @Test("metrics and history work over a path that drops long datagrams")
         func narrowPath() throws {
             let cluster = try startedCluster(3)
             try cluster.waitForLeader()
@@ -104,7 +104,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("a file that names another cluster looks like that, and not like a slow network")
+        @Test("a wrong cluster name in the file is not mistaken for a slow network")
         func otherCluster() throws {
             let cluster = try startedCluster(3)
             try cluster.waitForLeader()

@@ -11,7 +11,7 @@ extension RealProcesses {
             if: SystemCallTrace.isAvailable && ProcessID.isRoot,
             "needs strace, and the right to attach it (root)"))
     struct DiskFailureTests {
-        @Test("the command is asked to end first, the guard is waited for, and then it is said")
+        @Test("raftd stops the command, waits for the guard, and then logs the failure")
         func underACommand() throws {
             // With a lease of several seconds, the command still has time to end by itself.
             let stage = try ServiceStage(
@@ -37,7 +37,7 @@ extension RealProcesses {
             _ = strace
         }
 
-        @Test("a command whose guard stands still is killed before its lease ends")
+        @Test("a command whose guard is frozen is killed before its lease ends")
         func besideStoppedGuard() throws {
             let stage = try ServiceStage(
                 peers: 3, proxied: true,
@@ -57,9 +57,9 @@ extension RealProcesses {
             _ = strace
         }
 
-        /// The command takes a moment to end, during which the next one must not run.
+        /// The command takes a moment to exit, during which the next one must not run.
         ///
-        /// If it can still write down its end, it was given that moment.
+        /// If it records its exit, it was given that moment.
         private static let script =
             ServiceStage.script.replacing("trap 'echo", with: "trap 'sleep 0.1; echo")
 

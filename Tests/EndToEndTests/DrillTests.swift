@@ -7,7 +7,7 @@ import Testing
 
 extension RealProcesses {
     /// Situations in which no service runs, or two do, and which `raftctl state` must not hide.
-    @Suite("What an operator is told")
+    @Suite("Diagnostics for the operator")
     struct DrillTests {
         private func raftctl(_ cluster: Cluster, _ arguments: String...) throws -> ProgramRun {
             try ProgramRun(
@@ -51,7 +51,7 @@ extension RealProcesses {
             #expect(try raftctl(cluster, "check").exit == .status(1))
         }
 
-        @Test("the file of before the cluster grew, and a cut: only one side leads, both say why")
+        @Test("with an outdated peer list and a partition, only one side leads, and both log why")
         func staleFile() throws {
             let cluster = try startedCluster(5, proxied: true)
             try cluster.waitForLeader()
@@ -77,7 +77,7 @@ extension RealProcesses {
             #expect(try cluster.waitForLeader(among: far) == leadership)
         }
 
-        @Test("another election timeout: neither side believes the other, and both say why")
+        @Test("peers with different election timeouts reject each other, and both log why")
         func otherTiming() throws {
             let cluster = try startedCluster(3)
             try cluster.waitForLeader()
@@ -115,7 +115,7 @@ extension RealProcesses {
             let here = ["leader", "--here", "\(leadership.leader)"]
             #expect(try raftctl(cluster, here[0], here[1], here[2]).exit == .status(0))
             #expect(try raftctl(cluster, here[0], here[1], here[2], "--running").exit == .status(1))
-            // The command is tried again now and then, and then runs for a moment.
+            // The command is retried periodically, and runs for a moment each time.
             try cluster.wait(for: "the metric of the command", upTo: .seconds(5)) { _ in
                 let metrics = try raftctl(cluster, "metrics").output.split(separator: "\n")
                 return metrics.contains {
@@ -130,7 +130,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("who does not answer and who is back is said on both sides; and that nobody leads")
+        @Test("the logs report a silent peer, its return, and that there is no leader")
         func silence() throws {
             let cluster = try startedCluster(3, proxied: true)
             let leadership = try cluster.waitForLeader()
@@ -153,7 +153,7 @@ extension RealProcesses {
             try cluster.wait(for: "leaderless", by: leadership.leader) { $0.counts == [1, 3] }
         }
 
-        @Test("a peer that may not vote yet is shown as what it is, and nobody counts on it")
+        @Test("state marks a peer that may not vote yet, and does not count it as a spare")
         func replacedDisk() throws {
             // The leader has to last for a while, although one peer is stopped and the other may
             // not vote.
@@ -180,7 +180,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("history counts from the old leader's last sign of life, and has a row for now")
+        @Test("history counts from the old leader's last sign of life, and shows a current gap")
         func history() throws {
             let cluster = try startedCluster(3)
             let first = try cluster.waitForLeader()
@@ -204,7 +204,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("history says how long there was no service before each leader that remembers")
+        @Test("history shows the service's downtime at each change of leader")
         func serviceHistory() throws {
             var plan = ClusterPlan(raftd, peers: 3)
             plan.arguments = ["--", "/bin/sleep", "1000"]

@@ -24,7 +24,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("A leader that stands still is replaced, and follows when it goes on")
+        @Test("A frozen leader is replaced, and becomes a follower when it resumes")
         func stop() throws {
             let cluster = try startedCluster(3)
             let first = try cluster.waitForLeader()
@@ -36,7 +36,7 @@ extension RealProcesses {
             try cluster.expectUnchanged(second, for: .seconds(1))
         }
 
-        @Test("A follower that stood still with a full inbox does not campaign (pitfall 17)")
+        @Test("A frozen follower that resumes with a full inbox does not campaign (pitfall 17)")
         func stoppedFollower() throws {
             let cluster = try startedCluster(3)
             let leadership = try cluster.waitForLeader()
@@ -63,7 +63,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("SIGTERM and SIGINT end a peer with status 0; a leader's place is taken")
+        @Test("A peer exits with 0 on SIGTERM and SIGINT, and a leader that exits is replaced")
         func terminate() throws {
             let cluster = try startedCluster(3)
             let first = try cluster.waitForLeader()
@@ -76,7 +76,7 @@ extension RealProcesses {
             #expect(try cluster.waitForExit(of: follower, upTo: .seconds(5)) == .status(0))
         }
 
-        @Test("The last peer, a leader without anybody, stops on SIGTERM all the same")
+        @Test("A lone leader stops on SIGTERM, although it has no successor")
         func terminateAlone() throws {
             let cluster = try startedCluster(1)
             let leadership = try cluster.waitForLeader()
@@ -86,7 +86,7 @@ extension RealProcesses {
             #expect(exit == .status(0))
         }
 
-        @Test("A leader that hears nobody steps down, and another one leads")
+        @Test("A leader that receives nothing steps down, and another peer leads")
         func deafLeader() throws {
             let cluster = try startedCluster(3, proxied: true)
             let first = try cluster.waitForLeader()
@@ -105,12 +105,12 @@ extension RealProcesses {
             try expectNobodyUnseated { proxy, follower in proxy.isolate([follower]) }
         }
 
-        @Test("A follower that hears nobody unseats nobody (pitfall 26)")
+        @Test("A follower that receives nothing does not unseat the leader (pitfall 26)")
         func deafFollower() throws {
             try expectNobodyUnseated { proxy, follower in proxy.cutIncoming(of: follower) }
         }
 
-        @Test("A follower that nobody hears unseats nobody")
+        @Test("A follower that cannot send does not unseat the leader")
         func muteFollower() throws {
             try expectNobodyUnseated { proxy, follower in proxy.cutOutgoing(of: follower) }
         }

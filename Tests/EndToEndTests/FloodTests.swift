@@ -8,7 +8,7 @@ import Testing
 extension RealProcesses {
     @Suite("Floods, and the sockets that they fill")
     struct FloodTests {
-        @Test("a peer has a socket for each other peer, and nobody else can have its address")
+        @Test("a peer has a socket for each other peer, and no other process can bind its address")
         func sockets() throws {
             let cluster = try startedCluster(3)
             let leadership = try cluster.waitForLeader()
@@ -32,7 +32,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("a flood of questions and of nonsense from a stranger costs the cluster no leader")
+        @Test("a stranger's flood of queries and garbage does not unseat the leader")
         func stranger() throws {
             let cluster = try startedCluster(3)
             let leadership = try cluster.waitForLeader()
@@ -51,7 +51,7 @@ extension RealProcesses {
             try cluster.expectUnchanged(leadership, for: .seconds(1))
         }
 
-        @Test("what overflows for a stranger loses nothing that a peer has sent")
+        @Test("when a stranger overflows the listening socket, no datagram from a peer is dropped")
         func overflow() throws {
             let cluster = try startedCluster(3)
             let leadership = try cluster.waitForLeader()

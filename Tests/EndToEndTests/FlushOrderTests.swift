@@ -10,7 +10,7 @@ extension RealProcesses {
         "The order of system calls",
         .enabled(if: SystemCallTrace.isAvailable, "needs strace (apt-get install strace)"))
     struct FlushOrderTests {
-        @Test("no grant leaves, and nobody leads, before the flush of the vote has returned")
+        @Test("a peer neither grants a vote nor leads before the vote is flushed")
         func flushThenSend() throws {
             var plan = ClusterPlan(raftd, peers: 3)
             plan.wrapper = SystemCallTrace.wrapper("trace")
@@ -32,7 +32,7 @@ extension RealProcesses {
             #expect(promises.filter { !$0.isFlushedBefore }.map(\.promise) == [])
         }
 
-        @Test("What cannot be saved is not promised: status 74, and one line that says why")
+        @Test("A peer that cannot save its vote never sends it, logs why, and exits with 74")
         func failedFlush() throws {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 3))
             try cluster.peers[0].start()

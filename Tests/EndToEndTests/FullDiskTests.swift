@@ -6,10 +6,11 @@ import Testing
 
 extension RealProcesses {
     @Suite(
-        "A disk without room",
+        "A full disk",
         .enabled(if: SmallDisk.isAvailable, "needs the right to mount a tmpfs (root)"))
     struct FullDiskTests {
-        @Test("A peer that cannot make its directory ends with status 74, and starts with room")
+        @Test(
+            "A peer that cannot create its directory exits with 74, and starts once there is space")
         func start() throws {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 1))
             let disk = try SmallDisk()
@@ -34,7 +35,7 @@ extension RealProcesses {
             #expect(secondRun.error.contains(won), "\(secondRun.error)")
         }
 
-        @Test("Peers that run go on voting when the disk fills up: their room is set aside")
+        @Test("Running peers keep voting when the disk fills up, because their space is reserved")
         func whileRunning() throws {
             let disk = try SmallDisk()
             var plan = ClusterPlan(raftd, peers: 3)

@@ -6,9 +6,9 @@ import RaftTesting
 import Testing
 import RaftClient
 
-/// A guard process whose daemon is this test.
+/// A guard process for which the test acts as the daemon.
 ///
-/// The test cannot die for the guard, so a process that sleeps does that in its place.
+/// The test cannot kill itself, so the guard watches a sleeping process instead.
 final class GuardStage {
     let directory: TemporaryDirectory
     let inbox: UDPSocket
@@ -78,7 +78,7 @@ final class GuardStage {
         return try #require(number.flatMap(ProcessID.init))
     }
 
-    /// The same, without reading the guard's reports.
+    /// Like `process(in:)`, but does not read the guard's reports.
     func processUnheard(in name: String) throws -> ProcessID {
         let end = Instant.now + .seconds(10)
         while !directory.read(name).hasSuffix("\n") {
@@ -88,7 +88,6 @@ final class GuardStage {
         return try process(in: name)
     }
 
-    /// Waits until the guard has ended.
     func waitForEnd() throws { try wait(for: "the guard's end") { try $0.hasEnded() } }
 
     /// Waits for a report or an action of the guard.
@@ -136,7 +135,7 @@ final class GuardStage {
 
     /// Passes on each datagram that the inbox gets within this time, as soon as it arrives.
     ///
-    /// For the expected number of datagrams, it waits longer.
+    /// Waits longer if fewer than `expected` have arrived.
     func receive(
         atLeast expected: Int = 0, within span: Duration, _ look: (String, Instant) -> Void
     ) throws {

@@ -9,7 +9,7 @@ extension RealProcesses {
     /// `RAFT_GUARD_FAULTS=200 swift test --no-parallel --filter GuardStorm` is the long run.
     @Suite("GuardStorm")
     struct GuardStormTests {
-        @Test("Whichever of daemon, guard and command is killed: never two commands, terms only up")
+        @Test("Killing daemons, guards or commands never runs two commands or lowers the term")
         func storm() throws {
             let storm = try GuardStorm()
             let count = parameter("RAFT_GUARD_FAULTS", default: 12)
@@ -32,7 +32,7 @@ extension RealProcesses {
 private final class GuardStorm {
     let stage: ServiceStage
 
-    /// The processes that ran the command at the same time, for each time when that was seen.
+    /// Each set of processes that was seen running the command at the same time.
     private(set) var twice: [[ProcessID]] = []
 
     /// The processes to kill, of the peer whose command runs.

@@ -31,7 +31,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "a dead daemon's command ends with all that it has started, in whatever session",
+            "when the daemon dies, its command and all descendants end, in any session",
             arguments: [
                 "sleep 1000 & echo $! >$0/child; wait",
                 "setsid sleep 1000 & echo $! >$0/child; wait",
@@ -65,7 +65,7 @@ extension RealProcesses {
             expectGone([child])
         }
 
-        @Test("a command that is stopped, and one that ignores SIGTERM, end when they are told to")
+        @Test("a command that ignores SIGTERM is killed at the deadline")
         func stubborn() throws {
             let stage = try GuardStage(
                 "trap '' TERM; echo $$ >$0/command; while :; do sleep 1; done")
@@ -76,7 +76,7 @@ extension RealProcesses {
             expectGone(processes)
         }
 
-        @Test("what left the command's session is asked to end as well")
+        @Test("a process that left the command's session also gets the stop signal")
         func politeness() throws {
             let stage = try GuardStage(
                 "setsid bash -c 'trap \"echo yes >$0/asked; exit\" TERM; echo $$ >$0/child; "
@@ -90,7 +90,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "a command's own status is its own, also 126 and 127",
+            "a command's exit status is reported unchanged, even 126 and 127",
             arguments: [UInt32(0), 1, 126, 127])
         func status(status: UInt32) throws {
             let stage = try GuardStage("exit \(status)")
@@ -99,7 +99,7 @@ extension RealProcesses {
             try stage.wait(for: "the end") { $0.reports.last == end }
         }
 
-        @Test("signals to the whole group, and a terminal's, do not end it")
+        @Test("the guard survives SIGTERM, SIGINT and SIGHUP")
         func signals() throws {
             let stage = try GuardStage("echo $$ >$0/command; sleep 1000")
             try stage.order(stage.will)
@@ -113,7 +113,7 @@ extension RealProcesses {
             expectGone(processes)
         }
 
-        @Test("a daemon that only let go of the channel is not announced as dead")
+        @Test("a daemon that only closed the channel is not announced as dead")
         func channelAlone() throws {
             let stage = try GuardStage("sleep 1000")
             try stage.order(stage.will)
@@ -124,7 +124,7 @@ extension RealProcesses {
             try expectWill(stage)
         }
 
-        @Test("one that stood still when its daemon died does all that when it goes on")
+        @Test("a guard frozen when its daemon died ends the command and sends the will on resuming")
         func stopped() throws {
             let stage = try GuardStage("echo $$ >$0/command; sleep 1000")
             try stage.order(stage.will)
@@ -149,7 +149,7 @@ extension RealProcesses {
             try stage.waitForEnd()
         }
 
-        @Test("it lets go of the socket when the will is sent: the address can be had again")
+        @Test("the guard releases its socket after the will, so the address can be bound again")
         func socket() throws {
             let stage = try GuardStage("sleep 1000")
             try stage.order(stage.will)
@@ -159,7 +159,7 @@ extension RealProcesses {
             #expect(socket.localAddress == stage.address)
         }
 
-        @Test("the clean-up runs when nothing is left of the command, and before the end is told")
+        @Test("the clean-up runs after the command is gone, and before its end is reported")
         func cleanup() throws {
             let directory = try TemporaryDirectory()
             let stage = try GuardStage(
@@ -176,7 +176,7 @@ extension RealProcesses {
             #expect(directory.read("result").contains("No such process"))
         }
 
-        @Test("its name in `ps` says what it is")
+        @Test("`ps` shows the guard as raftd-guard")
         func name() throws {
             let stage = try GuardStage("sleep 1000")
             try stage.wait(for: "it to be ready") { $0.reports == [.ready] }
@@ -184,7 +184,7 @@ extension RealProcesses {
             #expect(run.output.hasPrefix("raftd-guard     raftd-guard --guard "))
         }
 
-        @Test("killed alone, it takes the command along")
+        @Test("killing only the guard also kills the command")
         func alone() throws {
             let stage = try GuardStage("echo $$ >$0/command; exec sleep 1000")
             let processes = try stage.start(writing: "command")

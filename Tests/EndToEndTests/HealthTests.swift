@@ -25,7 +25,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "a service that hangs is as dead as one that crashed: --on-exit says what follows",
+            "a service that fails its check is treated like a crashed one, as --on-exit says",
             arguments: ["resign", "restart"])
         func failingCheck(policy: String) throws {
             let cluster = try cluster(
@@ -49,7 +49,7 @@ extension RealProcesses {
             #expect(failing.map { $0.text("command") }.contains("/bin/bash"))
         }
 
-        @Test("--cleanup has ended before raftd answers anybody, also after kill -9")
+        @Test("--cleanup finishes before raftd answers any query, even after kill -9")
         func cleanup() throws {
             let cluster = try cluster(
                 of: 1, "--cleanup",
@@ -86,7 +86,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("--cleanup also runs after a guard that was killed, and before the next start")
+        @Test("--cleanup also runs after the guard is killed, before the command restarts")
         func cleanupAfterGuard() throws {
             let cluster = try cluster(
                 of: 1, "--cleanup", "echo cleaned >>steps", "--", "/bin/bash", "-c",
@@ -102,7 +102,7 @@ extension RealProcesses {
             try wait(for: "cleaned\nrun\ncleaned\nrun\n")
         }
 
-        @Test("a raftd whose address is taken cleans nothing up: that is another's")
+        @Test("a raftd whose address is in use does not run --cleanup")
         func cleanupOfAnother() throws {
             let cluster = try cluster(of: 1, "--cleanup", "echo begun >>steps")
             let holder = try UDPSocket(boundTo: cluster.peers[0].address)
@@ -118,7 +118,7 @@ extension RealProcesses {
             #expect(cluster.directory.read("steps") == "")
         }
 
-        @Test("a raftd that cleans up before it listens stops when it is told to, and kills that")
+        @Test("SIGTERM stops raftd without waiting for its initial clean-up")
         func stoppedCleanup() throws {
             let cluster = try cluster(of: 1, "--cleanup", "echo begun >>steps; exec sleep 1000")
             let peer = cluster.peers[0]

@@ -7,7 +7,7 @@ import Testing
 extension RealProcesses {
     @Suite("Heartbeats on the wire")
     struct HeartbeatTests {
-        @Test("No more than ten in any second to a peer, over ten seconds")
+        @Test("A follower gets at most ten heartbeats in any second, over ten seconds")
         func rate() throws {
             let cluster = try startedCluster(3, proxied: true)
             let proxy = try #require(cluster.proxy)
@@ -23,7 +23,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("Taking office sends the first at once, to everybody", arguments: [3, 5])
+        @Test("A new leader sends a heartbeat to all peers at once", arguments: [3, 5])
         func first(peers: Int) throws {
             let cluster = try startedCluster(peers, proxied: true)
             let proxy = try #require(cluster.proxy)
@@ -41,9 +41,9 @@ extension RealProcesses {
 }
 
 extension DatagramProxy {
-    /// When a leader sent its heartbeats to a follower, by the numbers of the datagrams.
+    /// When a leader sent its heartbeats to a follower, according to their sequence numbers.
     ///
-    /// Only the time between two of them means anything, and only in one run of the leader.
+    /// Only the differences are meaningful, and only within one run of the leader.
     func heartbeats(from leader: NodeID, to follower: NodeID) -> [Instant] {
         captured.compactMap { datagram in
             guard datagram.route == Route(from: leader, to: follower),

@@ -84,6 +84,5 @@ extension Cluster {
         }
     }
 
-    /// All peers except this one.
     func others(than id: NodeID) -> [NodeID] { ids.filter { $0 != id } }
 }

@@ -39,7 +39,7 @@ extension Cluster {
 }
 
 extension PeerProcess {
-    /// The messages about peers that this one does not believe, or that do not believe this one.
+    /// The log messages about missing, unexpected or unknown signatures.
     fileprivate var distrust: [String] {
         ["peerUnsigned", "peerSigned", "peerKeyUnknown"].flatMap { logged($0).map(\.message) }
     }
@@ -48,7 +48,7 @@ extension PeerProcess {
 extension RealProcesses {
     @Suite("Clusters with keys")
     struct KeyedClusterTests {
-        @Test("elects, and replaces a leader that was killed by the word of its guard")
+        @Test("a killed leader is replaced as soon as its guard reports the death")
         func kill() throws {
             let cluster = try startedKeyedCluster(3, timing: .patient)
             var known = try cluster.waitForLeader()
@@ -64,7 +64,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("hands over on SIGTERM")
+        @Test("the leader hands over on SIGTERM")
         func terminate() throws {
             let cluster = try startedKeyedCluster(3)
             let first = try cluster.waitForLeader()
@@ -74,7 +74,8 @@ extension RealProcesses {
             #expect(second.term == first.term.next)
         }
 
-        @Test("changes its key without a change of leader: added, put first, the old one removed")
+        @Test(
+            "a key is rotated without a change of leader: add it, put it first, remove the old one")
         func rotation() throws {
             let cluster = try startedKeyedCluster(3, timing: .patient)
             let leadership = try cluster.waitForLeader()
@@ -98,8 +99,8 @@ extension RealProcesses {
 
         /// Kills a leader, and returns its successor.
         ///
-        /// The successor has to take over at the will of the dead leader's guard, before it
-        /// suspects anything, and has to report that the leader died.
+        /// The successor must take over when the guard's will arrives, before it suspects the
+        /// leader. It must also report that the leader died.
         private func killed(_ old: Leadership, in cluster: Cluster) throws -> Leadership {
             func suspicions(of id: NodeID) -> Int { cluster[id].logged("leaderSuspected").count }
             let before = cluster.others(than: old.leader).map { ($0, suspicions(of: $0)) }
@@ -113,7 +114,7 @@ extension RealProcesses {
             return next
         }
 
-        @Test("a key file that is refused on SIGHUP is said, and the old keys stay")
+        @Test("an invalid key file is logged on SIGHUP, and the old keys stay in use")
         func refusedFile() throws {
             let cluster = try startedKeyedCluster(3)
             let leadership = try cluster.waitForLeader()
@@ -127,7 +128,7 @@ extension RealProcesses {
             try cluster.expectUnchanged(leadership, for: .seconds(1))
         }
 
-        @Test("a peer with keys and one without never believe each other, and say so once each")
+        @Test("a peer with keys and one without reject each other, and each logs that once")
         func mixed() throws {
             let secrets = try TemporaryDirectory()
             let path = try secrets.write(TestKey.old, to: "cluster.key", isSecret: true)
@@ -177,7 +178,7 @@ extension RealProcesses {
             #expect(cluster.peers.flatMap(\.distrust) == [])
         }
 
-        @Test("a key file that cannot be used: status 78, and what to do; also by --check")
+        @Test("an invalid key file gives status 78 and advice, both at startup and with --check")
         func refusedStart() throws {
             var plan = ClusterPlan(raftd, peers: 1)
             plan.keys = ["12"]
@@ -206,7 +207,7 @@ extension RealProcesses {
             #expect(good.output.contains("✓ key file \(path): signs with key "))
         }
 
-        @Test("nobody else of its user can read the memory of a peer that has keys")
+        @Test("other processes of the same user cannot read the memory of a peer that has keys")
         func memory() throws {
             guard ProcessID.isRoot else { return }
             for (keys, owner) in [([], "65534"), ([TestKey.old], "0")] {

@@ -5,11 +5,11 @@ import RaftWire
 import Testing
 
 extension RealProcesses {
-    @Suite("A machine that comes back as it was before")
+    @Suite("A machine that returns with an outdated cluster.json")
     struct OldFileTests {
         private let returning = [NodeID(1), NodeID(2)]
 
-        @Test("two of five peers come back with the file of the first three: one leader, not two")
+        @Test("two of five peers that return with an old three-peer file elect no second leader")
         func oldFile() throws {
             let cluster = try startedCluster(5)
             try cluster.waitForLeader()
@@ -36,7 +36,7 @@ extension RealProcesses {
             try cluster.waitForLeader()
         }
 
-        @Test("all peers stop, the cluster grows by two, all start: that takes no further step")
+        @Test("a cluster grows by two peers with only a stop, a new file and a start")
         func stopAllStartAll() throws {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 5))
             let files = cluster.ids.map { cluster.directory.read("cluster-\($0).json") }

@@ -14,7 +14,7 @@ extension RealProcesses {
                 arguments + ["--config", cluster.configurationPath, "--timeout", "5000"])
         }
 
-        @Test("a drained leader hands over, and does not lead again, also after kill -9")
+        @Test("a drained leader hands over, and does not lead again, even after kill -9")
         func drain() throws {
             let cluster = try startedCluster(3)
             let first = try cluster.waitForLeader()
@@ -49,7 +49,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "a hand-over may take as long as the command to end, unless --timeout says otherwise",
+            "a hand-over waits for the command to exit, unless --timeout is shorter",
             arguments: [["drain"], ["transfer"]])
         func slowService(command: [String]) throws {
             var plan = ClusterPlan(raftd, peers: 3)
@@ -83,7 +83,7 @@ extension RealProcesses {
             #expect(try cluster.waitForLeader(after: second.term).leader != second.leader)
         }
 
-        @Test("without a successor that would lead, a drained leader leads on, and raftctl says so")
+        @Test("a drained leader without an eligible successor keeps leading, and raftctl says so")
         func lastOne() throws {
             let cluster = try startedCluster(3)
             let leadership = try cluster.waitForLeader()
@@ -105,7 +105,7 @@ extension RealProcesses {
             #expect(try cluster.waitForLeader(after: leadership.term).leader == other)
         }
 
-        @Test("SIGHUP takes the log level of the file, and says what else needs a restart")
+        @Test("SIGHUP reloads the log level, and names the changes that need a restart")
         func reload() throws {
             let cluster = try startedCluster(3)
             let leadership = try cluster.waitForLeader()
@@ -143,7 +143,7 @@ extension RealProcesses {
             try cluster.expectUnchanged(next, for: .milliseconds(300))
         }
 
-        @Test("witnesses elect the only other peer, and nobody while that is away")
+        @Test("witnesses elect the only eligible peer, and no leader while it is down")
         func witnesses() throws {
             var plan = ClusterPlan(raftd, peers: 3)
             plan.priorities = [NodeID(2): 0, NodeID(3): 0]

@@ -5,12 +5,12 @@ import RaftTesting
 import Testing
 
 extension RealProcesses {
-    @Suite("A service as people start it")
+    @Suite("Common ways to start a service")
     struct OrdinaryServiceTests {
         /// Takes some time to save its data when it is asked to end.
         ///
-        /// The reader of its output may end first. The shell then reports the end of `sleep` to nobody,
-        /// and must not die of that.
+        /// The reader of its output may exit first. The shell then reports the end of `sleep` to a
+        /// closed pipe, and must survive the SIGPIPE.
         private static let service = """
             trap '' PIPE
             trap 'sleep 0.2; echo yes >saved; exit' TERM
@@ -19,7 +19,7 @@ extension RealProcesses {
             """
 
         @Test(
-            "Whatever has started the service, it has its time to save its data",
+            "A service gets time to save its data, however it was started",
             arguments: [
                 "sh ./service.sh; echo ended", "sh ./service.sh 2>&1 | cat",
                 "flock lock sh ./service.sh; true", "setsid sh ./service.sh & wait",
@@ -34,7 +34,7 @@ extension RealProcesses {
             #expect(!process.exists)
         }
 
-        @Test("On a kernel without lists of children, what left the command's session ends as well")
+        @Test("A process that left the command's session ends even if the kernel lists no children")
         func hiddenChildren() throws {
             let kernel = try PreloadedLibrary(PreloadedLibrary.withoutChildren)
             let stage = try GuardedPeer(
@@ -59,7 +59,7 @@ extension RealProcesses {
             #expect(try stage.process("command").exists)
         }
 
-        @Test("A last line without its end, and a hook that prints, leave every event readable")
+        @Test("Output of a command or hook without a final newline does not corrupt log events")
         func unfinishedLine() throws {
             var plan = ClusterPlan(raftd, peers: 1)
             plan.arguments = [

@@ -23,7 +23,7 @@ extension RealProcesses {
             try lab.run { peer.events == ["installed 2 one and two", "applied 3 three"] }
         }
 
-        @Test("the datagrams that it writes, carried to the others, make one cluster of them")
+        @Test("peers form a cluster when their datagrams are relayed to each other")
         func cluster() throws {
             let lab = try Lab(peers: 3)
             let command = Base64.text(of: Array("same".utf8))
@@ -35,7 +35,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "a line that it cannot read ends it with status 64",
+            "it exits with 64 on an invalid input line",
             arguments: ["nonsense", #"{"states":{}}"#, #"{"receive":{"from":9,"datagram":""}}"#])
         func unreadable(line: String) throws {
             let lab = try Lab(peers: 1)
@@ -43,7 +43,7 @@ extension RealProcesses {
             #expect(try lab.peers[0].end() == .status(64))
         }
 
-        @Test("it ends with its input")
+        @Test("it exits with 0 at the end of its input")
         func end() throws {
             let lab = try Lab(peers: 1)
             lab.peers[0].closeInput()
@@ -64,7 +64,7 @@ private struct Lab {
         peers = try ids.map { try LabPeer($0, of: ids, in: directory) }
     }
 
-    /// Carries datagrams until something is true.
+    /// Relays datagrams until the condition holds.
     func run(until isDone: () throws -> Bool) throws {
         while try !isDone() {
             try #require(MonotonicClock.now < limit, "\(peers.map(\.events))")
@@ -79,7 +79,7 @@ private struct Lab {
         }
     }
 
-    /// The answer to a question.
+    /// Sends a request to a peer, and waits for the answer.
     func ask(
         _ peer: LabPeer, _ question: String, _ fields: String, _ answer: String
     ) throws -> JSONValue {
@@ -100,7 +100,7 @@ private final class LabPeer {
     private var output: FileDescriptor
     private var unread: [UInt8] = []
 
-    /// What it has told its service.
+    /// The events that the peer has reported to its service.
     private(set) var events: [String] = []
     var answers: [JSONValue] = []
 
@@ -142,7 +142,7 @@ private final class LabPeer {
 
     func end() throws -> ChildExit { try #require(try process?.wait()) }
 
-    /// The datagrams that it sends; notes all else that it has written.
+    /// Returns the datagrams that the peer sends, and records the rest of its output.
     func read() throws -> [JSONValue] {
         guard case .bytes(let bytes) = try output.read(maximumBytes: 1 << 16) else { return [] }
         unread += bytes

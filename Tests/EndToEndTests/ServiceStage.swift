@@ -102,7 +102,7 @@ final class ServiceStage {
         }
     }
 
-    /// Waits until the command has been started more often than this.
+    /// Waits until the command has been started more than `count` times.
     @discardableResult
     func waitForRun(after count: Int) throws -> Run {
         try cluster.wait(for: "run \(count + 1) of the command", upTo: .seconds(10)) { _ in

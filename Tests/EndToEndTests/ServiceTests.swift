@@ -6,9 +6,9 @@ import RaftWire
 import Testing
 
 extension RealProcesses {
-    @Suite("A command that runs on the leader and on nobody else")
+    @Suite("A command that runs only on the leader")
     struct ServiceTests {
-        @Test("It finds its term, its cluster, its peer and its address")
+        @Test("The command's environment has the term, the cluster, the peer and its address")
         func environment() throws {
             let stage = try ServiceStage(peers: 3)
             let leadership = try stage.cluster.waitForLeader()
@@ -19,7 +19,7 @@ extension RealProcesses {
             #expect(found == "test \(leadership.leader) \(leadership.term) \(address)\n")
         }
 
-        @Test("kill -9 of raftd takes its command along, and the next leader runs the next one")
+        @Test("kill -9 of raftd also kills its command, and the next leader starts a new one")
         func kill() throws {
             let stage = try ServiceStage(peers: 3)
             let first = try stage.waitForRun(after: 0)
@@ -30,7 +30,7 @@ extension RealProcesses {
             stage.expectNeverTwo()
         }
 
-        @Test("SIGTERM: the command ends first, in its own time; only then is the lead given up")
+        @Test("On SIGTERM, the command exits gracefully before the leader hands over")
         func terminate() throws {
             let stage = try ServiceStage(peers: 3)
             let first = try stage.waitForRun(after: 0)
@@ -43,7 +43,7 @@ extension RealProcesses {
             stage.expectNeverTwo()
         }
 
-        @Test("A raftd that stands still cannot let its command outlive the lease")
+        @Test("The command of a frozen raftd does not outlive the lease")
         func stop() throws {
             let stage = try ServiceStage(peers: 3)
             let first = try stage.waitForRun(after: 0)
@@ -55,7 +55,7 @@ extension RealProcesses {
             stage.expectNeverTwo()
         }
 
-        @Test("A command that cannot be started is said once, and the leader goes on leading")
+        @Test("A command that cannot start is logged once, and the leader keeps leading")
         func cannotStart() throws {
             var plan = ClusterPlan(raftd, peers: 1)
             plan.arguments = ["--", "/nowhere/to/be/found"]
@@ -67,7 +67,7 @@ extension RealProcesses {
             #expect(lines.map { $0.text("command") } == ["/nowhere/to/be/found"])
         }
 
-        @Test("A command that ends by itself: raftd exits with its status, the lead handed over")
+        @Test("With --on-exit exit, raftd hands over and exits with its command's status")
         func exitPolicy() throws {
             var plan = ClusterPlan(raftd, peers: 3)
             plan.wrapper = ClusterPlan.inDirectory
@@ -81,7 +81,7 @@ extension RealProcesses {
             try cluster.waitForLeader(after: first.term)
         }
 
-        @Test("A command that ends by itself: the leader resigns and stays away")
+        @Test("With --on-exit resign, another peer leads after the command exits")
         func resignPolicy() throws {
             var plan = ClusterPlan(raftd, peers: 3)
             plan.wrapper = ClusterPlan.inDirectory
@@ -113,7 +113,7 @@ extension RealProcesses {
             #expect(try cluster.waitForExit(of: leader, upTo: .seconds(5)) == .status(0))
         }
 
-        @Test("On a clean stop the command for changes of leader still hears that nobody leads")
+        @Test("On a clean stop, the --on-change hook is notified that there is no leader")
         func lastChange() throws {
             var plan = ClusterPlan(raftd, peers: 1)
             plan.wrapper = ClusterPlan.inDirectory
@@ -127,7 +127,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "No child of the command is left behind, not even one that ignores SIGTERM, or leaves",
+            "No child of the command survives, even if it ignores SIGTERM or leaves the session",
             arguments: ["", "setsid "])
         func grandchildren(prefix: String) throws {
             let stage = try GuardedPeer(
@@ -139,7 +139,8 @@ extension RealProcesses {
             #expect(children.filter { $0.exists } == [])
         }
 
-        @Test("kill -9 of raftd: what left the command's session ends, and restarts need not wait")
+        @Test(
+            "kill -9 of raftd ends processes that left the session, and raftd can restart at once")
         func escape() throws {
             let stage = try GuardedPeer("setsid sleep 1000 & echo $! >child; wait")
             let child = try stage.process("child")
@@ -149,7 +150,7 @@ extension RealProcesses {
             #expect(!child.exists)
         }
 
-        @Test("A guard that stands still: SIGTERM and its grace are obeyed all the same")
+        @Test("SIGTERM and the grace period take effect even if the guard is frozen")
         func stoppedGuard() throws {
             let stage = try GuardedPeer("trap '' TERM; echo $$ >child; while :; do sleep 1; done")
             let child = try stage.process("child")
@@ -159,7 +160,8 @@ extension RealProcesses {
             #expect(!child.exists)
         }
 
-        @Test("A guard that is killed alone: raftd says so, and runs the command under another one")
+        @Test(
+            "If only the guard is killed, raftd logs that and reruns the command under a new guard")
         func killedGuard() throws {
             let stage = try GuardedPeer("setsid sleep 1000 & echo $! >child; wait")
             let child = try stage.process("child")
@@ -173,7 +175,7 @@ extension RealProcesses {
             #expect(try stage.guardian() != guardian)
         }
 
-        @Test("A command that the system does not end at once: no other one starts beside it")
+        @Test("No new command starts while a killed one is still exiting")
         func slowEnd() throws {
             // Only root can delay the end of a process that is not its own child.
             guard ProcessID.isRoot else { return }
@@ -192,7 +194,7 @@ extension RealProcesses {
             #expect(stage.peer.logged("guardLost").count == 1)
         }
 
-        @Test("A program that the system does not end: who owned it waits for a second at most")
+        @Test("The owner of a child that is stuck in its exit stops waiting after a second")
         func endlessChild() throws {
             guard ProcessID.isRoot else { return }
             let child = try ChildProcess(Launch("sleep", ["1000"]))
@@ -203,7 +205,7 @@ extension RealProcesses {
             holder.letGo()
         }
 
-        @Test("A machine paused as a whole: the fencing token keeps out what it still writes")
+        @Test("The fencing token rejects late writes from a machine that was paused")
         func pausedMachine() throws {
             let stage = try ServiceStage(peers: 3, command: ServiceStage.writer)
             let first = try stage.waitForRun(after: 0)
@@ -219,7 +221,7 @@ extension RealProcesses {
             #expect(Set(stage.accepted) == [first.term, second.term])
         }
 
-        @Test("A storm of kills, stops, ends and cuts: never two at once, and always one again")
+        @Test("Under random faults, the command always restarts and never runs twice at once")
         func storm() throws {
             let faults = parameter("RAFT_FAULTS", default: 15)
             let stage = try ServiceStage(peers: 3, proxied: true)

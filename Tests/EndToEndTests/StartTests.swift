@@ -4,7 +4,7 @@ import RaftTesting
 import Testing
 
 extension RealProcesses {
-    @Suite("Starting, and refusing to")
+    @Suite("Startup and startup errors")
     struct StartTests {
         private let directory: TemporaryDirectory
 
@@ -23,7 +23,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "A command line that cannot be followed: status 64, the reason, and where the usage is",
+            "An invalid command line gives status 64, the reason, and a pointer to the usage",
             arguments: [
                 (["--id"], "--id needs a value, N"),
                 (["--id", "one"], "--id takes a whole number from 0 to 9007199254740991, not one"),
@@ -67,7 +67,7 @@ extension RealProcesses {
             #expect(run.error == "raftd: \(reason) (usage: raftd --help)\n")
         }
 
-        @Test("a data directory whose ~ no shell replaced is refused, and used if it is there")
+        @Test("a data directory with an unexpanded ~ is rejected, unless it already exists")
         func unreplacedHome() throws {
             let path = try directory.write(
                 #"{"cluster": "demo", "peers": [{"id": 1, "address": "127.0.0.1:7997"}]}"#,
@@ -88,7 +88,7 @@ extension RealProcesses {
             #expect(run.error.contains(" warning peer 1: \(mistake)\n"))
         }
 
-        @Test("Without --id it is the peer that has an address of this machine, if there is one")
+        @Test("Without --id, raftd runs as the peer that has an address of this machine")
         func defaultID() throws {
             func run(_ addresses: [String], _ flags: String...) throws -> ProgramRun {
                 let peers = addresses.enumerated().map {
@@ -105,7 +105,7 @@ extension RealProcesses {
             // The other peers could not reach it at a loopback address.
             #expect(one.exit == .status(78))
             #expect(one.output.hasPrefix("✓ \(directory.file("cluster.json")): peer 1 of 3 in"))
-            // The status is not 64, which a unit takes for final, because the machine may get the
+            // The status is not 64, which the unit treats as final, because the machine may get the
             // address soon.
             let cases: [([String], CInt, String)] = [
                 (["198.51.100.1:7001"], 71, "has an address of this machine (yet)\n"),
@@ -138,7 +138,7 @@ extension RealProcesses {
             #expect(checked.output.contains("✗ peer 1: ") && checked.output.contains("nosuch0"))
         }
 
-        @Test("--check says what a start would meet, a line each, and starts nothing")
+        @Test("--check prints one line for each startup check, and starts nothing")
         func check() throws {
             let holder = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
             let path = try directory.write(
@@ -192,7 +192,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "--check tells what the commands for the shell cannot run; an empty one is none",
+            "--check reports shell commands that cannot run, and ignores empty ones",
             arguments: [
                 ("./no-such --all", "✗ --cleanup ./no-such: not found, or not executable\n"),
                 ("no-such-program", "✗ --cleanup no-such-program: not found, or not executable\n"),
@@ -220,7 +220,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("--check says that a command line in one word is no program, and how to write it")
+        @Test("--check detects a command line passed as one argument, and says how to fix it")
         func commandInOneWord() throws {
             let path = try directory.write(
                 #"{"cluster": "demo", "peers": [{"id": 1, "address": "127.0.0.1:7997"}]}"#,
@@ -238,7 +238,7 @@ extension RealProcesses {
                         + "of their own, or use /bin/sh -c\n"))
         }
 
-        @Test("--check warns of a lease that is over before the command can have its clean-up")
+        @Test("--check warns if the lease is too short for the clean-up")
         func checkedTiming() throws {
             let path = try directory.write(
                 #"{"cluster": "demo", "electionTimeoutMilliseconds": [200, 300], "#
@@ -253,7 +253,7 @@ extension RealProcesses {
             #expect(!plain.output.contains(warning))
         }
 
-        @Test("a line that ends raftd is JSON where its log is")
+        @Test("a fatal error is printed as JSON if the log format is JSON")
         func lastLine() throws {
             let run = try ProgramRun(
                 raftd, ["--log-format", "json", "--config", directory.file("none.json")])
@@ -262,7 +262,7 @@ extension RealProcesses {
             #expect(run.error.contains(#""level":"error","event":"fatal","cluster":null"#))
         }
 
-        @Test("--check tells whose data directory it is: this peer's, running or not, or another's")
+        @Test("--check reports which peer owns the data directory, and whether it is running")
         func checkedDirectory() throws {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 2))
             let data = cluster.directory.file("data-1")
@@ -332,7 +332,7 @@ extension RealProcesses {
                 "\(path): no such file; name another file with --config or RAFT_CONFIG")
         }
 
-        @Test("An address that somebody else has: status 71")
+        @Test("An address that is in use: status 71")
         func takenAddress() throws {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 1))
             let other = try UDPSocket(boundTo: cluster.peers[0].address)
@@ -370,7 +370,7 @@ extension RealProcesses {
             #expect(run.error.split(separator: "\n").count == 1)
         }
 
-        @Test("A peer writes on standard error only, and each line tells one event")
+        @Test("A peer writes only to standard error, one event per line")
         func silentOutput() throws {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 1))
             let run = try ProgramRun(

@@ -8,11 +8,11 @@ import RaftTesting
 import SafetyChecker
 import Synchronization
 
-/// Everything that clients asked of a store, each on a thread of its own, and what they were answered.
+/// The requests and results of store clients, each of which runs on its own thread.
 final class StoreHistory: Sendable {
     private struct State {
         var operations: [String: [KeyOperation]] = [:]
-        /// Each answer to a read of ``token``: when it was asked, when it came, and its term.
+        /// Each read of ``token``: its start, its end, and the term that it returned.
         var terms: [(start: Int64, end: Int64, term: Int)] = []
         var clients: Set<String> = []
         var unconfirmed: Set<String> = []
@@ -34,10 +34,10 @@ final class StoreHistory: Sendable {
     /// Asks the clients to end.
     func end() { state.withLock { $0.isEnding = true } }
 
-    /// Whether all clients have ended.
+    /// Whether all clients have finished.
     var isOver: Bool { state.withLock { $0.clients.isEmpty } }
 
-    /// The terms of reads that were asked for after a later term had been seen.
+    /// The terms returned by reads that began after a later term had been seen.
     var termsThatWentBack: [Int] {
         let terms = state.withLock { $0.terms }
         return terms.filter { read in
@@ -97,9 +97,9 @@ final class StoreHistory: Sendable {
     private static var now: Int64 { Int64(MonotonicClock.now) }
 }
 
-/// A way to the store.
+/// An interface through which a client reaches the store.
 protocol StoreDoor: AnyObject {
-    /// The keys that are read, and written unless they are the token and there is no term.
+    /// The keys to read and write; only a door with a term writes the token.
     var keys: [String] { get }
 
     /// The term that the door belongs to; `nil` if it leads to any leader.
@@ -113,7 +113,7 @@ protocol StoreDoor: AnyObject {
 }
 
 enum StoreDoorAnswer {
-    /// What a read has found; `nil` if the key is missing.
+    /// The result of a read; `nil` if the key is missing.
     case value(String?)
     case done
     case conflict
@@ -121,7 +121,7 @@ enum StoreDoorAnswer {
     case unknown
 }
 
-/// The way of clients on any machine: datagrams.
+/// Reaches the store by datagrams, like a client on any machine.
 final class OutsideDoor: StoreDoor {
     let keys = ["a", "b", StoreHistory.token]
     let term: String? = nil
@@ -153,14 +153,14 @@ final class OutsideDoor: StoreDoor {
     }
 }
 
-/// The way of the guarded command: `raftctl` with the socket of its leadership.
+/// Reaches the store like the guarded command: by `raftctl` and the leadership's socket.
 final class InsideDoor: StoreDoor {
     let keys = ["a", StoreHistory.token]
     let canCompare = false
     private(set) var term: String?
     private var socket = ""
 
-    /// Where the last command that was started has written its term and its socket.
+    /// The file in which the latest command has written its term and its socket.
     private let file: String
 
     init(_ file: String) { self.file = file }

@@ -37,7 +37,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "Full disks lose no confirmed change, and their peers go on when there is room",
+            "Full disks lose no confirmed change, and their peers resume once there is space",
             .enabled(if: SmallDisk.isAvailable, "needs the right to mount a tmpfs (root)"))
         func fullDisks() throws {
             var disks: [NodeID: SmallDisk] = [:]
@@ -94,7 +94,7 @@ extension StoreHistory {
         }
     }
 
-    /// Ends the clients, and checks what they were answered.
+    /// Stops the clients, and checks their results.
     fileprivate func expectLinearizable(on cluster: Cluster) throws {
         end()
         try cluster.wait(for: "all clients to end", upTo: .seconds(30)) { _ in
@@ -113,13 +113,13 @@ private enum FullDiskFault: CaseIterable {
     case follower, leader, killLeader, killAll
 }
 
-/// What can happen to the peers under a store.
+/// The faults that are injected while clients use the store.
 private enum StoreFault: CaseIterable {
     case killLeader, stopLeader, isolateLeader, killAll
 }
 
 extension Cluster {
-    /// Lets a fault happen, waits until there is a leader again, and mends what was broken.
+    /// Injects a fault, waits until there is a leader again, and repairs the fault.
     fileprivate func survive(_ fault: StoreFault) throws {
         let leadership = try waitForLeader()
         let leader = leadership.leader

@@ -7,8 +7,7 @@ import Testing
 extension RealProcesses {
     @Suite("The store for the command of the leader")
     struct StoreSocketTests {
-        /// Goes on from the number that the last run has written, and records each acknowledged
-        /// number.
+        /// Continues from the number that the last run wrote, and records each acknowledged number.
         private static let counter = """
             url=http://raft/store/cursor
             cursor=$(curl -s -f --unix-socket "$RAFT_SOCKET" $url || echo 0)
@@ -24,8 +23,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "kill -9 of the leader: the next run goes on from the last number that was acknowledged"
-        )
+            "after kill -9 of the leader, the next run continues from the last acknowledged number")
         func cursor() throws {
             let stage = try ServiceStage(peers: 3, command: Self.counter)
             let directory = stage.cluster.directory
@@ -51,7 +49,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("a process of another user may ask only if the command has started it")
+        @Test("another user's process may use the socket only if the command started it")
         func strangers() throws {
             guard ProcessID.isRoot else { return }
             let ask = "setpriv --reuid=65534 --clear-groups curl -s --unix-socket $RAFT_SOCKET"

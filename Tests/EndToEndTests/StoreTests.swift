@@ -78,7 +78,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "each change is made once at most, and its outcome is true, whatever the network does")
+            "on an unreliable network, each change is applied at most once and reported correctly")
         func atMostOnce() throws {
             let cluster = try startedCluster(3)
             let leadership = try cluster.waitForLeader()
@@ -126,7 +126,7 @@ extension RealProcesses {
             #expect(counts[0] >= 10 && counts[1] >= 1, "done, refused, unknown: \(counts)")
         }
 
-        @Test("raftctl writes and reads 65,536 bytes of anything, with keys from any peer's file")
+        @Test("raftctl puts, gets, exports and imports 65,536 bytes, and needs the key file")
         func program() throws {
             let cluster = try startedKeyedCluster(3, timing: .patient)
             _ = try cluster.waitForLeader()
@@ -146,9 +146,7 @@ extension RealProcesses {
             #expect(refused.exit == .status(77) && refused.output.isEmpty)
         }
 
-        @Test(
-            "inside the guarded command raftctl uses its socket, and goes on where the last run stopped"
-        )
+        @Test("in the guarded command, raftctl uses the socket and sees what the last run wrote")
         func inside() throws {
             let script = """
                 exec >&2; cursor=$("$0" get cursor --default 0) && "$0" put cursor $((cursor + 1)) && \
@@ -194,9 +192,7 @@ extension RealProcesses {
             #expect(Instant.now - begun < .seconds(5))
         }
 
-        @Test(
-            "a service whose term is over cannot write, and one without a majority is told what is known"
-        )
+        @Test("a write from an old term is rejected, and a write without a majority exits with 75")
         func fencing() throws {
             let cluster = try startedCluster(3)
             let old = try cluster.waitForLeader()

@@ -64,8 +64,9 @@ struct SystemCallTrace {
         let candidate: NodeID
     }
 
-    /// The promises, and whether each was saved before: a flush has returned of data that was
-    /// written after the request for the vote.
+    /// The promises, and whether each was saved first.
+    ///
+    /// A promise is saved once data written after the vote request has been flushed.
     var promises: [(promise: Promise, isFlushedBefore: Bool)] {
         var found: [(promise: Promise, isFlushedBefore: Bool)] = []
         var (asked, written, saved) = (Set<Term>(), Set<Term>(), Set<Term>())
