@@ -31,7 +31,7 @@ struct CommandLineTests {
         "usage: raftctl state [--config FILE] [--key-file FILE] [--timeout TIME] [--json]"
 
     @Test(
-        "a usage error says what is wrong in one line, then how it is done",
+        "a usage error prints one line about the mistake, and then the usage",
         arguments: [
             ([], "a command is missing; \(list)", usage),
             (["stat"], "there is no command stat; did you mean state?", usage),
@@ -62,7 +62,7 @@ struct CommandLineTests {
         #expect(refusal(of: line) == "raftctl: \(reason)\n\(usage)\n")
     }
 
-    @Test("wait and metrics know --here as leader does", arguments: ["leader", "wait", "metrics"])
+    @Test("wait and metrics accept --here like leader", arguments: ["leader", "wait", "metrics"])
     func here(_ command: String) throws {
         guard case .run(let arguments) = try Raftctl.syntax.parse([command, "--here", "2"]) else {
             Issue.record("it is a command")
@@ -87,7 +87,7 @@ struct CommandLineTests {
     }
 
     @Test(
-        "a flag that several commands have, each with its own words, belongs to all of them",
+        "a flag that several commands describe differently is accepted by all of them",
         arguments: ["metrics", "wait", "serve"])
     func sharedFlag(command: String) throws {
         for line in [[command, "--here", "2"], ["--here", "2", command]] {
@@ -99,7 +99,7 @@ struct CommandLineTests {
         }
     }
 
-    @Test("what is not said has its default")
+    @Test("omitted flags have their defaults")
     func defaults() throws {
         guard case .run(let arguments) = try Raftctl.syntax.parse(["state"]) else {
             Issue.record("state is a command")
@@ -158,7 +158,7 @@ struct CommandLineTests {
     }
 
     @Test(
-        "a command that finds no peer on this machine says how to name one to it",
+        "a command that finds no peer on this machine says how to specify one",
         arguments: [
             (["drain"], "raftctl drain ID"), (["undrain"], "raftctl undrain ID"),
             (["wait", "--here"], "--here ID"), (["metrics", "--here"], "--here ID"),

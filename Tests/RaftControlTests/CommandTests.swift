@@ -17,7 +17,7 @@ struct CommandTests {
         try body(peers)
     }
 
-    @Test("state only looks, and asks for the lease only for programs")
+    @Test("state changes nothing, and asks for the lease only with --json")
     func state() throws {
         try with { peers in
             let table = peers.run("state")
@@ -35,9 +35,7 @@ struct CommandTests {
         }
     }
 
-    @Test(
-        "leader prints the leader; --here prints nothing, and is true only of the peer with the lease"
-    )
+    @Test("leader prints the leader; --here prints nothing, and succeeds only for the lease holder")
     func leader() throws {
         try with { peers in
             let leader = peers.run("leader")
@@ -66,7 +64,7 @@ struct CommandTests {
         }
     }
 
-    @Test("wait prints the first leader that is wanted, or says that there was none")
+    @Test("wait prints the first matching leader, or says that there was none")
     func wait() throws {
         try with { peers in
             for line in [
@@ -86,7 +84,7 @@ struct CommandTests {
         }
     }
 
-    @Test("transfer asks the leader once, and says who leads then")
+    @Test("transfer asks the leader once, and prints the new leader")
     func transfer() throws {
         try with { peers in
             #expect(peers.run("transfer --to 1").text == "peer 1 leads term 4 already\n")
@@ -113,7 +111,7 @@ struct CommandTests {
         }
     }
 
-    @Test("drain, undrain and vouch ask the peer that is named, and say what came of it")
+    @Test("drain, undrain and vouch ask the given peer, and print the result")
     func steering() throws {
         try with { peers in
             #expect(peers.run("drain 3").text == "peer 3 is drained; peer 1 leads term 4\n")
@@ -137,7 +135,7 @@ struct CommandTests {
         }
     }
 
-    @Test("history and metrics show what the peers that answer know")
+    @Test("history and metrics show the data of the peers that answer")
     func knowledge() throws {
         try with { peers in
             peers.change { $0.silent = [3] }
@@ -251,7 +249,7 @@ struct CommandTests {
         }
     }
 
-    @Test("A command that names a peer that is not in the file asks no peer for anything")
+    @Test("A command that names an unknown peer sends no request")
     func unknownPeer() throws {
         try with { peers in
             for line in ["transfer --to 9", "drain 9", "wait --not 9", "leader --here 9"] {

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("raftctl metrics")
 struct ExpositionTests {
-    @Test("samples of a metric stand together, and what it is stands above them once")
+    @Test("the samples of a metric are grouped under one HELP and TYPE header")
     func merge() {
         var exposition = Exposition()
         for peer in 1...2 {
@@ -36,7 +36,7 @@ struct ExpositionTests {
                 """)
     }
 
-    @Test("of a series that stands on two pages the newest value counts")
+    @Test("a series that appears twice keeps its newest value")
     func repetition() {
         var exposition = Exposition()
         exposition.add("# TYPE a counter\na{peer=\"1\"} 1\na{peer=\"1\"} 2\n")
@@ -51,7 +51,7 @@ struct ExpositionTests {
         #expect(exposition.text == text)
     }
 
-    @Test("a peer that did not tell its last page has told nothing")
+    @Test("a peer whose last page is missing counts as unreachable")
     func missingPage() throws {
         let cluster = try cluster(of: 2)
         var query = PeerQuery(of: 2, .metrics(after: 0), .once, sequence: 1, at: .zero)
@@ -70,7 +70,7 @@ struct ExpositionTests {
         #expect(text.contains("a{peer=\"2\"} 1\n"))
     }
 
-    @Test("each peer is said to be reachable or not")
+    @Test("each peer is reported as reachable or unreachable")
     func reachable() {
         var exposition = Exposition()
         exposition.add(reachable: [(NodeID(0), true), (NodeID(3), false)], of: "demo")

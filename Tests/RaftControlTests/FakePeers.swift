@@ -9,15 +9,15 @@ import Testing
 
 @testable import RaftControl
 
-/// Three peers on real sockets that answer clients, and do at once what they are asked for.
+/// Three peers on real sockets that answer clients and execute requests at once.
 final class FakePeers: Sendable {
-    /// What the peers are like; a test may change it at any time.
+    /// The state of the peers; a test may change it at any time.
     struct World: Sendable {
         var leader: UInt64? = 1
         var term: UInt64 = 4
         /// How long ago the leader was elected.
         var age = Duration.seconds(60)
-        /// Those that do not answer.
+        /// The peers that do not answer.
         var silent: Set<UInt64> = []
         var drained: Set<UInt64> = []
         /// Whether a leader that is asked to hand over does so.
@@ -25,15 +25,15 @@ final class FakePeers: Sendable {
         /// Why peers refuse to change anything; `nil` if they obey.
         var refusal: String?
         var command: CommandReport?
-        /// Whether the peers know questions about the store.
+        /// Whether the peers support store requests.
         var hasStore = true
         /// The store, and its last entry in the log.
         var (store, index) = (Store(), UInt64(0))
         /// How many of the next replies to changes are lost.
         var lostReplies = 0
-        /// Whether no reply to a change arrives.
+        /// Whether all replies to changes are lost.
         var isMute = false
-        /// Everything that was asked, with the peer.
+        /// All queries so far, each with the peer that received it.
         var asked: [(peer: UInt64, query: Query)] = []
     }
 
@@ -74,7 +74,7 @@ final class FakePeers: Sendable {
         world.withLock(body)
     }
 
-    /// What was asked of a peer so far.
+    /// The queries that a peer has received so far.
     func asked(of peer: UInt64) -> [Query] {
         change { world in world.asked.filter { $0.peer == peer }.map(\.query) }
     }
@@ -137,7 +137,7 @@ extension FakePeers.World {
         }
     }
 
-    /// Answers a question about the store of one datagram, as a leader does that is alone.
+    /// Answers a single-datagram store request, as a lone leader does.
     private mutating func store(_ inquiry: StoreInquiry, at peer: UInt64) -> Reply? {
         guard hasStore else { return nil }
         guard leader == peer else { return .store(.notLeader(leader.map { NodeID($0) })) }
@@ -185,20 +185,19 @@ extension FakePeers.World {
     }
 }
 
-/// What came of a command line.
+/// The result of a command line.
 struct Outcome: Equatable {
-    /// What was printed.
+    /// The standard output.
     var text: String
 
-    /// The exit status.
     var status: POSIX.ExitStatus
 
-    /// What was wrong; empty if nothing was.
+    /// The error message; empty if there was none.
     var error = ""
 }
 
 extension FakePeers {
-    /// Runs a command line of `raftctl`, its words with spaces between, against these peers.
+    /// Runs a space-separated `raftctl` command line against these peers.
     func run(_ line: String) -> Outcome {
         let paper = Paper()
         do {
@@ -210,7 +209,6 @@ extension FakePeers {
         }
     }
 
-    /// What a command of this line works with.
     func context(_ line: String, on paper: Paper) throws -> CommandContext {
         guard case .run(let arguments) = try Raftctl.syntax.parse(words(line)) else {
             throw UsageError("it only prints something")
@@ -223,14 +221,13 @@ extension FakePeers {
     }
 }
 
-/// Keeps what a command prints.
+/// Captures the output of a command.
 final class Paper: Sendable {
     private let written = Mutex("")
     private let isTerminal: Bool
 
     init(isTerminal: Bool = false) { self.isTerminal = isTerminal }
 
-    /// All that was printed so far.
     var text: String { written.withLock { $0 } }
 
     var console: Console {

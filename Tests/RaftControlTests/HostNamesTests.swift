@@ -2,12 +2,12 @@ import Testing
 
 @testable import RaftControl
 
-@Suite("The names by which raftctl serve may be asked")
+@Suite("The host names that raftctl serve accepts")
 struct HostNamesTests {
     private let names = HostNames(["localhost", "DB1", "raft.example.com."])
 
     @Test(
-        "an address, a name that is known in any case, and none at all",
+        "it accepts an address, a known name in any letter case, and a missing host",
         arguments: [
             "10.0.0.1", "127.0.0.1", "[::1]", "[fe80::1%25eth0]", "[::ffff:10.0.0.1]", "localhost",
             "LOCALHOST", "db1", "db1.", "raft.example.com", "Raft.Example.COM.", "", nil,
@@ -15,7 +15,7 @@ struct HostNamesTests {
     func known(host: String?) { #expect(names.contains(host)) }
 
     @Test(
-        "no other name, whatever it looks like",
+        "it rejects every other name, however similar",
         arguments: [
             "evil.example", "evil-localhost", "localhost.evil.example", "db1.evil.example", "db",
             "127.0.0.1.evil.example", "10.0.0.256", "10.0.1", "2130706433", "0x7f.0.0.1",

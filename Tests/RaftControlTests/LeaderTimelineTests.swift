@@ -26,7 +26,7 @@ struct LeaderTimelineTests {
         }.joined(separator: "\n")
     }
 
-    @Test("who led when, for how long, after how long without a leader, and why")
+    @Test("each row shows the leader, its start and duration, the gap before it, and the cause")
     func merged() {
         let story = story(
             [
@@ -41,7 +41,7 @@ struct LeaderTimelineTests {
                 """)
     }
 
-    @Test("while nobody leads, the last row says since when")
+    @Test("while there is no leader, the last row says since when")
     func leaderless() {
         let story = story([history(of: 1, [(100, 1, 1), (5_000, 1, nil)])], at: 7_500)
         #expect(
@@ -71,15 +71,14 @@ struct LeaderTimelineTests {
         ])
     }
 
-    @Test("how long there was no service is known of every leader that remembers its start")
+    @Test("the service gap is known for every leader that remembers its command's start")
     func service() {
         #expect(services().tenures.map(\.gap) == [nil, .milliseconds(55), .milliseconds(10)])
         let gaps = services().tenures.map { $0.serviceGap(at: instant(2_000)) }
         #expect(gaps == [nil, .milliseconds(400), .milliseconds(500)])
     }
 
-    /// What one leader after the other remembers, each alone: when it led, and when its command
-    /// was first started.
+    /// A timeline in which each leader remembers only its own tenure and its command's first start.
     private func alone(
         _ leaders: [(peer: UInt64, from: UInt64, to: UInt64?, command: UInt64?)]
     ) -> LeaderTimeline {
@@ -99,7 +98,7 @@ struct LeaderTimelineTests {
             })
     }
 
-    @Test("the gap in the service counts from the last leader that had one")
+    @Test("the service gap counts from the last leader that ran the service")
     func leaderWithoutService() {
         let timeline = alone([
             (1, 100, 1_000, 200), (2, 1_050, 61_000, nil), (3, 61_040, nil, 61_100),
@@ -110,7 +109,7 @@ struct LeaderTimelineTests {
         #expect(timeline.tenures.map(\.gap) == [nil, .milliseconds(50), .milliseconds(40)])
     }
 
-    @Test("while there is no service its gap grows, whether somebody leads or nobody")
+    @Test("the service gap grows while no service runs, with or without a leader")
     func growingGap() {
         func last(_ timeline: LeaderTimeline) -> String? {
             timeline.lines(Paint(isOn: false), at: instant(5_000)) { _ in "x" }.last
@@ -123,7 +122,7 @@ struct LeaderTimelineTests {
         #expect(known == "x         -  nobody    3.5 s           -        3.5 s  no leader now")
     }
 
-    @Test("where no command is known there is no gap in its service")
+    @Test("without a known command, there is no service gap")
     func noService() {
         let timeline = LeaderTimeline([
             history(of: 2, [(100, 1, 1), (500, 1, nil), (600, 2, 2), (900, 2, nil)])
@@ -132,7 +131,7 @@ struct LeaderTimelineTests {
         #expect(timeline.serviceGap(at: instant(2_000)) == nil)
     }
 
-    @Test("the gap in the service has a column where one is known")
+    @Test("the table has a column for the service gap if any gap is known")
     func serviceColumn() {
         #expect(
             services().lines(Paint(isOn: false), at: instant(2_000)) { _ in "x" } == [
@@ -143,7 +142,7 @@ struct LeaderTimelineTests {
             ])
     }
 
-    @Test("nobody knows how long nobody led if the old leader took that with it")
+    @Test("the gap is unknown if no peer remembers losing the old leader")
     func forgotten() {
         let timeline = LeaderTimeline([history(of: 2, [(100, 1, 1), (500, 2, 2)])])
         #expect(timeline.tenures.map(\.gap) == [nil, nil])
@@ -161,7 +160,7 @@ struct LeaderTimelineTests {
             .init(term: Term(2), leader: NodeID(2), cause: nil, at: instant(960)),
         ])
 
-    @Test("if only peers remember a leader that started later, it led for at least so long")
+    @Test("a tenure is a lower bound if only peers that started after the election remember it")
     func beganEarlier() throws {
         let timeline = LeaderTimeline([history(of: 1, [(100, 1, 1), (500, 1, nil)]), newcomer])
         #expect(timeline.tenures.map(\.beganEarlier) == [false, true])
@@ -176,7 +175,7 @@ struct LeaderTimelineTests {
             ])
     }
 
-    @Test("one peer that was there at the election knows when it was", arguments: [false, true])
+    @Test("one peer that saw the election is enough to date it", arguments: [false, true])
     func exactBeginning(isFirst: Bool) {
         let witness = history(of: 2, [(500, 1, nil), (600, 2, 2)])
         let timeline = LeaderTimeline(isFirst ? [witness, newcomer] : [newcomer, witness])
@@ -184,7 +183,7 @@ struct LeaderTimelineTests {
         #expect(timeline.tenures.map(\.beganEarlier) == [false])
     }
 
-    @Test("a peer whose last page is missing does not end the leader that it had lost")
+    @Test("a peer's incomplete history does not end a leadership")
     func missingPage() {
         func timeline(hasMore: Bool) -> LeaderTimeline {
             let changes = [NodeID(1), nil].map { leader in
@@ -202,7 +201,7 @@ struct LeaderTimelineTests {
         #expect(timeline(hasMore: true).tenures.count == 1)
     }
 
-    @Test("a leader that hears late of its successor led until that one did")
+    @Test("a tenure ends when the successor's begins, even if the old leader learns of it late")
     func overlap() {
         let timeline = LeaderTimeline([
             history(of: 1, [(100, 1, 1), (700, 1, nil), (701, 2, 2)]),
@@ -221,7 +220,7 @@ struct LeaderTimelineTests {
         }
     }
 
-    @Test("a leader that one peer had lost for a while was not gone")
+    @Test("a tenure continues if one peer loses the leader only temporarily")
     func interruption() {
         let timeline = LeaderTimeline([history(of: 2, [(100, 1, 1), (200, 1, nil), (300, 1, 1)])])
         #expect(timeline.tenures.map(\.until) == [nil])
@@ -245,7 +244,7 @@ struct LeaderTimelineTests {
         #expect(history.changes.map(\.commandSince) == [instant(700)])
     }
 
-    @Test("the JSON has an object a leadership")
+    @Test("the JSON has one object per leadership")
     func json() throws {
         let timeline = LeaderTimeline([
             history(of: 1, [(100, 1, 1), (200, 1, nil)]),
@@ -264,7 +263,7 @@ struct LeaderTimelineTests {
                 """#)
     }
 
-    @Test("a cluster without a past has an empty one")
+    @Test("a cluster that never had a leader has an empty history")
     func empty() throws {
         let timeline = LeaderTimeline([history(of: 1, [])])
         #expect(
@@ -274,7 +273,7 @@ struct LeaderTimelineTests {
     }
 
     @Test(
-        "spans are told in their greatest units",
+        "durations are printed in their largest units",
         arguments: [
             (0, "0 ms"), (999, "999 ms"), (1_000, "1.0 s"), (59_999, "59.9 s"),
             (60_000, "1 min 0 s"), (3_600_000, "1 h 0 min"), (86_400_000, "1 d 0 h"), (-5, "0 ms"),

@@ -30,7 +30,7 @@ struct QuestionsTests {
         }
     }
 
-    @Test("nothing is asked before somebody wants to know, and then once for all")
+    @Test("the peers are queried only on demand, and once for all clients")
     func once() {
         var desk = Desk()
         #expect(desk.questions.kinds == [])
@@ -41,7 +41,7 @@ struct QuestionsTests {
         #expect(desk.questions.kinds == [.state])
     }
 
-    @Test("an answer is handed out when all have answered, or when it is time")
+    @Test("the result is returned when all peers have answered, or at the timeout")
     func outcome() {
         var desk = Desk()
         desk.questions.begin(.state, query(), at: instant(0))
@@ -56,7 +56,7 @@ struct QuestionsTests {
         #expect(atOnce == [true])
     }
 
-    @Test("what is known is handed out at once, to all who ask within a heartbeat, then asked anew")
+    @Test("a result that is known early is returned at once, and cached for one heartbeat")
     func known() {
         var questions = Questions(freshness: .milliseconds(100), timeout: .milliseconds(500))
         questions.begin(.here, query(.calm), at: instant(0))
@@ -68,7 +68,7 @@ struct QuestionsTests {
         #expect(questions.isNeeded(.here, at: instant(101)))
     }
 
-    @Test("an answer serves all who ask within a heartbeat, and then it is asked anew")
+    @Test("a result is cached for one heartbeat, and then the peers are queried again")
     func freshness() {
         var desk = Desk()
         desk.questions.begin(.state, query(), at: instant(0))
@@ -79,7 +79,7 @@ struct QuestionsTests {
         #expect(desk.questions.isNeeded(.state, at: instant(101)))
     }
 
-    @Test("who has not answered is asked no more once the outcome is handed out")
+    @Test("a one-time query is no longer retried once its result is returned")
     func silence() {
         var desk = Desk()
         desk.questions.begin(.here, query(), at: instant(0))
@@ -90,7 +90,7 @@ struct QuestionsTests {
         #expect(desk.questions.kinds == [.state])
     }
 
-    @Test("for what is asked again and again nobody is woken once it was told")
+    @Test("a repeating query has no deadline after its first result is delivered")
     func noDeadline() {
         var desk = Desk()
         desk.questions.begin(.state, query(.calm), isRepeated: true, at: instant(0))
@@ -101,7 +101,7 @@ struct QuestionsTests {
         #expect(!desk.questions.isNeeded(.state, at: instant(9_000)))
     }
 
-    @Test("what is asked again and again for those who watch is never asked twice")
+    @Test("while a query repeats for watchers, no second query is needed")
     func repetition() {
         var desk = Desk()
         desk.questions.begin(.state, query(.calm), isRepeated: true, at: instant(0))
@@ -113,7 +113,7 @@ struct QuestionsTests {
         #expect(desk.questions.isNeeded(.state, at: instant(9_000)))
     }
 
-    @Test("however many begin to watch, the peers are asked once")
+    @Test("any number of watchers share one query")
     func viewers() {
         var desk = Desk()
         desk.questions.begin(.state, query(), at: instant(0))
@@ -127,7 +127,7 @@ struct QuestionsTests {
         #expect(desk.questions.rounds[.state]?.began == instant(1), "nobody waits anew for others")
     }
 
-    @Test("when all who watched have left, nobody is asked, but who waits is still answered")
+    @Test("polling stops when the last watcher leaves, but waiting clients are still answered")
     func noViewers() {
         var desk = Desk()
         desk.questions.begin(.state, query(.calm), isRepeated: true, at: instant(0))

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("What raftctl state says of the guarded command")
 struct ServiceViewTests {
-    @Test("a service that does not run where its leader is makes a bad verdict, and says why")
+    @Test("a service that does not run on the leader gives a bad verdict with the reason")
     func service() throws {
         let troubles = [
             (
@@ -71,7 +71,7 @@ struct ServiceViewTests {
                     + #""nextTry":null,"reason":null}"#))
     }
 
-    @Test("what cannot be ended is said where the command would be, and makes a bad verdict")
+    @Test("a process that cannot be killed appears in the command column, and gives a bad verdict")
     func survivor() throws {
         let words = "process 815 cannot be ended: it has other rights than raftd"
         for state in [CommandReport.State.idle, .stopping] {
@@ -87,7 +87,7 @@ struct ServiceViewTests {
         }
     }
 
-    @Test("a command that is to be tried again says when, and how it ended")
+    @Test("a command that awaits a retry shows when it is due, and how the last run ended")
     func nextTry() throws {
         let view = try changedView { reports in
             reports[0].command = CommandReport(
@@ -106,7 +106,7 @@ struct ServiceViewTests {
         #expect(view.json.contains(#""lastStatus":137,"nextTry":6400,"reason":null}"#))
     }
 
-    @Test("a command that ended where nobody leads any more is not to be tried again there")
+    @Test("a command that exited on a former leader shows no retry")
     func noNextTry() throws {
         let view = try changedView { reports in
             reports[1].command = CommandReport(

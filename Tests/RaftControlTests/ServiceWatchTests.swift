@@ -53,7 +53,7 @@ struct ServiceWatchTests {
         #expect(late.tone == .bad)
     }
 
-    @Test("a service that keeps crashing does so between two crashes, too")
+    @Test("a service that keeps crashing is shown as failing between crashes too")
     func crashes() throws {
         var desk = try Desk()
         let first = desk.look([.leads(.backingOff, exits: 1), .follows, .follows], at: 1)
@@ -70,7 +70,7 @@ struct ServiceWatchTests {
                 == .good)
     }
 
-    @Test("it is red only if no majority can be left; silent peers prove nothing")
+    @Test("it is red only if the majority is certainly lost; silent peers prove nothing")
     func down() throws {
         var desk = try Desk()
         _ = desk.look([.follows, .leads(.running, for: 1), .follows], at: 10)
@@ -93,7 +93,7 @@ struct ServiceWatchTests {
         }
     }
 
-    @Test("peers that agree on no leader for long are worth a warning")
+    @Test("it warns if the peers cannot agree on a leader for a long time")
     func noLeader() throws {
         var desk = try Desk()
         #expect(desk.look([.stands, .follows, .follows], at: 1).tone == .unknown)
@@ -103,7 +103,7 @@ struct ServiceWatchTests {
     }
 
     @Test(
-        "A command that does not do its work has its own headline",
+        "Each state of a command that is not running normally has its own headline",
         arguments: [
             (
                 CommandReport.State.failingCheck,
@@ -119,7 +119,7 @@ struct ServiceWatchTests {
         #expect(headline.text == text && headline.tone == tone)
     }
 
-    @Test("Silent peers are named in the advice, apart from those without raftd")
+    @Test("The advice distinguishes a silent peer from one whose raftd does not run")
     func silent() throws {
         var desk = try Desk()
         #expect(
@@ -135,7 +135,7 @@ struct ServiceWatchTests {
         #expect(machines.list([NodeID(1), NodeID(3)], "or") == "peer 1 or peer 3")
     }
 
-    @Test("a moment that only the network blurs is told once")
+    @Test("network jitter does not change the headline's start time")
     func steady() {
         let last = Headline(text: "a", tone: .good, since: instant(5_000))
         var next = last
@@ -146,13 +146,13 @@ struct ServiceWatchTests {
     }
 }
 
-/// What one of three peers says.
+/// The answer of one of three peers.
 private enum Answer {
     case leads(CommandReport.State?, for: Int64 = 0, exits: UInt64 = 0)
     case follows, stands, silent, refuses
 }
 
-/// Somebody who watches the service "billing" of three machines.
+/// A watcher of the service "billing" on three machines.
 private struct Desk {
     private let configuration: ClusterConfiguration
     private var watch: ServiceWatch

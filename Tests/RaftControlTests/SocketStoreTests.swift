@@ -12,7 +12,7 @@ private final class FakeSocket: Sendable {
     let path = "\(NSTemporaryDirectory())raft-socket-\(UInt32.random(in: 0 ... .max))"
     private let asked = Mutex<[String]>([])
 
-    /// Everything that was asked so far, without the line feeds.
+    /// All requests received so far.
     var requests: [String] { asked.withLock { $0 } }
 
     init(_ answers: [String]) throws {

@@ -26,7 +26,7 @@ struct StateTests {
             peers: zip(cluster.peers, statuses).map { PeerView(peer: $0, status: $1) })
     }
 
-    @Test("the table is aligned, and its last line says it in words")
+    @Test("the table is aligned, and its last line is a summary")
     func table() throws {
         let expected = """
             ID  ADDRESS         ROLE         TERM  LEADER  VOTE  LEASE   LOG  COMMIT
@@ -74,7 +74,7 @@ struct StateTests {
                 #","logBytes":0,"snapshot":{"index":7,"bytes":50},"store":{"revision":9,"#))
     }
 
-    @Test("drained peers and priorities are shown where there are any")
+    @Test("drained peers and priorities are shown if there are any")
     func drained() throws {
         var peers = try view([.leads(4), .follows(1, 4), .follows(1, 4)]).reports
         peers[1].isDrained = true
@@ -133,7 +133,7 @@ struct StateTests {
         #expect(painted.replacing(/\u{1B}\[[0-9;]*m/, with: "") == plain)
     }
 
-    @Test("the JSON has an object a peer, its fields in the documented order")
+    @Test("the JSON has one object per peer, with its fields in the documented order")
     func json() throws {
         #expect(
             try example().json == #"""
@@ -146,7 +146,7 @@ struct StateTests {
                 """#)
     }
 
-    @Test("a lease that was not asked for is held, and nobody knows for how long")
+    @Test("the JSON omits the duration of a held lease if it was not requested")
     func leaseNotAsked() throws {
         let json = try changedView { $0[0].holdsLease = true }.json
         #expect(
@@ -155,7 +155,7 @@ struct StateTests {
             ])
     }
 
-    @Test("which key a peer signs with is shown where there are keys")
+    @Test("a peer's signing key is shown if the cluster has keys")
     func keys() throws {
         var report = try #require(try example().reports.first)
         report.key = "ebae9045"
@@ -169,7 +169,7 @@ struct StateTests {
         #expect(try !example().table(Paint(isOn: false))[0].contains("KEY"))
     }
 
-    @Test("a peer with another cluster.json than most, or than this machine, says so and in what")
+    @Test("the JSON shows how a peer's cluster.json differs from the majority's and the local one")
     func otherFiles() throws {
         func digest(_ ids: ClosedRange<UInt64>, _ layout: [String] = []) -> ConfigurationDigest {
             ConfigurationDigest(Membership(ids.map { NodeID($0) }), Timing(), layout: layout)

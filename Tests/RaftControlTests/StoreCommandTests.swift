@@ -22,7 +22,8 @@ struct StoreCommandTests {
         Outcome(text: text, status: status, error: error)
     }
 
-    @Test("put and delete print nothing, get the value alone, and keys a key on each line")
+    @Test(
+        "put and delete print nothing, get prints only the value, and keys prints one key per line")
     func basics() throws {
         try with { peers in
             #expect(peers.run("put a 1") == outcome())
@@ -60,7 +61,7 @@ struct StoreCommandTests {
         }
     }
 
-    @Test("conditions and terms are kept, and a refusal has a status of its own")
+    @Test("conditions and terms are enforced, and each kind of rejection has its own status")
     func refusals() throws {
         try with { peers in
             #expect(peers.run("put a 1 --create") == outcome())
@@ -127,7 +128,7 @@ struct StoreCommandTests {
         }
     }
 
-    @Test("an export is imported as it was, once; a key with another value ends it")
+    @Test("importing an export restores it, is idempotent, and stops at a conflicting value")
     func importing() throws {
         try with { peers in
             _ = peers.run("put a 1")
@@ -250,7 +251,7 @@ struct StoreCommandTests {
         }
     }
 
-    @Test("A hyphen stands for standard input, of which nothing is cut off")
+    @Test("A hyphen stands for standard input, which is never truncated")
     func standardInput() async {
         await #expect(processExitsWith: .success) {
             let peers = try FakePeers()
@@ -259,7 +260,7 @@ struct StoreCommandTests {
                 let path = "\(peers.path).input"
                 try WholeFile.write(String(decoding: bytes, as: UTF8.self), to: path)
                 defer { try? FileManager.default.removeItem(atPath: path) }
-                // The command before has closed standard input, so the file takes its place.
+                // The previous command closed standard input, so the file takes its place.
                 close(STDIN_FILENO)
                 guard unsafe open(path, O_RDONLY) == STDIN_FILENO else { exit(1) }
                 return peers.run(line)

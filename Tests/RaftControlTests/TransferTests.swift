@@ -13,7 +13,7 @@ struct TransferTests {
         Leadership(leader: NodeID(leader), term: Term(term))
     }
 
-    @Test("any other peer will do if none was named, and otherwise only that one")
+    @Test("the new leader must be the named peer, or any other peer if none was named")
     func done() {
         let new = Self.leadership(of: 2, in: 5)
         #expect(new.complaint(after: old, wanted: nil) == nil)
@@ -23,7 +23,7 @@ struct TransferTests {
                 == "peer 2 leads term 5, and not peer 3; try raftctl transfer again")
     }
 
-    @Test("the same peer in a later term is no transfer")
+    @Test("the transfer has failed if the same peer leads a later term")
     func again() {
         let new = Self.leadership(of: 1, in: 5)
         for target in [nil, NodeID(1), NodeID(2)] {
@@ -40,7 +40,7 @@ struct TransferTests {
         #expect(waits == [false, true, true, true, false])
     }
 
-    @Test("only who asked from elsewhere is told where to ask")
+    @Test("a refusal names the machine to use only if the request was not local")
     func place() {
         func words(_ reason: String?) -> String {
             TransferReport(isAccepted: false, leader: nil, term: Term(4), reason: reason)

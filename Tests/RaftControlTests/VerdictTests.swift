@@ -9,7 +9,7 @@ import Testing
 @Suite("The verdict of raftctl state")
 struct VerdictTests {
     @Test(
-        "it says who leads and how many more peers may be lost, or what is wrong and what to do",
+        "it names the leader and how many peers the cluster can lose, or the problem and its fix",
         arguments: [
             (
                 [Saying.leads(4), .follows(1, 4), .follows(1, 4)],
@@ -99,7 +99,7 @@ struct VerdictTests {
             view.verdict.hasPrefix("no agreed leader: none of the 2 peers answer within 5 ms; "))
     }
 
-    @Test("a peer that may not vote yet is named, and is none to rely on")
+    @Test("a peer that may not vote yet is named, and does not count as a spare")
     func withoutVote() throws {
         let view = try changedView { reports in
             for index in 0...1 { reports[index].mayVote = true }
@@ -113,7 +113,7 @@ struct VerdictTests {
         #expect(view.table(Paint(isOn: false))[3].contains("follower, no vote yet"))
     }
 
-    @Test("it is said whom a peer waits for that may not vote yet")
+    @Test("it names the peers that a non-voting peer waits for")
     func awaited() throws {
         let view = try changedView { reports in
             for index in 1...2 { reports[index].mayVote = false }
@@ -127,7 +127,7 @@ struct VerdictTests {
                 + "peer 3 may not vote yet: waits for peer 2")
     }
 
-    @Test("peers that differ in what safety rests on are no healthy cluster, though one leads")
+    @Test("a cluster whose peers differ in ids or timing is unhealthy, even with a leader")
     func otherFiles() throws {
         let other = try changedView { reports in
             for index in 0...2 {
@@ -151,7 +151,7 @@ struct VerdictTests {
     }
 
     @Test(
-        "if only peers are left that do not lead, it says so and what to do",
+        "if only drained peers and witnesses are left, it says so",
         arguments: [
             ([false, false], [0, 0], "only peers of priority 0 are left: there is no leader"),
             ([true, true], [1, 1], "all peers that answer are drained: there is no leader"),
@@ -183,7 +183,7 @@ struct VerdictTests {
     }
 
     @Test(
-        "the cluster needs one more peer that would lead",
+        "the cluster can lose a peer only if another one is eligible to lead",
         arguments: [
             ([1, 1, 1], [2, 3], "cannot lose another peer, because no other peer would lead"),
             ([1, 1, 0], [2], "cannot lose another peer, because no other peer would lead"),
@@ -206,7 +206,7 @@ struct VerdictTests {
         #expect(verdict.split(separator: "; ")[2] == "the cluster \(words)")
     }
 
-    @Test("that this machine has another cluster.json than the peers is said")
+    @Test("it reports that this machine's cluster.json differs from the peers'")
     func otherFileHere() throws {
         func seen(by own: ConfigurationDigest?) throws -> ClusterView {
             let view = try changedView { reports in

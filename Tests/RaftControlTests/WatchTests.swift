@@ -13,7 +13,7 @@ struct WatchTests {
     private let leaderless: [Saying] = [.refuses, .follows(1, 4), .follows(1, 4)]
     private let succeeded: [Saying] = [.refuses, .leads(5), .follows(2, 5)]
 
-    /// The lines that these views make, each seen at its time in milliseconds.
+    /// The lines printed for these views, each seen at its time in milliseconds.
     private func lines(_ views: [(UInt64, [Saying])]) throws -> [String] {
         var watcher = Watcher(from: instant(0), patience: .milliseconds(500))
         return try views.compactMap { time, sayings in
@@ -21,7 +21,7 @@ struct WatchTests {
         }
     }
 
-    @Test("the first leader is reported, and the same one not again")
+    @Test("the first leader is reported only once")
     func first() throws {
         #expect(try lines([(0, [.nothing]), (5, led), (9, led)]) == ["5 peer 1 leads term 4"])
     }
@@ -35,14 +35,14 @@ struct WatchTests {
             ])
     }
 
-    @Test("answers that do not fit together for a moment are no change")
+    @Test("briefly inconsistent answers are not reported as a change")
     func blink() throws {
         #expect(
             try lines([(5, led), (100, leaderless), (149, leaderless), (150, led)])
                 == ["5 peer 1 leads term 4"])
     }
 
-    @Test("a leader that stays away is reported, and that it is back")
+    @Test("a leader's prolonged absence is reported, and so is its return")
     func loss() throws {
         #expect(
             try lines([
@@ -55,7 +55,7 @@ struct WatchTests {
             ])
     }
 
-    @Test("a cluster that has no leader in the beginning has the whole timeout to answer")
+    @Test("at the start, a missing leader is reported only after the whole timeout")
     func slowStart() throws {
         #expect(try lines([(0, leaderless), (499, leaderless)]) == [])
         #expect(try lines([(0, leaderless), (500, leaderless), (600, leaderless)]).count == 1)
@@ -78,7 +78,7 @@ struct WatchTests {
                 + #""text":"none"}"# + "\n")
     }
 
-    @Test("the table is written over in place, and changes scroll by above it")
+    @Test("the table is redrawn in place, and changes scroll by above it")
     func screen() {
         var screen = Screen()
         #expect(screen.update(["a", "b"]) == "\r\u{1B}[J\u{1B}[?7la\nb\n\u{1B}[?7h")
@@ -89,7 +89,7 @@ struct WatchTests {
     }
 
     @Test(
-        "colours are for terminals whose users want them",
+        "colours are used only on a terminal, and not with NO_COLOR or TERM=dumb",
         arguments: [
             (true, [:], true), (false, [:], false), (true, ["NO_COLOR": "1"], false),
             (true, ["NO_COLOR": ""], true), (true, ["TERM": "dumb"], false),

@@ -4,7 +4,7 @@ import Testing
 @testable import HTTP
 @testable import RaftControl
 
-@Suite("Who is one client of raftctl serve")
+@Suite("How raftctl serve identifies clients")
 struct WebClientTests {
     private func client(_ address: String) throws -> Client {
         let address = try #require(SocketAddress(host: address, port: 0))
@@ -12,7 +12,7 @@ struct WebClientTests {
     }
 
     @Test(
-        "each address is, and in IPv6 a network of 64 bits may be; but not on a link",
+        "each address is a client; IPv6 addresses are grouped by /64 unless they are link-local",
         arguments: [
             ("10.0.0.1", "10.0.0.1", true), ("10.0.0.1", "10.0.0.2", false),
             ("::ffff:10.0.0.1", "10.0.0.1", true),

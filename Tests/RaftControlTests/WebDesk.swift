@@ -28,7 +28,7 @@ struct WebDesk {
         return lastNumber
     }
 
-    /// All that waits for a client.
+    /// All output that is queued for a client.
     func text(_ number: Int) -> String {
         var (server, bytes) = (service.server, [UInt8]())
         while case let next = server.output(of: number), !next.isEmpty {
@@ -47,7 +47,7 @@ struct WebDesk {
     }
 }
 
-/// What the peers said, in the order of their ids; none of one that is silent.
+/// A query answered with these reports, in the order of the ids; `nil` for a silent peer.
 func heard(_ reports: [StateReport?], at time: UInt64 = 0) -> PeerQuery {
     var query = PeerQuery(of: reports.count, .state, .once, sequence: 1, at: instant(time))
     _ = query.requests(at: instant(time))

@@ -6,9 +6,9 @@ import Testing
 
 @testable import RaftControl
 
-@Suite("Those who watch raftctl serve")
+@Suite("The event stream of raftctl serve")
 struct WebEventsTests {
-    @Test("those who watch are told what is new, and nothing else")
+    @Test("watchers are notified only of changes")
     func events() throws {
         var desk = try WebDesk()
         let first = desk.ask("/events")
@@ -52,7 +52,7 @@ struct WebEventsTests {
         #expect(desk.text(first).split(separator: "event: state").count == 4, "not the newcomer's")
     }
 
-    @Test("before each state comes the verdict of raftctl state, and again when its words change")
+    @Test("the verdict is sent before each state, and again when its text changes")
     func verdict() throws {
         var desk = try WebDesk()
         let watcher = desk.ask("/events")
@@ -106,7 +106,7 @@ struct WebEventsTests {
         #expect(desk.text(watcher).split(separator: "event: verdict").count == 7)
     }
 
-    @Test("who begins to watch is noticed, whoever asks for the head alone in the same turn")
+    @Test("a new watcher is noticed even if a HEAD request arrives in the same turn")
     func watcherAndHead() throws {
         var desk = try WebDesk()
         let (watcher, head) = (desk.ask("/events"), desk.ask("/events", "HEAD"))
@@ -116,7 +116,7 @@ struct WebEventsTests {
         #expect(!desk.text(head).contains("event: settings"))
     }
 
-    @Test("who watches first is told nothing that was so before nobody watched")
+    @Test("the first watcher after an idle period gets no stale state or history")
     func watchesAnew() throws {
         var desk = try WebDesk()
         let first = desk.ask("/events")
@@ -132,7 +132,7 @@ struct WebEventsTests {
         #expect(!desk.text(second).contains("event: history"))
     }
 
-    @Test("The headline knows since when there is no leader, if anybody has watched all the time")
+    @Test("The headline says how long there has been no leader only if it was watched throughout")
     func downtime() throws {
         var desk = try WebDesk()
         func look(_ sayings: [Saying], at time: UInt64) throws -> (Int, String) {
@@ -149,7 +149,7 @@ struct WebEventsTests {
         #expect(try look(down, at: 9_001).1.contains("demo has no leader"))
     }
 
-    @Test("those who watch are told the file's timing first, and how the timers run in between")
+    @Test("watchers get the configured timing first, and the election timers between states")
     func timers() throws {
         var desk = try WebDesk()
         let watcher = desk.ask("/events")
@@ -179,7 +179,7 @@ struct WebEventsTests {
         #expect(desk.text(watcher).split(separator: "event: state").count == 2)
     }
 
-    @Test("a write to the store is sent to those who watch, and is no change of leader")
+    @Test("a write to the store is sent to watchers, but does not count as a change of leader")
     func writes() throws {
         var desk = try WebDesk()
         let watcher = desk.ask("/events")
@@ -195,7 +195,7 @@ struct WebEventsTests {
         #expect(desk.text(watcher).split(separator: "event: state").count == 4)
     }
 
-    @Test("when a frozen leader was last heard is told before its successor's state")
+    @Test("the time of a frozen leader's last answer is sent before its successor's state")
     func answers() throws {
         var desk = try WebDesk()
         let watcher = desk.ask("/events")
@@ -216,7 +216,7 @@ struct WebEventsTests {
             desk.text(watcher).contains("event: answers\ndata: [122,40,null]\n\nevent: verdict"))
     }
 
-    @Test("what the peers remember comes with the time of that, and nobody is told an old past")
+    @Test("the history is sent with its timestamp, and a new watcher gets no stale history")
     func history() throws {
         var desk = try WebDesk()
         let first = desk.ask("/events")
@@ -232,7 +232,7 @@ struct WebEventsTests {
 }
 
 extension String {
-    /// What follows each place where a text stands.
+    /// The rest of the string after each occurrence of the text.
     fileprivate func components(after text: String) -> [Substring] {
         ranges(of: text).map { self[$0.upperBound...] }
     }

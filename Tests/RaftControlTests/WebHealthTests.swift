@@ -19,7 +19,7 @@ struct WebHealthTests {
         }
     }
 
-    @Test("another machine's leader makes nobody else the leader")
+    @Test("/leader is 503 if the leader is on another machine")
     func leaderElsewhere() throws {
         var desk = try WebDesk(peersHere: [1])
         let number = desk.ask("/leader")
@@ -34,7 +34,7 @@ struct WebHealthTests {
                 """)
     }
 
-    @Test("an answer that waited for too long says nothing about a lease")
+    @Test("a stale answer does not prove a lease")
     func oldLease() throws {
         var desk = try WebDesk()
         let number = desk.ask("/leader")
@@ -43,7 +43,7 @@ struct WebHealthTests {
         #expect(desk.status(number) == 503)
     }
 
-    @Test("/health is 200 where a peer of this machine knows a leader")
+    @Test("/health is 200 if a peer of this machine knows a leader")
     func health() throws {
         for (peer, status) in [
             (leader(1, holdsLease: false), 200), (follower(1, of: 3), 200),
@@ -57,7 +57,7 @@ struct WebHealthTests {
         }
     }
 
-    @Test("while another peer here is silent, the one that leads or knows a leader is enough")
+    @Test("one local peer that leads or knows a leader is enough, even if another is silent")
     func silentNeighbour() throws {
         var desk = try WebDesk(peersHere: [0, 1])
         let (leads, healthy) = (desk.ask("/leader"), desk.ask("/health"))
@@ -73,7 +73,7 @@ struct WebHealthTests {
         #expect(desk.status(leads) == 200)
     }
 
-    @Test("all that answer have answered: nobody else is waited for")
+    @Test("once all local peers have answered, it does not wait for the others")
     func allKnown() throws {
         let desk = try WebDesk(peersHere: [0, 1])
         let all = heard([follower(1, of: 3), follower(2, of: 3), nil])

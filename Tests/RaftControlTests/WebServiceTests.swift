@@ -6,7 +6,7 @@ import Testing
 
 @Suite("What raftctl serve answers")
 struct WebServiceTests {
-    @Test("each path needs what it shows, and the same question is asked once for all")
+    @Test("each path queries only the data that it shows, and requests share queries")
     func needs() throws {
         var desk = try WebDesk()
         #expect(desk.service.needs == [])
@@ -16,7 +16,7 @@ struct WebServiceTests {
         #expect(desk.service.needs == [.here, .state, .metrics])
     }
 
-    @Test("the page and what is not there need nobody")
+    @Test("the page and a 404 are served without querying any peer")
     func atOnce() throws {
         var desk = try WebDesk()
         let (page, nothing, state) = (desk.ask("/"), desk.ask("/nothing"), desk.ask("/state"))
@@ -29,9 +29,7 @@ struct WebServiceTests {
         #expect(desk.text(state) == "")
     }
 
-    @Test(
-        "who asks by a foreign name is told nothing, and nobody is asked for him"
-    )
+    @Test("a request for an unknown host name gets 421, and no peer is queried")
     func misdirected() throws {
         var desk = try WebDesk()
         let paths = ["/", "/leader", "/health", "/state", "/metrics", "/events", "/nothing"]
@@ -51,7 +49,7 @@ struct WebServiceTests {
         #expect(desk.status(known) == 200)
     }
 
-    @Test("/state is the array of raftctl state --json, and metrics that nobody told are 503")
+    @Test("/state matches raftctl state --json, and /metrics is 503 if no peer answers")
     func stateAndMetrics() throws {
         var desk = try WebDesk()
         let (state, none, text) = (desk.ask("/state"), desk.ask("/metrics"), desk.ask("/metrics"))
