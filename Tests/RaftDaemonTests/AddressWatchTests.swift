@@ -18,8 +18,8 @@ struct AddressWatchTests {
         ListeningPlace([try #require(SocketAddress(text: text))])
     }
 
-    /// The findings of a peer that listens at a place and last heard another peer a second before
-    /// these looks, which are that many milliseconds apart.
+    /// The findings of a peer at each of these times, in milliseconds since it last heard another
+    /// peer.
     private static func findings(
         _ configuration: ClusterConfiguration, at place: ListeningPlace, _ times: Int64...
     ) -> [AddressWatch.Finding?] {
@@ -57,7 +57,7 @@ struct AddressWatchTests {
         #expect(Self.findings(alone, at: try Self.place(Self.gone), 3_000, 3_000) == [nil, nil])
     }
 
-    @Test("A peer looks up the name where it listens")
+    @Test("A peer resolves its own name to find its listening address")
     func name() async {
         await #expect(processExitsWith: .success) {
             let signals = try SignalPipe([.terminate])

@@ -5,7 +5,7 @@ import RaftConfiguration
 
 @testable import RaftDaemon
 
-/// A directory for one peer, alone in its cluster, which is removed with everything in it in the end.
+/// A temporary directory for a single-peer cluster, removed with its contents on release.
 final class DaemonDirectory {
     let path: String
 
@@ -24,7 +24,7 @@ final class DaemonDirectory {
         (try? String(contentsOfFile: file(name), encoding: .utf8)) ?? ""
     }
 
-    /// Writes a file that may also be run.
+    /// Writes an executable file.
     @discardableResult
     func write(_ text: String, to name: String) throws -> String {
         try Data(text.utf8).write(to: URL(filePath: file(name)))

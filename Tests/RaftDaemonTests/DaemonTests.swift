@@ -9,8 +9,7 @@ import Testing
 
 @Suite("The start of a peer")
 struct DaemonTests {
-    @Test(
-        "who finds its address taken has cleaned nothing up: another one's command may be running")
+    @Test("a peer whose address is in use skips the clean-up, because a command may be running")
     func takenAddress() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
@@ -29,7 +28,7 @@ struct DaemonTests {
         }
     }
 
-    @Test("A lone peer leads, tells its hook about that, and exits with 0 on SIGTERM")
+    @Test("A lone peer leads, notifies its hook, and exits with 0 on SIGTERM")
     func lonePeer() async throws {
         let result = await #expect(
             processExitsWith: .success, observing: [\.standardErrorContent]
@@ -99,7 +98,7 @@ struct DaemonTests {
         }
     }
 
-    @Test("what may be over later has the status with which a service manager tries again")
+    @Test("a temporary failure has an exit status that makes the service manager retry")
     func statuses() {
         let unknown = ResolveError(host: "peer7", reason: "Temporary failure in name resolution")
         #expect(DaemonFailure.unknownAddress(unknown).exitStatus == .systemCallFailed)
@@ -108,7 +107,7 @@ struct DaemonTests {
     }
 
     @Test(
-        "An address that cannot be used comes with the remedy",
+        "The error for an unusable address says how to fix it",
         arguments: [
             (ErrorNumber.addressInUse, "; is this peer running already?"),
             (.addressNotAvailable, "; the address must be one of this machine's"),

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("The loop")
 struct EventLoopTests {
-    /// Runs the loop through these waits, and yields what was done.
+    /// Runs the loop through these waits, and returns a record of its actions.
     private func run(
         isDiskFull: Bool = false, _ waits: [(ScriptedMachine.Script) -> Void]
     ) throws -> [String] {
@@ -27,7 +27,7 @@ struct EventLoopTests {
         return script.diary
     }
 
-    @Test("a peer that was stopped sends no pre-vote when it resumes beside a live leader")
+    @Test("a frozen peer that resumes with heartbeats in its inbox sends no pre-vote")
     func inboxBeforeClock() throws {
         let diary = try run([
             { $0.inbox = [Fixture.heartbeat] },
@@ -37,18 +37,18 @@ struct EventLoopTests {
             },
         ])
         #expect(!diary.contains { $0.hasPrefix("sends pre-vote") })
-        // The leader is asked once what it remembers of this peer, and nobody whether the leader lives.
+        // The only probe asks what the leader remembers of this peer, not whether it is alive.
         #expect(diary.filter { $0.hasPrefix("sends probe") } == ["sends probe to 2"])
         #expect(diary.contains("sends heartbeat reply to 2"))
     }
 
-    @Test("without anything in its inbox it does")
+    @Test("a frozen peer that resumes with an empty inbox sends a pre-vote")
     func clock() throws {
         let diary = try run([{ $0.now = $0.now + .seconds(30) }])
         #expect(diary.contains("sends pre-vote to 2"))
     }
 
-    @Test("a flood does not keep it from the clock: 64 datagrams, then the signals and the clock")
+    @Test("during a flood, the loop checks signals and the clock after 64 datagrams")
     func flood() throws {
         let diary = try run([
             { script in
@@ -72,7 +72,7 @@ struct EventLoopTests {
         #expect(try #require(sent) < #require(saved))
     }
 
-    @Test("a candidate that has saved its own vote wins with another one")
+    @Test("a candidate wins only after it has saved its own vote")
     func election() throws {
         let order = TimeoutNow(term: Term(4), leader: NodeID(2), lease: .zero)
         let diary = try run([
@@ -122,7 +122,8 @@ struct EventLoopTests {
         #expect(try #require(noticed) < #require(answered))
     }
 
-    @Test("when the log finds no room, it says so once, goes on, and tries again after a second")
+    @Test(
+        "when the log's disk is full, the loop says so once, continues, and retries after a second")
     func fullLog() throws {
         let entry = LogEntry(term: Term(4), index: LogIndex(1), command: [7])
         let append = AppendEntries(
@@ -144,7 +145,7 @@ struct EventLoopTests {
         #expect(diary.count { $0 == "logs diskHasRoom" } == 1)
     }
 
-    @Test("that a peer is drained is saved before it is answered, and not answered if it is not")
+    @Test("a drain request is answered only after it has been saved")
     func drained() throws {
         for isDiskFull in [false, true] {
             let diary = try run(
@@ -165,7 +166,7 @@ struct EventLoopTests {
         }
     }
 
-    @Test("a disk that fails: nothing is sent, the command ends first, and the failure is told")
+    @Test("when the disk fails, the loop sends nothing, stops the command, and then fails")
     func diskFailure() throws {
         let vote = RequestVote(term: Term(9), candidate: NodeID(3), lastLog: .zero)
         let diary = try run(
@@ -180,7 +181,7 @@ struct EventLoopTests {
         #expect(diary.suffix(2) == ["leaves", "fails with 71"])
     }
 
-    @Test("what cannot be ended when the disk has failed is said")
+    @Test("a process that cannot be killed after a disk failure is logged")
     func survivors() throws {
         let vote = RequestVote(term: Term(9), candidate: NodeID(3), lastLog: .zero)
         let diary = try run(
@@ -195,7 +196,7 @@ struct EventLoopTests {
         #expect(diary.suffix(3) == ["leaves", "logs guardFailed", "fails with 71"])
     }
 
-    @Test("asked to stop, it leaves and exits with 0")
+    @Test("when asked to stop, the loop shuts down and exits with 0")
     func stop() throws {
         let diary = try run([])
         #expect(

@@ -8,10 +8,9 @@ import Testing
 
 @Suite("The guard as a process, with a script as its daemon")
 struct GuardProcessTests {
-    /// Guards a command, whose daemon orders its start and then says what the script does, until the
-    /// guard has done its work.
+    /// Runs a guard to completion, with a script that sends the daemon's orders after the start.
     ///
-    /// - Returns: what the guard has reported.
+    /// - Returns: the guard's reports.
     private static func reports(
         _ command: String, in directory: DaemonDirectory, daemon script: String,
         _ change: (inout GuardOptions) -> Void = { _ in }
@@ -23,7 +22,7 @@ struct GuardProcessTests {
         let theirs = pair.takeSecond()
         let start = GuardOrder.start(Term(7), leaseUntil: .now + .seconds(60))
         guard try ours.write(start.bytes[...]) == .written(start.bytes.count) else { exit(90) }
-        // It is no child of this process, which ends all that it finds of its own.
+        // The script must not be a child of this process, because the guard kills all its children.
         var starter = try ChildProcess(
             Launch(
                 "/bin/sh", ["-c", "cd \(directory.path); timeout 30 sh -c '\(script)' &"],
@@ -45,7 +44,7 @@ struct GuardProcessTests {
         "until test -s pid; do sleep 0.01; done; "
         + "while kill -0 $(cat pid) 2>/dev/null; do sleep 0.01; done; "
 
-    /// The last report, if it is that a command has ended.
+    /// How the command ended; `nil` if the last report is about something else.
     private static func end(_ reports: [GuardReport]) -> CommandEnd? {
         if case .ended(Term(7), let end)? = reports.last { end } else { nil }
     }
@@ -78,7 +77,7 @@ struct GuardProcessTests {
         }
     }
 
-    @Test("a program that goes into the background is told from one that has done its work")
+    @Test("a program that daemonizes is distinguished from one that has finished")
     func background() async {
         for (command, leavesOthers) in [("sleep 1000 & exit 0", true), ("sleep 0; exit 0", false)] {
             await #expect(processExitsWith: .success) {
@@ -113,7 +112,7 @@ struct GuardProcessTests {
         }
     }
 
-    @Test("an order that makes no sense keeps the guard from nothing")
+    @Test("the guard ignores an invalid order")
     func nonsense() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
@@ -125,7 +124,7 @@ struct GuardProcessTests {
         }
     }
 
-    @Test("A guard that the system fails ends everything that it has started")
+    @Test("After a system error, a guard kills everything that it has started")
     func failure() async {
         await #expect(processExitsWith: .success) {
             // No orders can be read from a directory.

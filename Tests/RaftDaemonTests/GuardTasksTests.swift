@@ -6,9 +6,9 @@ import Testing
 
 @testable import RaftDaemon
 
-@Suite("What a guard is told, and what it starts")
+@Suite("A guard's options and the processes that it starts")
 struct GuardTasksTests {
-    @Test("its command line says all that it is to look after")
+    @Test("the options survive a round trip through the guard's command line")
     func arguments() {
         var options = GuardOptions(
             command: ["./svc", "--guard", ""], cleanup: "rm -f a", check: "test -e a",
@@ -21,8 +21,7 @@ struct GuardTasksTests {
         #expect(GuardOptions(["--id", "1"]) == nil)
     }
 
-    /// The options as the guard reads them.
-    @Test("how a command is asked to end comes through")
+    @Test("the stop options reach the guard")
     func stopOptions() throws {
         let signal = try #require(StopSignal("SIGRTMIN+3"))
         let options = GuardOptions(command: ["./svc"], stopSignal: signal, stopsMainFirst: true)
@@ -31,7 +30,7 @@ struct GuardTasksTests {
         #expect(read.plan.stopSignal == signal && read.plan.stopsMainFirst)
     }
 
-    /// What becomes of the children of these tasks, until nothing is left of them.
+    /// Collects the events of these tasks until all their processes are gone.
     private static func ends(
         _ tasks: inout GuardTasks, killing isKilling: Bool = false
     ) throws -> [GuardInput] {
@@ -68,7 +67,7 @@ struct GuardTasksTests {
         }
     }
 
-    @Test("what a check prints is kept apart, and its last lines are there when it has failed")
+    @Test("a check's output is captured, and its last lines are reported if it fails")
     func output() async {
         await #expect(
             processExitsWith: .success,
@@ -91,7 +90,7 @@ struct GuardTasksTests {
             })
     }
 
-    @Test("a command that cannot be started has the reason that helps")
+    @Test("a script that cannot start is reported with its missing interpreter")
     func missingInterpreter() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
@@ -106,8 +105,7 @@ struct GuardTasksTests {
         }
     }
 
-    @Test(
-        "everything gets the stop signal, in whatever group; the main process alone if it is first")
+    @Test("the stop signal reaches processes in any group, or only the main one if that goes first")
     func stopSignal() async {
         for isMainFirst in [false, true] {
             await #expect(processExitsWith: .success) { [isMainFirst = isMainFirst as Bool] in
@@ -127,7 +125,7 @@ struct GuardTasksTests {
                 else { exit(1) }
                 if isMainFirst { tasks.terminateMain() } else { tasks.terminateAll() }
                 if isMainFirst {
-                    // The worker goes on, and ends in its own time.
+                    // The worker keeps running, and exits later by itself.
                     let end = Instant.now + .seconds(20)
                     var first: GuardInput?
                     while first == nil, Instant.now < end { first = try tasks.next() }
@@ -142,7 +140,7 @@ struct GuardTasksTests {
         }
     }
 
-    @Test("a service behind a shell that a signal has stopped is found")
+    @Test("a service that is frozen by a signal is detected, even behind a shell")
     func stopped() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
@@ -163,7 +161,7 @@ struct GuardTasksTests {
         }
     }
 
-    @Test("What is left of a killed command is named, with the reason")
+    @Test("A process that lingers after its command was killed is named, with the reason")
     func remainder() async {
         await #expect(processExitsWith: .success) {
             var tasks = try GuardTasks(GuardOptions(command: ["sleep", "1000"]))
@@ -178,7 +176,7 @@ struct GuardTasksTests {
         }
     }
 
-    @Test("The clean-up before the start is waited for, unless the peer is asked to stop")
+    @Test("A peer waits for its initial clean-up, unless it is asked to stop")
     func cleanupAtStart() async {
         await #expect(processExitsWith: .success) {
             let signals = try SignalPipe([.terminate])

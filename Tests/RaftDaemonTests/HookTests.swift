@@ -5,7 +5,7 @@ import Testing
 @testable import RaftDaemon
 @testable import RaftServer
 
-@Suite("The command for changes of leader")
+@Suite("The hook for changes of leader")
 struct HookTests {
     private let notice = ChangeNotice(
         term: Term(7), leader: NodeID(2), address: "10.0.0.2:7001", reason: "elected")
@@ -22,7 +22,7 @@ struct HookTests {
         #expect(hook.process == nil)
     }
 
-    @Test("one that is killed takes along what it has started")
+    @Test("killing a hook also kills its children")
     func kill() throws {
         let directory = try DaemonDirectory()
         var hook = Hook(

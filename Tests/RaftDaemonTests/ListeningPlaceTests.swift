@@ -22,24 +22,24 @@ struct ListeningPlaceTests {
         ).place.map(\.description)
     }
 
-    @Test("the usual name leads to the address from which the others are reached")
+    @Test("a name that resolves to the route's source address is used as it is")
     func usual() {
         let place = Self.place(of: ["10.0.0.1:7"], machine: ["10.0.0.1:0"], routes: ["10.0.0.1:0"])
         #expect(place == ["10.0.0.1:7"])
     }
 
-    @Test("a name that leads to 127.0.1.1: the address of the route, and the one for this machine")
+    @Test("if its name resolves to 127.0.1.1, a peer also listens at the route's source address")
     func debian() {
         let place = Self.place(of: ["127.0.1.1:7"], machine: ["10.0.0.1:0"], routes: ["10.0.0.1:0"])
         #expect(place == ["10.0.0.1:7", "127.0.1.1:7"])
     }
 
-    @Test("all peers on one machine, or none known yet: the name counts")
+    @Test("without a route to another machine, a peer listens at the address of its name")
     func oneMachine() {
         #expect(Self.place(of: ["127.0.1.1:7"], machine: [], routes: []) == ["127.0.1.1:7"])
     }
 
-    @Test("a name with an IPv6 address, and others that speak IPv4")
+    @Test("a peer whose name has an IPv6 address listens on IPv4 if the others use IPv4")
     func families() {
         let machine = ["[fd00::1]:0", "10.0.0.1:0"]
         let one = Self.place(of: ["[fd00::1]:7"], machine: machine, routes: ["10.0.0.1:0"])
@@ -49,7 +49,7 @@ struct ListeningPlaceTests {
         #expect(both == ["10.0.0.1:7"])
     }
 
-    @Test("a machine in two networks listens in the other one only if nobody is heard in the first")
+    @Test("a peer listens on its second network only if it hears no peer on the first")
     func twoNetworks() {
         for (isAlone, expected) in [(false, ["10.0.0.1:7"]), (true, ["10.0.0.1:7", "10.1.0.1:7"])] {
             let place = Self.place(
@@ -59,7 +59,7 @@ struct ListeningPlaceTests {
         }
     }
 
-    @Test("a name that leads to loopback on a machine without a network is explained")
+    @Test("a name that resolves to loopback on a machine without a network is explained")
     func withoutNetwork() throws {
         let json = """
             {"cluster":"a","peers":[{"id":1,"address":"db1:7"},{"id":2,"address":"10.0.0.2:7"}]}
@@ -77,7 +77,7 @@ struct ListeningPlaceTests {
             ])
     }
 
-    @Test("Of several addresses of a name, the first one that is not a loopback address counts")
+    @Test("If a name has several addresses, the first non-loopback address is used")
     func severalAddresses() {
         let own = ["127.0.1.1:7", "10.0.0.1:7", "10.2.0.1:7"]
         let place = Self.place(
@@ -85,20 +85,20 @@ struct ListeningPlaceTests {
         #expect(place == ["10.0.0.1:7"])
     }
 
-    @Test("Machines may differ about a name, but not about an address or localhost")
+    @Test("A name can resolve differently on each machine, unlike an address or localhost")
     func names() throws {
         let hosts = ["db1:7", "10.0.0.1:7", "localhost:7"]
         #expect(try hosts.map { try PeerAddress($0).mayDiffer } == [true, false, false])
     }
 
-    @Test("an address that is written down counts, whatever the routes are")
+    @Test("a literal address is used, whatever the routes are")
     func literal() {
         let place = Self.place(
             of: ["127.0.0.1:7"], isName: false, machine: ["10.0.0.1:0"], routes: ["10.0.0.1:0"])
         #expect(place == ["127.0.0.1:7"])
     }
 
-    @Test("--listen counts; beside a wildcard address, the known one has a socket of its own")
+    @Test("--listen takes precedence; with a wildcard, the configured address gets its own socket")
     func listening() {
         func place(_ listening: String, _ machine: String = "10.0.0.1:0") -> [String] {
             Self.place(
@@ -108,19 +108,19 @@ struct ListeningPlaceTests {
         #expect(place("10.0.0.9:8") == ["10.0.0.9:8"])
         #expect(place("0.0.0.0:7") == ["10.0.0.1:7", "0.0.0.0:7"])
         #expect(place("[::]:7") == ["10.0.0.1:7", "[::]:7"])
-        // Behind a router, the known address is not this machine's; or its port is another one.
+        // The configured address belongs to a router, or has a different port.
         #expect(place("0.0.0.0:7", "172.18.0.2:0") == ["0.0.0.0:7"])
         #expect(place("0.0.0.0:8") == ["0.0.0.0:8"])
     }
 }
 
-@Suite("The address that a peer is spoken to from")
+@Suite("The source address of datagrams to a peer")
 struct PeerOriginsTests {
     private func address(_ host: String) throws -> SocketAddress {
         try #require(SocketAddress(host: host, port: 7))
     }
 
-    @Test("each of this peer's addresses has its turn, until a peer is heard at one")
+    @Test("each local address is tried in turn, until the peer is heard at one")
     func turns() throws {
         let (one, other) = (try address("10.0.0.1"), try address("10.1.0.1"))
         let peer = try address("10.1.0.2")
@@ -135,7 +135,7 @@ struct PeerOriginsTests {
         #expect(!hasNext && origins.origin(for: peer) == other)
     }
 
-    @Test("where only a wildcard address is known, the system chooses")
+    @Test("with only a wildcard address, the system chooses the source")
     func wildcard() throws {
         let peer = try address("10.1.0.2")
         #expect(PeerOrigins([.wildcard(.ipv4, port: 7)]).origin(for: peer) == nil)

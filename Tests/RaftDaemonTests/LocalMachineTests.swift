@@ -12,7 +12,7 @@ import Testing
 
 @Suite("The machine that a peer runs on")
 struct LocalMachineTests {
-    /// A machine whose guard is a script, and which a process may have once.
+    /// A machine whose guard is a script; a process may create only one.
     private static func machine(
         in directory: DaemonDirectory, guardedBy script: String, cleanup: String? = nil,
         onChange: String? = nil, configurationPath: String? = nil,
@@ -40,7 +40,7 @@ struct LocalMachineTests {
             storeDoor: storeDoor)
     }
 
-    /// Lets the machine run until that has come in; what else has.
+    /// Runs the machine until this input arrives, and returns all inputs.
     private static func wait(
         for input: ServerInput, on machine: inout LocalMachine
     ) throws -> [ServerInput] {
@@ -91,7 +91,7 @@ struct LocalMachineTests {
         return actions
     }
 
-    @Test("a guard that says nothing keeps nobody asleep beyond the end of its command's lease")
+    @Test("a silent guard does not block the loop beyond the end of its command's lease")
     func silentGuard() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
@@ -102,7 +102,7 @@ struct LocalMachineTests {
         }
     }
 
-    @Test("a guard cleans up after the command of the one before it, and the next one does not")
+    @Test("only the first guard after a lost command cleans up after it")
     func lostTerm() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
@@ -125,7 +125,7 @@ struct LocalMachineTests {
         }
     }
 
-    @Test("signals that come at once are all heard at once")
+    @Test("signals that arrive together are delivered together")
     func signals() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
@@ -137,7 +137,7 @@ struct LocalMachineTests {
         }
     }
 
-    @Test("a look-up that cannot be begun has failed, so that it is tried again")
+    @Test("a look-up that cannot start counts as failed, so that it is retried")
     func impossibleLookup() async {
         await #expect(processExitsWith: .success) {
             var lookups = NameLookups(try DaemonDirectory.configuration(port: 1))
@@ -173,7 +173,7 @@ struct LocalMachineTests {
         }
     }
 
-    @Test("A save, a snapshot and a hook run beside the event loop")
+    @Test("A save, a snapshot and a hook run in the background")
     func besideTheLoop() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
@@ -232,7 +232,7 @@ struct LocalMachineTests {
         }
     }
 
-    @Test("A new log level counts at once, and its change is logged at the more verbose level")
+    @Test("A new log level applies at once, and its change is logged at the more verbose level")
     func logLevel() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
@@ -293,7 +293,7 @@ struct LocalMachineTests {
             defer { Self.clear() }
             let directory = try DaemonDirectory()
             var machine = try Self.machine(in: directory, guardedBy: "exec sleep 1000")
-            // In the place of the file, there is a directory.
+            // A directory takes the place of the file.
             try LocalFiles().makeDirectory(directory.file("data/peers"))
             var actions = ServerActions()
             actions.logLevel = .warning
@@ -306,7 +306,7 @@ struct LocalMachineTests {
         }
     }
 
-    @Test("A process counts as the guard's only if the guard has started it, and never without one")
+    @Test("A process that the guard did not start is a stranger, even after the guard is gone")
     func stranger() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }

@@ -14,7 +14,7 @@ struct LogWriterTests {
         return log.line(.linesLost(12), at: "2026-01-31T23:59:59.123Z")
     }
 
-    @Test("all lines that a reader that hung has lost are counted, and told when it reads again")
+    @Test("lines dropped while the reader hangs are counted, and reported when it resumes")
     func lost() async {
         await #expect(processExitsWith: .success) {
             var pipe = try Pipe()
@@ -32,13 +32,13 @@ struct LogWriterTests {
         }
     }
 
-    @Test("a sentence for people, with its time and its level")
+    @Test("a text line has the time, the level and a sentence")
     func text() {
         #expect(
             line(.text) == "2026-01-31T23:59:59.123Z warning peer 2: lost 12 lines of this log\n")
     }
 
-    @Test("no line has a key in it, wherever somebody typed it", arguments: LogFormat.allCases)
+    @Test("a key is redacted from a log line", arguments: LogFormat.allCases)
     func key(_ format: LogFormat) {
         let key = String(repeating: "0123456789abcdef", count: 4)
         let log = LogWriter(cluster: "demo", peer: NodeID(2), level: .info, format: format)
@@ -46,17 +46,17 @@ struct LogWriterTests {
         #expect(line.contains("cannot start (a key): no such file"))
     }
 
-    @Test("the journal has a time of its own, and takes the priority")
+    @Test("a line for the journal has a priority and no time")
     func journal() {
         #expect(line(.text, isJournal: true) == "<4>peer 2: lost 12 lines of this log\n")
     }
 
-    @Test("under the journal each line for programs has its own priority too")
+    @Test("a JSON line for the journal also has a priority")
     func priorities() {
         #expect(line(.json, isJournal: true) == "<4>" + line(.json))
     }
 
-    @Test("a line begins anew where somebody else may have left one without its end")
+    @Test("a newline is written first if another process may have left a line unfinished")
     func newLine() {
         var log = LogWriter(cluster: "demo", peer: NodeID(2), level: .info, format: .json)
         log.isJournal = false
@@ -101,7 +101,7 @@ struct LogWriterTests {
         }
     }
 
-    @Test("the last line is as all others are, where programs read them")
+    @Test("the fatal last line follows the log format")
     func lastLine() {
         func line(_ format: LogFormat, isJournal: Bool) -> String {
             format.lastLine("no such file", of: nil, nil, isJournal: isJournal, at: "noon")
@@ -114,7 +114,7 @@ struct LogWriterTests {
                 + #""message":"no such file"}"# + "\n")
     }
 
-    @Test("an object for programs: the event, the cluster, the peer, the fields and the sentence")
+    @Test("a JSON line has the event, the cluster, the peer, the fields and the message")
     func json() {
         #expect(
             line(.json)
@@ -127,7 +127,7 @@ struct LogWriterTests {
 @Suite("Addresses of the system and of the server")
 struct EndpointConversionTests {
     @Test(
-        "there and back",
+        "an address survives a round trip through Endpoint",
         arguments: [
             ("10.0.0.1", "10.0.0.1:7"), ("2001:db8::1", "[2001:db8::1]:7"),
             ("fe80::1%7", "[fe80::1%7]:7"),
@@ -138,7 +138,7 @@ struct EndpointConversionTests {
         #expect(SocketAddress(Endpoint(address)) == address)
     }
 
-    @Test("what comes in as IPv4 at a socket of IPv6 is no loopback, whatever it says")
+    @Test("an IPv4 source at an IPv6 socket never counts as loopback")
     func mapped() {
         let address = SocketAddress.loopback(.ipv4, port: 7)
         #expect(Endpoint(address, arrivedAt: .ipv4).isLoopback)

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Before a peer listens")
 struct OwnAddressTests {
-    @Test("SIGTERM and SIGINT end the start, and all signals stay for the loop")
+    @Test("SIGTERM and SIGINT abort the startup, and all signals stay queued for the loop")
     func stop() async {
         await #expect(processExitsWith: .success) {
             let signals = try SignalPipe([.terminate, .interrupt, .hangUp])

@@ -20,7 +20,7 @@ final class PeerSocketsTests {
         return OutgoingDatagram(bytes: [1], destination: Endpoint(address), envelope: probe)
     }
 
-    /// Waits a moment, and yields the sources of what has come, in the order of its draining.
+    /// Waits for datagrams, and returns their source ports in the order in which they are read.
     private func sources(_ sockets: inout PeerSockets, atMost count: Int) throws -> [UInt16] {
         let states = try Poll.wait(
             for: sockets.descriptors, until: MonotonicClock.now + 5_000_000)
@@ -33,7 +33,7 @@ final class PeerSocketsTests {
         return ports
     }
 
-    @Test("a peer's datagram waits for no flood: sockets are drained in turn")
+    @Test("a flood does not delay a peer's datagram, because sockets are drained in turn")
     func fairness() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let address = common.localAddress
@@ -49,7 +49,7 @@ final class PeerSocketsTests {
         #expect(ports.prefix(2).contains(other.localAddress.port))
     }
 
-    @Test("what is sent to a peer comes from this peer's own address, whatever socket it takes")
+    @Test("datagrams to a peer come from this peer's own address, whichever socket sends them")
     func source() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let address = common.localAddress
@@ -81,7 +81,7 @@ final class PeerSocketsTests {
     }
 
     @Test(
-        "at a wildcard address as well, a peer's datagram waits for no flood",
+        "a flood does not delay a peer's datagram at a wildcard address either",
         arguments: [SocketAddress.Family.ipv4, .ipv6])
     func wildcard(family: SocketAddress.Family) throws {
         let common = try UDPSocket(boundTo: .wildcard(family, port: 0))
@@ -97,14 +97,14 @@ final class PeerSocketsTests {
         #expect(ports.contains(other.localAddress.port))
     }
 
-    @Test("at a wildcard address, a socket that hears nothing gives way, and is made anew")
+    @Test("at a wildcard address, a socket that receives nothing is closed, and later reopened")
     func deaf() throws {
         let common = try UDPSocket(boundTo: .wildcard(.ipv4, port: 0))
         let address = SocketAddress.loopback(.ipv4, port: common.localAddress.port)
         var sockets = PeerSockets(common)
         _ = sockets.send(datagram(to: other.localAddress))
         try pause(milliseconds: 1_100)
-        // That all sockets are looked at for a stranger's sake makes none of them hear.
+        // Polling all sockets because of a stranger does not count as hearing the peer.
         _ = stranger.send([2], to: address)
         let strangers = try sources(&sockets, atMost: 2)
         #expect(strangers == [stranger.localAddress.port])
@@ -112,7 +112,7 @@ final class PeerSocketsTests {
         let without = sockets.descriptors.count
         #expect(without == 1)
         try waitUntilOneSocket(at: address.port)
-        // It is heard all the same.
+        // The peer's datagrams still arrive.
         _ = other.send([3], to: address)
         let ports = try sources(&sockets, atMost: 1)
         #expect(ports == [other.localAddress.port])
@@ -124,8 +124,8 @@ final class PeerSocketsTests {
 
     /// Waits until a port has one socket.
     ///
-    /// A program that another test starts just now holds a copy of one that was closed until it runs,
-    /// and what comes meanwhile goes there.
+    /// A child that another test is starting holds a copy of the closed socket until it execs.
+    /// Meanwhile, datagrams still go to that socket.
     private func waitUntilOneSocket(at port: UInt16) throws {
         let digits = String(port, radix: 16, uppercase: true)
         let mark = ":" + String(repeating: "0", count: 4 - digits.count) + digits
@@ -163,7 +163,7 @@ final class PeerSocketsTests {
         }
     }
 
-    @Test("at [::], ::ffff:127.0.0.1 is no loopback address, and steers no peer without keys")
+    @Test("at [::], ::ffff:127.0.0.1 is not loopback, so it cannot control a peer without keys")
     func mappedLoopback() throws {
         let everywhere = try UDPSocket(boundTo: .wildcard(.ipv6, port: 0))
         let port = everywhere.localAddress.port
@@ -179,7 +179,7 @@ final class PeerSocketsTests {
         #expect(!datagram.source.isLoopback)
     }
 
-    @Test("a peer that asks at another address of this machine is spoken to from there")
+    @Test("a peer that sends to another local address gets its datagrams from that address")
     func knownByAnother() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let second = try #require(
@@ -197,11 +197,11 @@ final class PeerSocketsTests {
         Issue.record("the peer still hears the address that it does not know")
     }
 
-    @Test("a peer whose process is gone is known for it, whatever socket was taken")
+    @Test("a datagram to a dead peer is reported once as refused")
     func refusal() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         var sockets = PeerSockets(common)
-        // A port that had a socket may have it still, in a child that a parallel test is starting.
+        // A port that was just closed may still be open in a child that another test is starting.
         let gone = SocketAddress.loopback(.ipv4, port: 1)
         _ = sockets.send(datagram(to: gone))
         let states = try Poll.wait(

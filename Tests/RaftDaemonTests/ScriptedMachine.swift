@@ -5,7 +5,7 @@ import RaftWire
 
 @testable import RaftDaemon
 
-/// A machine whose clock and network a test has in its hand, and that writes down what is done.
+/// A machine whose clock and network the test controls, and that records all actions.
 struct ScriptedMachine: Machine, ~Copyable {
     final class Script {
         var now = Instant.zero + .seconds(1_000)
@@ -18,11 +18,11 @@ struct ScriptedMachine: Machine, ~Copyable {
         /// Whether there is no room for the log.
         var isLogFull = false
         var isSaving = false
-        /// How long each save takes, as the disk says.
+        /// The duration that the disk reports for each save.
         var saveTime = Duration.zero
-        /// What cannot be ended on the way out.
+        /// The reports about processes that cannot be killed at shutdown.
         var survivors: [ServerInput] = []
-        /// What happens while the loop waits, one after the other; then it is asked to stop.
+        /// One step for each wait of the loop; after the last step, the loop gets SIGTERM.
         var waits: [(Script) -> Void] = []
     }
 

@@ -5,10 +5,10 @@ import Testing
 
 @testable import RaftDaemon
 
-@Suite("How much is logged")
+@Suite("The log level, and reloading settings")
 struct SettingsFilesTests {
     @Test(
-        "--log-level comes before the file, and info is what neither says",
+        "--log-level overrides the file, and the default is info",
         arguments: [
             (LogLevel?.none, LogLevel?.none, LogLevel.info), (nil, .debug, .debug),
             (.error, .debug, .error), (.error, nil, .error),
@@ -21,7 +21,7 @@ struct SettingsFilesTests {
         #expect(options.logLevel(under: configuration) == expected)
     }
 
-    @Test("the file that is read again changes the level, and back, but none that was asked for")
+    @Test("reloading the file changes the level, unless --log-level was given")
     func readAgain() throws {
         let directory = try DaemonDirectory()
         let peers = #""peers":[{"id":1,"address":"127.0.0.1:1"}]"#

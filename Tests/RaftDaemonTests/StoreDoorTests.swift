@@ -67,7 +67,7 @@ struct StoreDoorTests {
         }
     }
 
-    @Test("Without a command there is no socket, and the command of another raftd learns of none")
+    @Test("Without a command there is no socket, and an inherited RAFT_SOCKET is removed")
     func withoutCommand() {
         var door = StoreDoor(for: GuardOptions(), lock: STDERR_FILENO, in: "/no/such")
         #expect(door.announced(in: Environment(["RAFT_SOCKET": "/a"]))["RAFT_SOCKET"] == nil)
@@ -84,7 +84,7 @@ struct StoreDoorTests {
         return applier
     }
 
-    @Test("Each snapshot is taken beside the event loop, which waits for it like for other inputs")
+    @Test("Snapshots are taken in the background, and wake the event loop when they are done")
     func snapshots() throws {
         var taker = SnapshotTaker()
         #expect(taker.descriptor == nil)

@@ -9,7 +9,7 @@ import Testing
 
 @Suite("The socket of a leadership")
 struct StoreSocketTests {
-    /// Waits until the socket has heard a client.
+    /// Waits until the socket has received a request.
     private static func hear(
         _ socket: StoreSocket, admitting isAdmitted: Bool = true
     ) throws -> [ServerInput] {
@@ -22,7 +22,7 @@ struct StoreSocketTests {
         return []
     }
 
-    /// The first line that a client is sent.
+    /// The status line that a client receives.
     static func status(_ client: borrowing FileDescriptor) throws -> String? {
         _ = try Poll.wait(for: [client.rawValue], until: (Instant.now + .seconds(20)).microseconds)
         guard case .bytes(let bytes) = try client.read(maximumBytes: 4_096) else { return nil }
@@ -38,7 +38,7 @@ struct StoreSocketTests {
         return client
     }
 
-    /// Everything that a client gets from a socket that works meanwhile, until the connection ends.
+    /// Serves the socket until the connection ends, and returns everything that the client got.
     private static func everything(
         for client: borrowing FileDescriptor, from socket: StoreSocket
     ) throws -> [UInt8] {
@@ -57,7 +57,7 @@ struct StoreSocketTests {
         return received
     }
 
-    @Test("a client is answered when the leader has said so, and not before")
+    @Test("a read is answered only after the leader has confirmed it")
     func answer() throws {
         let directory = try DaemonDirectory()
         let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
@@ -71,7 +71,7 @@ struct StoreSocketTests {
         #expect(try Self.status(client) == "HTTP/1.1 404 Not Found")
     }
 
-    @Test("when the leadership is over everybody is answered, and nobody finds the socket")
+    @Test("when the leadership ends, waiting clients are answered and the socket is removed")
     func end() throws {
         let directory = try DaemonDirectory()
         let path = directory.file("3")
@@ -85,7 +85,7 @@ struct StoreSocketTests {
         #expect(throws: SystemError.self) { _ = try FileDescriptor(connectedTo: path) }
     }
 
-    @Test("a large store is listed beside the loop")
+    @Test("the store is listed in the background")
     func listing() throws {
         let directory = try DaemonDirectory()
         let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
