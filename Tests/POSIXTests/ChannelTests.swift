@@ -4,7 +4,7 @@ import Testing
 
 @Suite("A channel between two processes")
 struct ChannelTests {
-    @Test("what was written before an end was closed is read, and then its end, not an error")
+    @Test("after one end is closed, the other reads the remaining bytes and then EOF, not an error")
     func closedWithSomethingUnread() throws {
         var channel = try Channel()
         let one = channel.takeFirst()

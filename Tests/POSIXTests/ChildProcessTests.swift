@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Children")
 struct ChildProcessTests {
-    /// What a shell prints that runs this script, and how it ends.
+    /// Runs a shell script, and returns its output and how it ended.
     static func shell(
         _ script: String, environment: Environment = .inherited
     ) throws -> (String, ChildExit) {
@@ -24,7 +24,7 @@ struct ChildProcessTests {
             ))
     }
 
-    @Test("a program's status comes back", arguments: [0, 7, 255] as [CInt])
+    @Test("a program's exit status is returned", arguments: [0, 7, 255] as [CInt])
     func status(expected: CInt) throws {
         var child = try ChildProcess(Launch("sh", ["-c", "exit $0", "\(expected)"]))
         #expect(try child.wait() == .status(expected))
@@ -33,7 +33,7 @@ struct ChildProcessTests {
         #expect(child.sendToGroup(.kill) == false)
     }
 
-    @Test("a program that a signal ended is told from one that ended by itself")
+    @Test("death by a signal is distinguished from a normal exit")
     func signalled() throws {
         var child = try ChildProcess(Launch("sleep", ["1000"]))
         #expect(try child.reap() == nil)
@@ -41,7 +41,7 @@ struct ChildProcessTests {
         #expect(try child.wait() == .signal(number: SIGTERM))
     }
 
-    @Test("so is one that leaves a core dump")
+    @Test("a program that dumps core is reported as killed by its signal")
     func dumped() throws {
         let (place, exit) = try Self.shell(
             "cd $(mktemp -d) && pwd && ulimit -c unlimited; kill -QUIT $$")
@@ -50,7 +50,7 @@ struct ChildProcessTests {
         #expect(try remover.wait() == .status(0))
     }
 
-    @Test("a program that was started and has ended costs this process no descriptor")
+    @Test("running a program leaks no descriptor")
     func descriptorsOfOwn() async {
         await #expect(processExitsWith: .success) {
             var limit = rlimit(rlim_cur: 64, rlim_max: 64)
@@ -64,7 +64,7 @@ struct ChildProcessTests {
         }
     }
 
-    @Test("the end is seen before it is reaped, and the number is kept until then")
+    @Test("an exit is visible before the child is reaped, and its pid stays reserved until then")
     func peek() throws {
         var pipe = try Pipe()
         let reader = pipe.takeReader()
@@ -113,7 +113,7 @@ struct ChildProcessTests {
 
     @Test("a program inherits the three standard descriptors and no other")
     func descriptors() throws {
-        // As somebody else might have opened it: without care.
+        // A descriptor without close-on-exec, as careless code might open it.
         let careless = FileDescriptor(owning: dup(STDERR_FILENO))
         let socket = try UDPSocket.local()
         let (output, _) = try Self.shell("exec ls /proc/self/fd")
@@ -154,7 +154,7 @@ struct ChildProcessTests {
         #expect(try child.wait() == .status(0))
     }
 
-    @Test("standard output and error can be the same, or exchanged")
+    @Test("standard output and standard error can go to the same pipe")
     func exchanged() throws {
         var pipe = try Pipe()
         let reader = pipe.takeReader()
@@ -176,7 +176,7 @@ struct ChildProcessTests {
         #expect(masks.map { $0.prefix(6) } == ["SigPnd", "SigBlk", "SigIgn", "SigCgt"])
         for mask in masks {
             let bits = try #require(UInt64(mask.suffix(16), radix: 16))
-            // The C library keeps signals 32 and 33 to itself, and lets nobody touch them.
+            // The C library reserves signals 32 and 33, and does not let programs change them.
             #expect(bits & ~(3 << 31) == 0, "\(mask)")
         }
     }

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Death with the parent")
 struct DeathWithParentTests {
-    /// The path of a new pipe with a name, by which another process can find it.
+    /// Creates a named pipe, and returns its path.
     private static func makeNamedPipe() throws -> String {
         let path = "/tmp/posix-tests-\(getpid())-\(UInt64.random(in: 0 ... .max))"
         let result = unsafe mkfifo(path, 0o600)
@@ -18,7 +18,7 @@ struct DeathWithParentTests {
         return FileDescriptor(owning: try #require(number >= 0 ? number : nil))
     }
 
-    @Test("kill -9 of this process kills a program that was to die with it")
+    @Test("kill -9 of the parent kills a child that was started with diesWithParent")
     func killed() async throws {
         let path = try Self.makeNamedPipe()
         let reader = try Self.openNamedPipe(path, O_RDONLY | O_NONBLOCK)
@@ -32,7 +32,7 @@ struct DeathWithParentTests {
             try ProcessID.current.send(.kill)
             child.send(.terminate)
         }
-        // The end comes only when nobody has the pipe open: neither process lives.
+        // EOF comes only when no process has the pipe open, so both are dead.
         #expect(["alive\n", ""].contains(try readToEnd(reader)))
     }
 }

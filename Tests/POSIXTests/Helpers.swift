@@ -1,6 +1,6 @@
 import POSIX
 
-/// A point in time by which anything on this host has happened, however busy it is.
+/// A deadline that is generous enough even for a busy host.
 func patience() -> UInt64 { MonotonicClock.now + 20_000_000 }
 
 /// Waits until a descriptor is readable; false if it never is.
@@ -8,13 +8,14 @@ func waitUntilReadable(_ descriptor: CInt) throws -> Bool {
     try Poll.wait(for: [descriptor], until: patience())[0].contains(.readable)
 }
 
-/// Waits until nobody has the other end: a child that another test is starting has a copy of it until
-/// its program runs.
+/// Waits until the other end is closed in all processes.
+///
+/// A child that another test is starting holds a copy of that end until it execs.
 func waitUntilAlone(_ end: borrowing FileDescriptor) throws {
     _ = try Poll.wait(for: [end.rawValue], until: patience())
 }
 
-/// Everything that comes out of a pipe until nobody holds the other end.
+/// Reads a pipe until EOF.
 func readToEnd(_ reader: borrowing FileDescriptor) throws -> String {
     var bytes: [UInt8] = []
     while try !Poll.wait(for: [reader.rawValue], until: patience())[0].isEmpty {
@@ -28,22 +29,22 @@ func readToEnd(_ reader: borrowing FileDescriptor) throws -> String {
 }
 
 extension UDPSocket {
-    /// A socket on this host alone, at a port that nobody else has.
+    /// A loopback socket at a free port.
     static func local(_ family: SocketAddress.Family = .ipv4) throws(SystemError) -> UDPSocket {
         try UDPSocket(boundTo: .loopback(family, port: 0))
     }
 
-    /// An address where nobody listens.
+    /// An address where nothing listens.
     ///
-    /// It is none of a socket that was closed: a child that another test starts at the moment may
-    /// hold a copy of that.
+    /// The address of a closed socket would not do, because a child that another test is starting
+    /// may still hold a copy of the socket.
     static func deadAddress(
         _ family: SocketAddress.Family = .ipv4, port: UInt16 = 1
     ) -> SocketAddress {
         .loopback(family, port: port)
     }
 
-    /// Everything that the network has said so far.
+    /// Takes all delivery failures that have been reported so far.
     borrowing func deliveryFailures() -> [DeliveryFailure] {
         var failures: [DeliveryFailure] = []
         while let failure = nextDeliveryFailure() { failures.append(failure) }

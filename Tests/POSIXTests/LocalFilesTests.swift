@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Files")
 struct LocalFilesTests {
-    @Test("a file that has no room for all of a text is an error")
+    @Test("a write that does not fit in the file is an error")
     func noRoom() async {
         await #expect(processExitsWith: .success) {
             let path = FileManager.default.temporaryDirectory
@@ -21,7 +21,7 @@ struct LocalFilesTests {
         }
     }
 
-    @Test("one that is made anew has nothing of the one before")
+    @Test("creating a file that exists leaves it empty")
     func madeAnew() throws {
         let path = FileManager.default.temporaryDirectory
             .appending(path: "raft-files-\(UInt64.random(in: 0...UInt64.max))").path

@@ -19,7 +19,7 @@ struct LocalSocketTests {
         deinit { SocketDirectory(existing: path).remove() }
     }
 
-    @Test("a client finds the socket at its path, and is known by its process and its user")
+    @Test("a client connects by path, and is identified by its process and its user")
     func client() throws {
         let place = Place()
         let path = "\(place.path)/socket"
@@ -56,7 +56,7 @@ struct LocalSocketTests {
         #expect(throws: SystemError.self) { _ = try LocalListener(at: path + "s") }
     }
 
-    @Test("the directory is in the first place that takes it, and every user can pass through")
+    @Test("the directory is created in the first usable parent, and every user can traverse it")
     func directory() throws {
         let place = Place()
         let long = place.path + "/" + String(repeating: "d", count: 80)
@@ -75,7 +75,7 @@ struct LocalSocketTests {
         #expect(!WholeFile.exists(directory.path))
     }
 
-    @Test("a link or a file that somebody else has put in the way is not the directory")
+    @Test("a symbolic link or a file in the directory's place is rejected")
     func inTheWay() throws {
         let place = Place()
         unsafe symlink("/tmp", "\(place.path)/link")

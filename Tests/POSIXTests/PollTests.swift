@@ -12,11 +12,11 @@ struct PollTests {
         #expect(readings[0] > 0)
     }
 
-    @Test("the clock counts what the machine slept, and never more than that")
+    @Test("the clock includes the time that the machine was suspended, and never more")
     func sleep() {
-        // A reading between whose parts the system did something else spoils none after it.
+        // A reading that is preempted halfway must not distort later readings.
         for _ in 0..<100_000 { _ = MonotonicClock.now }
-        // What was read first is the smaller for it.
+        // The order of these readings makes them lower and upper bounds.
         let leastRaw = SystemClock.monotonicRaw.nanoseconds
         let clock = MonotonicClock.now
         let leastAwake = SystemClock.monotonic.nanoseconds
@@ -26,7 +26,7 @@ struct PollTests {
         #expect(clock >= leastRaw / 1_000 + (mostSlept < 1_000_000_000 ? 0 : mostSlept / 1_001))
     }
 
-    @Test("a timer is early by an eighth of the wait, so that a bent clock never makes it late")
+    @Test("a timer fires an eighth of the wait early, so that clock slewing never makes it late")
     func timer() {
         let seconds: Int64 = 8_000_000_000
         let start = SystemClock.sinceBoot.nanoseconds
@@ -38,7 +38,7 @@ struct PollTests {
         #expect(waited <= seconds - seconds / 8 + passed + 1_000)
     }
 
-    @Test("a timer that is not set is never ready, and one set to the past is at once")
+    @Test("an unset timer never fires, and one set in the past fires at once")
     func timerOfThePast() throws {
         let timer = try WakeTimer()
         timer.set(to: 1)
@@ -49,7 +49,7 @@ struct PollTests {
         #expect(try Poll.wait(for: [timer.descriptor], until: 0) == [[]])
     }
 
-    @Test("a wait for nothing ends at its deadline and not before")
+    @Test("a wait without events ends at its deadline and not before")
     func deadline() throws {
         let socket = try UDPSocket.local()
         for microseconds in [1, 300, 1_500] as [UInt64] {
@@ -59,7 +59,7 @@ struct PollTests {
         }
     }
 
-    @Test("who is late still hears what is there")
+    @Test("a wait whose deadline has passed still reports ready descriptors")
     func late() throws {
         let one = try UDPSocket.local()
         let other = try UDPSocket.local()
@@ -68,7 +68,7 @@ struct PollTests {
         #expect(states == [[], .readable])
     }
 
-    @Test("a deadline beyond all time is no limit")
+    @Test("a wait accepts the largest deadline, and no deadline")
     func farAway() throws {
         let one = try UDPSocket.local()
         let other = try UDPSocket.local()
@@ -86,7 +86,7 @@ struct PollTests {
         #expect(try Poll.wait(for: [reader.rawValue], until: nil) == [.hungUp])
     }
 
-    @Test("an interrupted call is made again, and any other failure is told")
+    @Test("an interrupted call is retried, and any other failure is thrown")
     func interrupted() throws {
         var attempts = 0
         let result = try retrying("call") {
@@ -108,7 +108,7 @@ struct PollTests {
 
 @Suite("Pipes")
 struct PipeTests {
-    @Test("bytes come out as they went in, then nothing, then the end")
+    @Test("a pipe delivers bytes in order, would block when empty, and ends when closed")
     func stream() throws {
         SignalPipe.ignoreBrokenPipes()
         var pipe = try Pipe()
@@ -123,7 +123,7 @@ struct PipeTests {
         #expect(try readToEnd(reader) == "")
     }
 
-    @Test("a full pipe says so, and so does one that nobody reads")
+    @Test("a write reports a full pipe, and a pipe without a reader")
     func full() throws {
         SignalPipe.ignoreBrokenPipes()
         var pipe = try Pipe()

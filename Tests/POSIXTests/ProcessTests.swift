@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Processes")
 struct ProcessTests {
-    @Test("numbers that mean groups to the system are no processes", arguments: [0, -1, -7])
+    @Test("numbers that denote process groups are not valid process IDs", arguments: [0, -1, -7])
     func numbers(number: CInt) {
         #expect(ProcessID(rawValue: number) == nil)
     }
@@ -33,11 +33,11 @@ struct ProcessTests {
         #expect(after.voluntarySwitches >= before.voluntarySwitches)
     }
 
-    @Test("a sleeping process uses no time, and one wait is one wake-up")
+    @Test("a sleeping process has plausible statistics")
     func sleeping() throws {
         let child = try ChildProcess(Launch("sleep", ["1000"]))
         var statistics = try ProcessStatistics(of: child.id)
-        // It sleeps once two looks in a row find the same.
+        // The process is asleep once two consecutive readings are equal.
         while true {
             let next = try ProcessStatistics(of: child.id)
             if next == statistics, next.voluntarySwitches > 0 { break }
@@ -47,9 +47,9 @@ struct ProcessTests {
         #expect((1...1_000_000).contains(statistics.processorMicroseconds))
     }
 
-    @Test("what any of its threads has started is a process's child")
+    @Test("a process's children include those started by any of its threads")
     func threads() throws {
-        // No test runs on the main one.
+        // Tests do not run on the main thread.
         let child = try ChildProcess(Launch("sleep", ["1000"]))
         #expect(ProcessID.current.children.contains(child.id))
     }
@@ -73,7 +73,7 @@ struct ProcessTests {
         }
     }
 
-    @Test("a kernel that lists no children has the same families: all processes name their parents")
+    @Test("without the kernel's lists of children, descendants are found by their parent IDs")
     func searched() throws {
         let family = try Family()
         let (shell, program) = (family.shell, family.program)
@@ -88,7 +88,7 @@ struct ProcessTests {
         #expect(!others.contains(shell) && !others.contains(program))
     }
 
-    @Test("a process whose parent ends during the search is found where it went")
+    @Test("a process that is reparented during the search is still found")
     func adopted() throws {
         let root = try #require(ProcessID(rawValue: 10))
         let parent = try #require(ProcessID(rawValue: 11))
@@ -101,7 +101,7 @@ struct ProcessTests {
         #expect(found == [parent, child])
     }
 
-    @Test("a process descends from its parent and from that one's, and from nobody else")
+    @Test("a process descends from its parent and grandparent, but not from itself or its child")
     func ancestors() throws {
         let family = try Family()
         let (shell, program) = (family.shell, family.program)
@@ -110,7 +110,7 @@ struct ProcessTests {
         #expect(!shell.descends(from: program) && !program.descends(from: program))
     }
 
-    @Test("a process that a signal has stopped is told from one that sleeps, also behind a shell")
+    @Test("a stopped process is distinguished from a sleeping one, even behind a shell")
     func stopped() throws {
         let family = try Family()
         let (shell, program) = (family.shell, family.program)
@@ -124,14 +124,14 @@ struct ProcessTests {
         while gone.id.state != .ended { try #require(MonotonicClock.now < limit) }
     }
 
-    @Test("the arguments are those that this process was started with, its own name left out")
+    @Test("the arguments are this process's command line without the program name")
     func arguments() throws {
         let line = try WholeFile.read("/proc/self/cmdline", atMost: 1 << 20)
         let words = line.split(separator: 0, omittingEmptySubsequences: false).dropLast()
         #expect(ThisProcess.arguments == words.dropFirst().map { String(systemBytes: $0) })
     }
 
-    @Test("variables are found by name, replaced and taken away")
+    @Test("environment variables can be read, set and removed")
     func environment() {
         var environment = Environment.inherited
         let path = unsafe getenv("PATH").map { unsafe String(cString: $0) }
@@ -151,7 +151,7 @@ struct ProcessTests {
         for signal in Signal.allCases { #expect(signal.rawValue == numbers[signal]) }
     }
 
-    @Test("orphans come to the process that adopts them, and are reaped by it")
+    @Test("a process that adopts orphans can reap them")
     func orphans() async {
         await #expect(processExitsWith: .exitCode(9)) {
             try ThisProcess.adoptOrphans()
@@ -176,7 +176,7 @@ struct ProcessTests {
 
 @Suite("Standard streams")
 struct StandardStreamTests {
-    @Test("a reader that hangs does not hold up who offers")
+    @Test("an offer does not block if the reader hangs")
     func offer() async {
         await #expect(processExitsWith: .exitCode(9)) {
             var pipe = try Pipe()
@@ -200,7 +200,7 @@ struct StandardStreamTests {
         }
     }
 
-    @Test("one that makes room in time gets what it is offered")
+    @Test("an offer with a timeout succeeds if the reader makes room in time")
     func patience() async {
         await #expect(processExitsWith: .exitCode(9)) {
             var pipe = try Pipe()
@@ -232,7 +232,7 @@ struct StandardStreamTests {
             })
     }
 
-    @Test("a pipe is no terminal and has no columns")
+    @Test("a pipe is not a terminal and has no columns")
     func noTerminal() async {
         await #expect(processExitsWith: .exitCode(9)) {
             var pipe = try Pipe()
@@ -262,7 +262,7 @@ struct StandardStreamTests {
         }
     }
 
-    @Test("a standard descriptor that is closed is taken, and what is written to it fails")
+    @Test("a closed standard descriptor is reserved, and writes to it fail")
     func missing() async {
         await #expect(processExitsWith: .exitCode(9)) {
             close(STDIN_FILENO)

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Why a program cannot be started")
 struct ProgramProblemTests {
-    /// What is said of a file that begins like that and may be run.
+    /// The problem that is reported for an executable file with this content.
     private func problem(of text: String, after number: ErrorNumber? = nil) throws -> String? {
         var name = Array("/tmp/posix-tests-XXXXXX".utf8CString)
         let number0 = unsafe mkstemp(&name)
@@ -38,7 +38,7 @@ struct ProgramProblemTests {
         #expect(try problem(of: text) == expected)
     }
 
-    @Test("a command line in one word is no program, though its first word is one")
+    @Test("a command line passed as one word is detected if it begins with a program")
     func oneWord() {
         #expect(
             Launch.problem(ofProgram: "sleep 5")
@@ -49,7 +49,7 @@ struct ProgramProblemTests {
         #expect(Launch.problem(ofProgram: "sleep") == nil)
     }
 
-    @Test("the system's own reason stands, unless it says that a file is missing that is there")
+    @Test("the system's error is kept, unless it is a misleading 'not found'")
     func afterFailure() throws {
         let loader = "it was built for another system: the loader that it names is missing here"
         #expect(try problem(of: "\u{7F}ELF", after: .notFound) == loader)

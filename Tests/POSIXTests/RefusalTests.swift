@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Refused datagrams")
 struct RefusalTests {
-    /// Which socket asks, and at which kind of address the others are.
+    /// The address families of the sending socket and of its peers.
     enum Path: CaseIterable {
         case ipv4, ipv6, ipv4ThroughIPv6
 
@@ -25,7 +25,7 @@ struct RefusalTests {
     }
 
     @Test(
-        "of three peers the dead one is named, and the others get everything",
+        "refusals name only the dead peer, and the live peers receive everything",
         arguments: Path.allCases)
     func attributed(path: Path) throws {
         let asking = try path.open()
@@ -46,7 +46,7 @@ struct RefusalTests {
         #expect(failures.allSatisfy { $0 == .refused(dead) })
     }
 
-    @Test("every refusal of a few is reported, once")
+    @Test("each refusal is reported exactly once")
     func counted() throws {
         let asking = try UDPSocket.local()
         let dead = [UDPSocket.deadAddress(port: 1), UDPSocket.deadAddress(port: 2)]
@@ -56,7 +56,7 @@ struct RefusalTests {
     }
 
     @Test(
-        "a refusal is not taken for the socket's end, nor for an answer",
+        "a refusal is not mistaken for a closed socket or for an answer",
         arguments: Path.allCases)
     func receiveGoesOn(path: Path) throws {
         let asking = try path.open()
@@ -73,7 +73,7 @@ struct RefusalTests {
         #expect(asking.deliveryFailures() == [.refused(dead), .refused(dead)])
     }
 
-    @Test("poll reports a refusal until it is taken out, and then rests")
+    @Test("poll reports a refusal only until it is read")
     func poll() throws {
         let asking = try UDPSocket.local()
         #expect(try Poll.wait(for: [asking.descriptor], until: 0) == [[]])
@@ -89,7 +89,7 @@ struct RefusalTests {
     func overflow() throws {
         let asking = try UDPSocket.local()
         let flooding = try UDPSocket.local()
-        // The small ones fill what the large ones leave.
+        // Small datagrams fill the space that the large ones leave.
         for bytes in [1_000, 0] {
             let datagram = [UInt8](repeating: 0, count: bytes)
             for _ in 0..<500 { _ = flooding.send(datagram, to: asking.localAddress) }
@@ -100,7 +100,7 @@ struct RefusalTests {
         #expect(try Poll.wait(for: [asking.descriptor], until: 0) == [.readable])
     }
 
-    @Test("a datagram that this host will not send counts as no refusal")
+    @Test("a local send error does not count as a refusal")
     func localError() throws {
         let asking = try UDPSocket.local()
         let peer = try UDPSocket.local()

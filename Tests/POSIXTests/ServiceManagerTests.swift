@@ -18,7 +18,7 @@ struct ServiceManagerTests {
     private static let unique = "posix-tests-\(getpid())-\(UInt64.random(in: 0 ... .max))"
 
     @Test(
-        "the manager hears of the state, whichever kind of name it has",
+        "the manager is notified at a path or at an abstract socket name",
         arguments: ["/tmp/\(unique)", "@\(unique)"])
     func heard(name: String) throws {
         let manager = try Self.listen(at: name)
@@ -30,7 +30,7 @@ struct ServiceManagerTests {
     }
 
     @Test(
-        "a socket was opened for the process that the variables name, and for no other one",
+        "a passed socket is used only by the process that LISTEN_PID names",
         arguments: [
             (["LISTEN_PID": "7", "LISTEN_FDS": "1"], true),
             (["LISTEN_PID": "7", "LISTEN_FDS": "2"], true),
@@ -45,18 +45,18 @@ struct ServiceManagerTests {
     }
 
     @Test(
-        "a manager that is not there is told nothing",
+        "notifying fails if no manager listens",
         arguments: ["", "relative", "@\(unique)-nobody", "/tmp/\(unique)-nobody"])
     func nobody(name: String) {
         #expect(!ServiceManager.notify("READY=1", at: name))
     }
 
-    @Test("a name that is too long is told nothing")
+    @Test("notifying fails if the socket name is too long")
     func tooLong() {
         #expect(!ServiceManager.notify("READY=1", at: "@" + String(repeating: "x", count: 107)))
     }
 
-    @Test("the manager is found by the variable that it set, and not told anything without")
+    @Test("the manager is found by NOTIFY_SOCKET, and is not notified without it")
     func variable() async {
         await #expect(processExitsWith: .exitCode(9)) {
             _ = unsafe unsetenv("NOTIFY_SOCKET")

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Signals", .serialized)
 struct SignalPipeTests {
-    @Test("a signal wakes a wait and is taken out once")
+    @Test("a signal wakes a wait and is delivered once")
     func wakes() throws {
         let signals = try SignalPipe([.user1, .resume])
         #expect(try Poll.wait(for: [signals.descriptor], until: 0) == [[]])
@@ -17,7 +17,7 @@ struct SignalPipeTests {
         #expect(try Poll.wait(for: [signals.descriptor], until: 0) == [[]])
     }
 
-    @Test("signals of several kinds are all told, each once")
+    @Test("each kind of pending signal is delivered once")
     func several() throws {
         let signals = try SignalPipe([.user1, .resume])
         for signal in [Signal.resume, .user1, .resume] { raise(signal.rawValue) }
@@ -26,7 +26,7 @@ struct SignalPipeTests {
         #expect(signals.next() == nil)
     }
 
-    @Test("a signal that was only looked for stays, and still wakes a wait")
+    @Test("peeking at a signal leaves it pending, and it still wakes a wait")
     func looked() throws {
         let signals = try SignalPipe([.user1, .resume])
         raise(Signal.resume.rawValue)
@@ -51,7 +51,7 @@ struct SignalPipeTests {
     func interrupted() throws {
         let signals = try SignalPipe([.resume])
         let socket = try UDPSocket.local()
-        // To this thread: any other one may take what the process is sent.
+        // Target this thread, because any thread may handle a signal that is sent to the process.
         let thread = try WholeFile.text(of: "/proc/thread-self/stat").prefix { $0 != " " }
         let script = "for i in $(seq 400); do kill -CONT \(thread); sleep 0.02; done"
         var child = try ChildProcess(Launch("sh", ["-c", script]))
@@ -62,7 +62,7 @@ struct SignalPipeTests {
         #expect(try child.reap() == nil)
     }
 
-    @Test("once nobody listens, a signal does what it does by default")
+    @Test("a signal's default action is restored when its pipe is released")
     func restored() async {
         await #expect(processExitsWith: .signal(SIGHUP)) {
             do { _ = try SignalPipe([.hangUp]) }
@@ -70,9 +70,7 @@ struct SignalPipeTests {
         }
     }
 
-    @Test(
-        "a hang-up that is ignored stays so, as nohup asks; nothing else does, as `&` would have it"
-    )
+    @Test("an ignored SIGHUP stays ignored (nohup), but an ignored SIGINT (`&`) is handled")
     func nohup() async {
         await #expect(processExitsWith: .exitCode(9)) {
             signal(SIGHUP, SIG_IGN)
@@ -85,7 +83,7 @@ struct SignalPipeTests {
         }
     }
 
-    @Test("writing to a pipe that nobody reads is no end of this process")
+    @Test("writing to a pipe without a reader does not kill this process")
     func brokenPipe() async {
         await #expect(processExitsWith: .exitCode(9)) {
             SignalPipe.ignoreBrokenPipes()

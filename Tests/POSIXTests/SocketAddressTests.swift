@@ -4,14 +4,14 @@ import Testing
 
 @Suite("Addresses")
 struct SocketAddressTests {
-    @Test("this machine's name is what it calls itself")
+    @Test("the host name matches the kernel's")
     func ownName() throws {
         let told = try WholeFile.read("/proc/sys/kernel/hostname", atMost: 256)
         #expect(ThisProcess.hostName.map { Array("\($0)\n".utf8) } == told)
     }
 
     @Test(
-        "a literal becomes an address and is written as people write it",
+        "a literal is parsed, and printed in its canonical form",
         arguments: [
             ("127.0.0.1", "127.0.0.1:7001"),
             ("0.0.0.0", "0.0.0.0:7001"),
@@ -28,7 +28,7 @@ struct SocketAddressTests {
     }
 
     @Test(
-        "an address comes back from the system as it was handed over",
+        "an address survives a round trip through the system's format",
         arguments: ["10.1.2.3", "2001:db8::1", "fe80::1%7"])
     func handedOver(host: String) throws {
         let address = try #require(SocketAddress(host: host, port: 7_001))
@@ -41,7 +41,7 @@ struct SocketAddressTests {
     }
 
     @Test(
-        "what is no literal is no address",
+        "text that is not an address literal is rejected",
         arguments: [
             "", " ", "localhost", "127.0.0", "127.0.0.256", "127.0.0.1 ", "127.0.0.1:7001", "[::1]",
             ":::", "1::2::3", "fe80::1%", "fe80::1%nosuchinterface", "%1", "127.0.0.1%1",
@@ -51,7 +51,7 @@ struct SocketAddressTests {
         #expect(SocketAddress(host: host, port: 7001) == nil)
     }
 
-    @Test("an IPv4 address in the clothes of IPv6 equals the plain one")
+    @Test("an IPv4-mapped IPv6 address equals the plain IPv4 address")
     func mapped() {
         let plain = SocketAddress(host: "10.1.2.3", port: 9)
         #expect(SocketAddress(host: "::ffff:10.1.2.3", port: 9) == plain)
@@ -60,7 +60,7 @@ struct SocketAddressTests {
     }
 
     @Test(
-        "only this host has a loopback address",
+        "only 127.0.0.0/8 and ::1 are loopback addresses",
         arguments: [
             ("127.0.0.1", true), ("127.255.0.9", true), ("::1", true), ("::ffff:127.0.0.1", true),
             ("128.0.0.1", false), ("0.0.0.0", false), ("::", false), ("::2", false),
@@ -88,7 +88,7 @@ struct ResolveTests {
         #expect(try resolve(host: "::1", port: 7) == [expected])
     }
 
-    @Test("localhost is this host, with the port asked for, and each address once")
+    @Test("localhost resolves to distinct loopback addresses with the given port")
     func localhost() throws {
         let addresses = try resolve(host: "localhost", port: 7)
         #expect(!addresses.isEmpty)
@@ -96,14 +96,16 @@ struct ResolveTests {
         #expect(Set(addresses).count == addresses.count)
     }
 
-    @Test("a name that cannot be one is refused in one line")
+    @Test("a malformed name is rejected with an error that names it")
     func badName() {
         let error = #expect(throws: ResolveError.self) { try resolve(host: "a..b", port: 7) }
         #expect(error?.host == "a..b")
         #expect(error?.description.hasPrefix("a..b: ") == true)
     }
 
-    @Test("a look-up beside the work says the same", arguments: ["localhost", "127.0.0.9"])
+    @Test(
+        "a background look-up gives the same result as a blocking one",
+        arguments: ["localhost", "127.0.0.9"])
     func beside(host: String) throws {
         SignalPipe.ignoreBrokenPipes()
         let lookup = try NameLookup(host: host, port: 7)
@@ -111,7 +113,7 @@ struct ResolveTests {
         #expect(try lookup.answer()?.get() == resolve(host: host, port: 7))
     }
 
-    @Test("a look-up beside the work tells why it failed")
+    @Test("a background look-up reports why it failed")
     func besideBadName() throws {
         SignalPipe.ignoreBrokenPipes()
         let lookup = try NameLookup(host: "a..b", port: 7)

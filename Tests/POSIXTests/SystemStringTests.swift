@@ -3,7 +3,7 @@ import Testing
 
 @testable import POSIX
 
-@Suite("Texts of the system that need not be UTF-8")
+@Suite("System strings that are not necessarily UTF-8")
 struct SystemStringTests {
     @Test(
         "every sequence of bytes comes out as it went in",
@@ -16,7 +16,7 @@ struct SystemStringTests {
         #expect(String(systemBytes: bytes).systemBytes == bytes)
     }
 
-    @Test("text in UTF-8 is that text, and another byte is one character")
+    @Test("valid UTF-8 is decoded, and an invalid byte becomes one character")
     func text() {
         #expect(String(systemBytes: "é".utf8) == "é")
         #expect(String(systemBytes: [0x61, 0xFF]).unicodeScalars.map(\.value) == [0x61, 0x10FFFF])
@@ -40,7 +40,7 @@ struct SystemStringTests {
         #expect(bytes == [0x66, 0xFF, 0xFE, 0x66, 0xFF, 0xFE])
     }
 
-    @Test("of the entries of an environment, one without a name is left out, and the first counts")
+    @Test("an environment drops entries without a name, and keeps the first of duplicates")
     func environment() {
         let environment = Environment(entries: ["=x", "A=1", "A=2", "B==", "C=\u{301}", "D", "E="])
         #expect(
@@ -50,7 +50,7 @@ struct SystemStringTests {
 
 @Suite("Waiting for the reader of an output")
 struct HangUpTests {
-    @Test("a reader that goes ends the wait, and one that is there does not")
+    @Test("the wait reports a hang-up only after the reader has closed")
     func reader() throws {
         var pipe = try Pipe()
         let writer = pipe.takeWriter()
@@ -65,7 +65,7 @@ struct HangUpTests {
 
     private func consume(_ reader: consuming FileDescriptor) {}
 
-    @Test("a file never hangs up, and is never said to be readable")
+    @Test("a file never hangs up, and is never reported as readable")
     func file() throws {
         let file = FileDescriptor(owning: unsafe open("/dev/zero", O_RDONLY | O_CLOEXEC))
         #expect(try Poll.wait(for: [], hangUpOf: file.rawValue, until: 0) == [[]])

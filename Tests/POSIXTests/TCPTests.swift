@@ -3,7 +3,7 @@ import Testing
 
 @testable import POSIX
 
-/// A connection to a listener, as a client has it.
+/// Connects to a listener, and returns the client's end.
 private func connect(to address: SocketAddress) throws -> TCPStream {
     let kind = CInt(bitPattern: SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
     let owner = FileDescriptor(owning: socket(address.family.number, kind, 0))
@@ -25,7 +25,7 @@ private func accept(from listener: borrowing TCPListener) throws -> TCPStream {
 
 @Suite("Connections")
 struct TCPTests {
-    @Test("a socket from the service manager is taken only if it accepts connections of TCP")
+    @Test("a socket from the service manager is adopted only if it is a TCP listener")
     func adopting() throws {
         func adopt(_ kind: __socket_type, _ family: CInt, listens: Bool = true) throws {
             let owner = FileDescriptor(owning: socket(family, CInt(bitPattern: kind.rawValue), 0))
@@ -45,7 +45,9 @@ struct TCPTests {
         }
     }
 
-    @Test("bytes go both ways, and an end is seen", arguments: [SocketAddress.Family.ipv4, .ipv6])
+    @Test(
+        "bytes flow both ways, and a close is detected",
+        arguments: [SocketAddress.Family.ipv4, .ipv6])
     func bothWays(family: SocketAddress.Family) throws {
         let listener = try TCPListener(boundTo: .loopback(family, port: 0))
         #expect(listener.localAddress.port != 0)
@@ -62,14 +64,14 @@ struct TCPTests {
         #expect(try server.read(maximumBytes: 10) == .ended, "also if what was sent was not read")
     }
 
-    @Test("nobody has connected where nobody has")
+    @Test("accept returns nil if no client has connected")
     func nobody() throws {
         let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
         let hasConnected = try listener.accept() != nil
         #expect(!hasConnected)
     }
 
-    @Test("an address that somebody listens at is in use")
+    @Test("binding to the address of another listener fails")
     func inUse() throws {
         let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
         #expect {
@@ -77,7 +79,7 @@ struct TCPTests {
         } throws: { ($0 as? SystemError)?.number == .addressInUse }
     }
 
-    @Test("an address can be had again at once, though a connection there was just closed")
+    @Test("an address can be bound again right after a connection to it was closed")
     func restarted() throws {
         func closeConnection() throws -> SocketAddress {
             let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
@@ -92,7 +94,7 @@ struct TCPTests {
         #expect(listener.localAddress == address)
     }
 
-    @Test("a write stops where the other end does not read, and goes on when it does")
+    @Test("writing stalls while the other end does not read, and resumes when it does")
     func backpressure() throws {
         let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
         let client = try connect(to: listener.localAddress)
@@ -107,7 +109,7 @@ struct TCPTests {
         #expect(try set.next() == [ReadySet.Member(number: 7, canRead: false)])
     }
 
-    @Test("a set tells who of many is ready, by the number that it was given")
+    @Test("a ready set reports its ready members by their numbers")
     func readySet() throws {
         let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
         let set = try ReadySet()

@@ -14,7 +14,7 @@ struct UDPSocketTests {
         #expect(try other.receive(maximumBytes: 100) == expected)
     }
 
-    @Test("a socket at IPv6's wildcard talks with IPv4 as IPv4")
+    @Test("a socket at the IPv6 wildcard exchanges datagrams with plain IPv4 addresses")
     func dualStack() throws {
         let both = try UDPSocket(boundTo: .wildcard(.ipv6, port: 0))
         let old = try UDPSocket.local(.ipv4)
@@ -37,14 +37,15 @@ struct UDPSocketTests {
         #expect(client.send([1], to: second) == .sent)
         let question = try #require(try everywhere.receive(maximumBytes: 9))
         #expect(question.source == client.localAddress && question.destination == second.host)
-        // By itself the system takes another one.
+        // By default, the system chooses a different source address.
         #expect(everywhere.send([2], to: question.source) == .sent)
         #expect(try client.receive(maximumBytes: 9)?.source != second)
         #expect(everywhere.send([3], to: question.source, from: question.destination) == .sent)
         #expect(try client.receive(maximumBytes: 9) == Datagram(bytes: [3], source: second))
     }
 
-    @Test("an address of its own beside a wildcard one is asked first, and the rest goes there")
+    @Test(
+        "a socket at a specific address gets its datagrams, and the wildcard socket gets the rest")
     func besideWildcard() throws {
         for family in [SocketAddress.Family.ipv4, .ipv6] {
             let everywhere = try UDPSocket(boundTo: .wildcard(family, port: 0))
@@ -58,19 +59,19 @@ struct UDPSocketTests {
         }
     }
 
-    @Test("the address that this machine speaks from is known without sending anything")
+    @Test("the source address for a peer is found without sending anything")
     func origin() throws {
         let peer = try UDPSocket.local()
         #expect(peer.localAddress.originHere == .loopback(.ipv4, port: 0))
         #expect(try peer.receive(maximumBytes: 9) == nil)
     }
 
-    @Test("nothing waits where nothing was sent")
+    @Test("receive returns nil if nothing was sent")
     func nothing() throws {
         #expect(try UDPSocket.local().receive(maximumBytes: 100) == nil)
     }
 
-    @Test("an empty datagram is a datagram, and not the end of anything")
+    @Test("an empty datagram is delivered, and is not mistaken for EOF")
     func empty() throws {
         let one = try UDPSocket.local()
         let other = try UDPSocket.local()
@@ -83,7 +84,7 @@ struct UDPSocketTests {
     }
 
     @Test(
-        "a datagram longer than the room for it is cut off, and said to be",
+        "a datagram longer than the buffer is truncated, and marked as such",
         arguments: [(65_507, true), (1_201, true), (1_200, false)])
     func truncated(bytes: Int, isTruncated: Bool) throws {
         let one = try UDPSocket.local()
@@ -95,7 +96,7 @@ struct UDPSocketTests {
         #expect(try other.receive(maximumBytes: 1_200) == nil)
     }
 
-    @Test("an address that is taken is refused by name")
+    @Test("binding to an address in use fails with an error that names it")
     func taken() throws {
         let first = try UDPSocket.local()
         let address = first.localAddress
@@ -104,14 +105,14 @@ struct UDPSocketTests {
         #expect(error?.description == "bind \(address): Address already in use")
     }
 
-    @Test("an address of another host is refused by name")
+    @Test("binding to an address of another host fails")
     func notOurs() throws {
         let address = try #require(SocketAddress(host: "198.51.100.1", port: 0))
         let error = #expect(throws: SystemError.self) { _ = try UDPSocket(boundTo: address) }
         #expect(error?.number == .addressNotAvailable)
     }
 
-    @Test("what cannot be sent is an outcome")
+    @Test("a failed send returns an outcome, and the socket stays usable")
     func outcomes() throws {
         let socket = try UDPSocket.local()
         let there = socket.localAddress
@@ -135,7 +136,7 @@ struct UDPSocketTests {
         #expect((1..<100).contains(received))
     }
 
-    @Test("no program inherits a socket, and no call on it waits")
+    @Test("a socket is close-on-exec and non-blocking")
     func flags() throws {
         let socket = try UDPSocket.local()
         #expect(fcntl(socket.descriptor, F_GETFD) & FD_CLOEXEC != 0)
@@ -143,7 +144,7 @@ struct UDPSocketTests {
     }
 
     @Test(
-        "beside a socket, one for each correspondent: what it sends comes there and nowhere else",
+        "of the sockets that share an address, a connected one gets exactly its peer's datagrams",
         arguments: [SocketAddress.Family.ipv4, .ipv6])
     func beside(family: SocketAddress.Family) throws {
         let first = try UDPSocket.local(family)
@@ -164,12 +165,12 @@ struct UDPSocketTests {
         for socket in [ofOne.descriptor, ofOther.descriptor, first.descriptor] {
             #expect(try Poll.wait(for: [socket], until: MonotonicClock.now) == [[]])
         }
-        // What is sent has the address that they share.
+        // Outgoing datagrams have the shared address as their source.
         #expect(ofOne.send([4], to: one.localAddress) == .sent)
         #expect(try one.receive(maximumBytes: 9) == Datagram(bytes: [4], source: address))
     }
 
-    @Test("sockets beside each other let nobody else in, and one that is closed leaves the rest")
+    @Test("sockets that share an address keep others out, and closing one leaves the rest working")
     func closedCircle() throws {
         let first = try UDPSocket.local()
         let address = first.localAddress
@@ -186,7 +187,7 @@ struct UDPSocketTests {
         #expect(error?.number == .addressInUse)
     }
 
-    @Test("what fills a stranger's buffer loses nothing of a correspondent")
+    @Test("a stranger's flood drops no datagram of a connected peer")
     func ownBuffer() throws {
         let first = try UDPSocket.local()
         let one = try UDPSocket.local()
@@ -198,7 +199,7 @@ struct UDPSocketTests {
         #expect(try ofOne.receive(maximumBytes: 9)?.bytes == [6])
     }
 
-    @Test("a refusal is told by the socket of the one who refused")
+    @Test("a refusal is reported only by the socket that is connected to the refusing peer")
     func attributedRefusal() throws {
         let first = try UDPSocket.local()
         let one = try UDPSocket.local()

@@ -3,7 +3,7 @@ import Testing
 
 @Suite("A worker")
 struct WorkerTests {
-    @Test("does its jobs in order, beside whoever gives them")
+    @Test("runs its jobs in order, in the background")
     func order() throws {
         SignalPipe.ignoreBrokenPipes()
         var done: [Int] = []
@@ -21,7 +21,7 @@ struct WorkerTests {
         #expect(answers == (1...20).map { Array(1...$0) })
     }
 
-    @Test("ends when nobody can give it a job, and lets go of what it has")
+    @Test("ends when it is released, and frees its resources")
     func end() throws {
         SignalPipe.ignoreBrokenPipes()
         var pipe = try Pipe()
