@@ -13,7 +13,7 @@ private func asked(
     return request
 }
 
-/// What a parser makes of these bytes, all at once.
+/// Parses these bytes in one piece.
 private func parse(_ text: String, _ limits: Limits = Limits()) -> RequestParser.Outcome {
     var parser = RequestParser(limits)
     parser.append(Array(text.utf8))
@@ -47,7 +47,7 @@ struct ParserTests {
     }
 
     @Test(
-        "whether the connection is kept is what the version and Connection say",
+        "the version and the Connection header decide whether the connection is kept",
         arguments: [
             ("1.1", "", true), ("1.2", "", true), ("1.0", "", false),
             ("1.1", "Connection: close\r\n", false),
@@ -62,7 +62,7 @@ struct ParserTests {
     }
 
     @Test(
-        "the host is that of Host, without its port; of a target in absolute-form, it is the target's",
+        "the host comes from an absolute-form target or else from Host, without the port",
         arguments: [
             ("GET / HTTP/1.1\r\nHost: DB1.Example:7080", "db1.example"),
             ("GET / HTTP/1.1\r\nHost: 10.0.0.1", "10.0.0.1"),
@@ -78,7 +78,7 @@ struct ParserTests {
     }
 
     @Test(
-        "what is not understood is refused with 400",
+        "a malformed request is rejected with 400",
         arguments: [
             "\r\n\r\n", "GET / HTTP/1.1\nHost: a\n\n", "GET / HTTP/1.1X\nHost: aX\nX\n",
             "GET / HTTP/1.1\r\n\r\n",
@@ -109,7 +109,7 @@ struct ParserTests {
     func refuses(_ text: String) { #expect(parse(text) == .refused(.badRequest)) }
 
     @Test(
-        "what is understood and not answered here has a status of its own",
+        "a well-formed but unsupported request gets a specific status",
         arguments: [
             ("POST / HTTP/1.1", "", .methodNotAllowed), ("PATCH / HTTP/1.1", "", .methodNotAllowed),
             ("get / HTTP/1.1", "", .notImplemented), ("PURGE / HTTP/1.1", "", .notImplemented),
@@ -125,7 +125,7 @@ struct ParserTests {
         #expect(parse("\(line)\r\nHost: a\r\n\(fields)\r\n") == .refused(status))
     }
 
-    @Test("a method that changes something is refused with 405, whatever it sends along")
+    @Test("a method that changes something is rejected with 405, whatever its body is")
     func refusesMethod() {
         for body in ["", "Content-Length: 3\r\n", "Transfer-Encoding: chunked\r\n"] {
             #expect(
@@ -135,7 +135,7 @@ struct ParserTests {
         #expect(parse("POST / HTTP/1.1\r\n\r\n") == .refused(.badRequest), "RFC 9112, §3.2")
     }
 
-    @Test("a cookie of 4,096 bytes and a request line of 8,000 bytes are no error")
+    @Test("a cookie of 4,096 bytes and a request line of 8,000 bytes are accepted")
     func long() {
         let cookie = "Cookie: " + String(repeating: "c", count: 4_096)
         #expect(
@@ -145,7 +145,7 @@ struct ParserTests {
             parse("GET \(path) HTTP/1.1\r\nHost: a\r\n\r\n") == .request(asked(path)))
     }
 
-    @Test("a line may be as long as the head; beyond that it is 414 for the first line, else 431")
+    @Test("an oversized head gets 414 if the request line exceeds the limit, and 431 otherwise")
     func refusesTooMuch() {
         var limits = Limits()
         (limits.headBytes, limits.fields) = (100, 4)
@@ -177,7 +177,7 @@ struct ParserTests {
         #expect(parser.next() == .incomplete)
     }
 
-    @Test("requests that come at once are read one after the other, and nothing after a refusal")
+    @Test("pipelined requests are parsed in order, and parsing stops at a rejected one")
     func pipelined() {
         var parser = RequestParser()
         let get = "GET /a HTTP/1.1\r\nHost: a\r\n\r\n"
@@ -189,9 +189,7 @@ struct ParserTests {
         #expect(parser.next() == .refused(.badRequest))
     }
 
-    @Test(
-        "10,000 requests that were tampered with are understood, refused or waited for, however cut"
-    )
+    @Test("10,000 mutated requests each have the same outcome, however they are split")
     func tampered() {
         var chance = SplitMix64(seed: 14)
         let good = Array(
@@ -254,7 +252,7 @@ struct ContentTests {
         return limits
     }()
 
-    /// The requests with content that are understood, and what is read of them.
+    /// Valid requests, and the result of parsing each.
     private static let samples: [(text: String, request: Request)] = [
         (
             "PUT /a HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nhello",
@@ -268,7 +266,7 @@ struct ContentTests {
         ("DELETE /a HTTP/1.1\r\nHost: a\r\n\r\n", asked("/a", .delete)),
     ]
 
-    @Test("the content is read however it is cut, and what follows is the next request")
+    @Test("the content is read however it is split, and the next request follows it")
     func pieces() {
         for (text, request) in Self.samples {
             let bytes = Array((text + "GET / HTTP/1.1\r\nHost: a\r\n\r\n").utf8)
@@ -287,7 +285,7 @@ struct ContentTests {
     }
 
     @Test(
-        "what is too long, or could be understood in two ways, is refused",
+        "content that is too long or ambiguously framed is rejected",
         arguments: [
             ("Content-Length: 13\r\n\r\n", Status.contentTooLarge),
             ("Content-Length: 99999999999999999999\r\n\r\n", .contentTooLarge),
@@ -304,7 +302,7 @@ struct ContentTests {
         #expect(parse(text, Self.limits) == .refused(status))
     }
 
-    @Test("a client that asks whether to send its content is told to go on, once")
+    @Test("Expect: 100-continue is answered once with 100 Continue")
     func consent() {
         var server = HTTPServer(Self.limits)
         server.open(1, at: .zero)

@@ -1,9 +1,9 @@
 import HTTP
 import Testing
 
-@Suite("Where there is no room")
+@Suite("Connection limits and eviction")
 struct RoomTests {
-    @Test("who holds a thousand connections without a request keeps nobody out")
+    @Test("a thousand idle connections do not lock out a new client")
     func manyIdle() {
         var server = HTTPServer()
         for number in 0..<1_000 { server.open(number, at: .milliseconds(number)) }
@@ -17,7 +17,7 @@ struct RoomTests {
     }
 
     @Test(
-        "who holds every connection keeps nobody out, whatever he does with them",
+        "a client that fills the server does not lock out others, whatever its connections do",
         arguments: Wish.allCases)
     func full(wish: Wish) {
         var server = HTTPServer.limited(to: 8)
@@ -30,7 +30,7 @@ struct RoomTests {
         #expect(open == [1] + Array(15...21), "of his own the oldest have gone")
     }
 
-    @Test("on one machine too: the newest connection has its place, and streams go last")
+    @Test("among one client's connections, the newest is kept and streams are evicted last")
     func fullOfOne() {
         var server = HTTPServer.limited(to: 6)
         server.open(1...4, from: 6, .events)
@@ -39,7 +39,7 @@ struct RoomTests {
         #expect(server.numbers.filter { server.isClosed($0) } == [5, 6])
     }
 
-    @Test("of the network that has most, the address that has most gives way")
+    @Test("eviction picks the busiest address of the busiest network")
     func networks() {
         var server = HTTPServer.limited(to: 6)
         func open(_ numbers: ClosedRange<Int>, _ client: Client) {
@@ -55,7 +55,7 @@ struct RoomTests {
         #expect(server.openNumbers == [1, 5, 6, 7, 8, 9])
     }
 
-    @Test("what is over gives way first")
+    @Test("finished connections are evicted first")
     func ending() {
         var server = HTTPServer.limited(to: 3)
         server.open(1...2, from: 7, .silence)
@@ -66,7 +66,7 @@ struct RoomTests {
         #expect(server.openNumbers == [1, 10, 11])
     }
 
-    @Test("who holds all streams gives way to others, and a viewer keeps his")
+    @Test("the client with the most streams is evicted, and a viewer with one stream keeps it")
     func manyStreams() {
         var server = HTTPServer.limited(to: 100, streams: 4)
         server.open(1...1, from: 7, .events)
@@ -76,7 +76,7 @@ struct RoomTests {
         #expect(server.openNumbers == [1, 20, 21, 22])
     }
 
-    @Test("newcomers from many addresses have half of the streams in turn, and end no other")
+    @Test("newcomers from many addresses compete only for the newer half of the streams")
     func manyAddresses() {
         var server = HTTPServer.limited(to: 100, streams: 4)
         for number in 1...20 {
@@ -91,7 +91,7 @@ struct RoomTests {
             "whoever has watched for longest comes next")
     }
 
-    @Test("who wants anything else takes no stream's place, from however many addresses he comes")
+    @Test("ordinary connections evict no stream, however many addresses they come from")
     func manyElse() {
         var server = HTTPServer.limited(to: 8, streams: 4)
         server.open(1...4, from: 7, .events)
@@ -99,7 +99,7 @@ struct RoomTests {
         #expect(server.openNumbers == Array(1...4) + Array(17...20))
     }
 
-    @Test("who asks for the head of the events takes no stream's place")
+    @Test("a HEAD request for the events evicts no stream")
     func headOfStream() {
         var server = HTTPServer.limited(to: 100, streams: 2)
         server.open(1...2, from: 6, .events)
@@ -112,7 +112,7 @@ struct RoomTests {
         #expect(server.streams == 2)
     }
 
-    @Test("of the newer half of the streams the one goes that takes nothing, or else the oldest")
+    @Test("in the newer half of the streams, a stalled one is evicted first, or else the oldest")
     func manyViewers() {
         var server = HTTPServer.limited(to: 100, streams: 4)
         for number in 1...4 { server.open(number...number, from: UInt64(number), .events) }
@@ -127,8 +127,7 @@ struct RoomTests {
     }
 
     @Test(
-        "a request that would exceed what all connections may hold is refused, and the others go on"
-    )
+        "a request that would exceed the shared buffer limit is rejected, and the others continue")
     func receivedBytes() {
         var limits = Limits()
         (limits.contentBytes, limits.receivedBytes) = (1 << 20, 1 << 20)

@@ -3,7 +3,7 @@ import Testing
 
 @Suite("The server as a value")
 struct ServerTests {
-    @Test("a request is answered with type, length and the headers of a page that trusts nobody")
+    @Test("a response has a content type, a length and strict security headers")
     func answers() {
         var server = HTTPServer()
         server.date = "Thu, 01 Jan 1970 00:00:00 GMT"
@@ -32,7 +32,7 @@ struct ServerTests {
         #expect(!server.isClosed(1))
     }
 
-    @Test("a long body follows its head, and is in memory once for all who are sent it")
+    @Test("a long body follows its head, and all its recipients share one copy in memory")
     func longBody() {
         var server = HTTPServer()
         let page = Response(.ok, .html, String(repeating: "page\n", count: 50_000))
@@ -64,7 +64,7 @@ struct ServerTests {
         #expect(server.text(1) == server.text(2) + "body")
     }
 
-    @Test("OPTIONS gets the status of GET and the methods that there are, and no body")
+    @Test("OPTIONS gets the status of GET, the allowed methods, and no body")
     func options() {
         var server = HTTPServer()
         for number in [1, 2] {
@@ -84,7 +84,7 @@ struct ServerTests {
     }
 
     @Test(
-        "what is refused of a HEAD is refused without a body, and with a date (RFC 9110)",
+        "an error response to HEAD has a date and no body (RFC 9110)",
         arguments: [
             ("HEAD / HTTP/2.0\r\n\r\n", 505), ("HEAD / HTTP/1.1\r\n\r\n", 400),
             ("\r\nHEAD / HTTP/1.1\r\nHost\r\n\r\n", 400),
@@ -111,7 +111,7 @@ struct ServerTests {
         }
     }
 
-    @Test("requests of one connection are answered in turn, the next when the last was taken")
+    @Test("pipelined requests are answered in order, each after the previous response was read")
     func pipelining() {
         var server = HTTPServer()
         server.open(1, at: .zero)
@@ -128,7 +128,7 @@ struct ServerTests {
         #expect(server.isClosed(1))
     }
 
-    @Test("what was refused is read on for a while, so that the refusal arrives (RFC 9112, §9.6)")
+    @Test("after an error the server keeps reading, so that the response arrives (RFC 9112, §9.6)")
     func lingers() {
         var server = HTTPServer()
         for number in 1...3 {
@@ -153,7 +153,7 @@ struct ServerTests {
         #expect(server.output(of: 3).isEmpty)
     }
 
-    @Test("who asks on and on without waiting for an answer is given up after a head's worth")
+    @Test("a client is disconnected if it pipelines more bytes than the limit for a head")
     func impatience() {
         var server = HTTPServer()
         server.open(1, at: .zero)
@@ -164,7 +164,7 @@ struct ServerTests {
         #expect(server.isClosed(1))
     }
 
-    @Test("what is refused is answered and closed, 405 with the methods that there are")
+    @Test("a 405 lists the allowed methods, and ends the connection")
     func refuses() {
         var server = HTTPServer()
         server.open(1, at: .zero)
@@ -178,7 +178,7 @@ struct ServerTests {
         #expect(server.waiting.isEmpty && server.isEnding(1))
     }
 
-    @Test("events go to all that want them, and a comment every 10 s, whatever else is sent")
+    @Test("events go to all streams, and so does a comment every 10 s")
     func events() {
         var server = HTTPServer()
         for number in 1...3 {
@@ -204,7 +204,7 @@ struct ServerTests {
         #expect(server.deadline == .seconds(20))
     }
 
-    @Test("a client that sends nothing more still gets what it asked for")
+    @Test("a client that half-closes its connection still gets its response")
     func halfClosed() {
         var server = HTTPServer()
         for number in 1...2 { server.open(number, at: .zero) }

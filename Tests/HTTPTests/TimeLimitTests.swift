@@ -1,7 +1,7 @@
 import HTTP
 import Testing
 
-@Suite("Time is up")
+@Suite("Timeouts")
 struct TimeLimitTests {
     @Test("a request that is not complete in time is answered with 408, whatever trickles in")
     func slowRequest() {
@@ -19,7 +19,7 @@ struct TimeLimitTests {
     }
 
     @Test(
-        "a connection without a request is closed in time, without a word, the first or the next",
+        "an idle connection is closed silently after 30 s, even if it has served requests",
         arguments: [0, 1, 2])
     func idle(answered: Int) {
         var server = HTTPServer()
@@ -36,7 +36,7 @@ struct TimeLimitTests {
         #expect(server.output(of: 1).isEmpty)
     }
 
-    @Test("a client that does not take its response is given up")
+    @Test("a client that does not read its response is disconnected")
     func slowReader() {
         var server = HTTPServer()
         server.open(1, at: .zero)
@@ -49,7 +49,7 @@ struct TimeLimitTests {
         #expect(server.isClosed(1))
     }
 
-    @Test("a client that takes a byte of its response now and then is given up after a minute")
+    @Test("a client that reads its response too slowly is disconnected after a minute")
     func trickle() {
         var server = HTTPServer()
         server.open(1, at: .zero)
@@ -65,9 +65,7 @@ struct TimeLimitTests {
         #expect(server.isClosed(1))
     }
 
-    @Test(
-        "the next response has its own minute, and events have as long as they like"
-    )
+    @Test("each response gets its own minute, and event streams have no overall limit")
     func noTrickle() {
         var server = HTTPServer()
         for number in 1...2 {
@@ -86,7 +84,7 @@ struct TimeLimitTests {
         #expect(server.streams == 1)
     }
 
-    @Test("a client that does not take its events is given up, by time and by length")
+    @Test("a client that does not read its events is disconnected at a time or size limit")
     func slowStream() {
         var server = HTTPServer()
         for number in 1...2 {
