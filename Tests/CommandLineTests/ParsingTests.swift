@@ -2,7 +2,7 @@ import Testing
 
 @testable import CommandLine
 
-/// A program with two commands and one with none.
+/// A program with commands and one without.
 private enum Example {
     static let file = Flag("--file", .file, "the file")
     static let count = Flag("--count", .required("N"), "how many")
@@ -58,7 +58,7 @@ struct ParsingTests {
     }
 
     @Test(
-        "flags may stand anywhere on the line, their values after a space or an equals sign",
+        "flags may appear anywhere, with their values after a space or an equals sign",
         arguments: [
             "paint --colour red --file a", "--file=a paint --colour=red",
             "--colour red --file b paint --file a",
@@ -72,7 +72,7 @@ struct ParsingTests {
         #expect(arguments.operands == [])
     }
 
-    @Test("of a flag that is given more than once the last value counts, or all of them do")
+    @Test("a repeated flag gives its last value, or all its values on request")
     func repeated() throws {
         let arguments = try parse("paint --file b --count 2 --file=a --count 3")
         #expect(arguments.values(Example.file) == ["b", "a"])
@@ -82,7 +82,7 @@ struct ParsingTests {
     }
 
     @Test(
-        "an optional value is a number that follows, or stands after an equals sign",
+        "an optional value is a following number, or comes after an equals sign",
         arguments: [
             ("paint --here", ""), ("paint --here 0", "0"), ("paint --here=3", "3"),
             ("--here paint", ""), ("paint --here --quiet", ""),
@@ -98,7 +98,7 @@ struct ParsingTests {
         #expect(refusal(of: ["paint", "--count"]) == "--count needs a value, N")
     }
 
-    @Test("what stands after -- is left as it is")
+    @Test("arguments after -- are passed on unchanged")
     func rest() throws {
         let arguments = try parse("--count 2 -- run --file --help -- x", Example.daemon)
         #expect(arguments.rest == ["run", "--file", "--help", "--", "x"])
@@ -107,7 +107,7 @@ struct ParsingTests {
     }
 
     @Test(
-        "what cannot be followed is refused with the reason",
+        "an invalid command line is rejected with the reason",
         arguments: [
             ([], "a command is missing; the commands are paint, open, count"),
             (["pant"], "there is no command pant; did you mean paint?"),
@@ -145,7 +145,7 @@ struct ParsingTests {
     }
 
     @Test(
-        "a command that lacks its -- is shown with it",
+        "if the -- before a command is missing, the error shows where it belongs",
         arguments: [
             ("--count 1 ./svc.sh", "the command comes after --: daemon --count 1 -- ./svc.sh"),
             (
@@ -167,7 +167,7 @@ struct ParsingTests {
         #expect(refusal(of: line.split(separator: " ").map(String.init), Example.daemon) == reason)
     }
 
-    @Test("a program without commands takes no empty command after --")
+    @Test("a -- without a command after it is rejected")
     func withoutCommands() {
         #expect(refusal(of: ["--"], Example.daemon) == "there is no command after --")
         #expect(refusal(of: [], Example.daemon) == nil)
@@ -260,7 +260,7 @@ struct HelpTests {
         #expect(lines.dropFirst().allSatisfy { $0.hasPrefix("            [--flag") })
     }
 
-    @Test("a flag that a program passes to itself is taken, and shown nowhere")
+    @Test("a hidden flag is accepted, but not shown in help, manual page or completions")
     func hidden() throws {
         #expect(try Example.daemon.parse(["--worker"]) != .print(""))
         for flag in ["--help", "--man-page", "--completions=bash", "--completions=fish"] {
@@ -268,13 +268,13 @@ struct HelpTests {
         }
     }
 
-    @Test("every program says its version, and it is the same one")
+    @Test("every program prints the same version")
     func version() throws {
         #expect(try text(["--version"]) == "tool \(ProgramSyntax.version)\n")
         #expect(try text(["--version"], Example.daemon) == "daemon \(ProgramSyntax.version)\n")
     }
 
-    @Test("the lines of a paragraph are filled, those of a table are kept")
+    @Test("paragraphs are reflowed, and tables keep their lines")
     func table() throws {
         let help = try text(["open", "--help"])
         #expect(help.contains("\n\nOpens it.\n\n  front  first\n  back   last\n\n"))
@@ -299,7 +299,7 @@ struct HelpTests {
         }
     }
 
-    @Test("bash completes paths for a flag that takes a file, and takes no other word for a path")
+    @Test("bash completes paths only for a flag that takes a file")
     func paths() throws {
         let lines = try text(["--completions", "bash"]).split(separator: "\n")
         let paths = lines.filter { $0.contains("-o filenames") }

@@ -15,7 +15,7 @@ struct TypedValueTests {
     }
 
     @Test(
-        "a time has a unit, and a number alone keeps that of its flag",
+        "a time may have a unit, and a bare number uses its flag's unit",
         arguments: [
             ("5s", 5_000), ("500ms", 500), ("2m", 120_000), ("24h", 86_400_000), ("1.5s", 1_500),
             ("1m30s", 90_000), ("2min", 120_000), ("5sec", 5_000), ("1h0m1ms", 3_600_001),
@@ -29,7 +29,7 @@ struct TypedValueTests {
     }
 
     @Test(
-        "another text is no time, and the message names the unit of a number alone",
+        "an invalid time is rejected, and the message names the default unit",
         arguments: [
             "0", "0s", "-5", "25h", "5 s", "5S", "5M", "5x", "s", "5s3", "1,5s", "..s", "inf",
             "nan",
@@ -44,7 +44,7 @@ struct TypedValueTests {
     }
 
     @Test(
-        "a path that a shell was to change is known for it",
+        "mistakes in a path, such as an unexpanded ~ or variable, are detected",
         arguments: [
             ("~", "no shell replaced ~; write the whole path"),
             ("~/raft", "no shell replaced ~; write the whole path"),
@@ -65,12 +65,12 @@ struct TypedValueTests {
     func paths(_ path: String, _ mistake: String?) { #expect(path.pathMistake == mistake) }
 }
 
-@Suite("What may be printed")
+@Suite("Printable text")
 struct PrintableTextTests {
     private static let key = String(repeating: "0123456789abcdef", count: 4)
 
     @Test(
-        "what cannot be seen, breaks a line or drives a terminal is printed as an escape",
+        "invisible characters, line breaks and terminal controls are escaped",
         arguments: [
             ("good.json\r", #"good.json\r"#), ("a\nb\t", #"a\nb\t"#), ("\u{1B}[2J", #"\u001b[2J"#),
             ("a\u{A0}b\u{200B}", #"a\u00a0b\u200b"#), ("\u{FEFF}", #"\ufeff"#),
