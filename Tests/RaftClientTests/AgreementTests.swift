@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftClient
 
-@Suite("Who leads")
+@Suite("Agreement on a leader")
 struct AgreementTests {
     struct Case: CustomTestStringConvertible {
         let says: [Saying]
@@ -55,7 +55,7 @@ struct AgreementTests {
         #expect(try view(example.says).agreement == example.agreement)
     }
 
-    @Test("of two leaders that enough peers name, the one of the newer term counts")
+    @Test("if enough peers name each of two leaders, the one with the newer term wins")
     func newest() throws {
         let reports = try view([.leads(4), .leads(5)]).reports
         #expect(reports.leadership(namedBy: 1) == leadership(2, 5))

@@ -24,7 +24,7 @@ struct ClientTransportTests {
             self.transport = transport
         }
 
-        /// What the peer is asked, and by whom.
+        /// The next query that the peer receives, and its sender.
         func query() throws -> (content: RaftWire.Datagram, length: Int, from: SocketAddress) {
             _ = try Poll.wait(for: [peer.descriptor], until: MonotonicClock.now + 5_000_000)
             let datagram = try #require(try peer.receive(maximumBytes: Limits.datagramBytes))
@@ -61,10 +61,10 @@ struct ClientTransportTests {
         #expect(try stage.events() == [.reply(answer(of: 1), from: 0, sequence: 7)])
     }
 
-    @Test("a peer is asked at all its addresses, and one that cannot be reached says nothing")
+    @Test("a peer is asked at all its addresses, and an unusable address is ignored")
     func addresses() throws {
         var stage = try Stage()
-        // Nobody may send to all without saying so first.
+        // Sending to the broadcast address fails without `SO_BROADCAST`.
         let everybody = try #require(SocketAddress(host: "255.255.255.255", port: 1))
         stage.transport.peerAddresses.take([stage.peer.localAddress, everybody], of: 0)
         try stage.transport.send(request)
@@ -74,7 +74,7 @@ struct ClientTransportTests {
         #expect(try stage.events() == [.reply(answer(of: 1), from: 0, sequence: 7)])
     }
 
-    @Test("a query for a page is as long as it says", arguments: [512, 1_200])
+    @Test("a query for a page is padded to the requested size", arguments: [512, 1_200])
     func page(bytes: Int) throws {
         var stage = try Stage()
         try stage.transport.send(
@@ -85,7 +85,7 @@ struct ClientTransportTests {
         #expect(length == bytes)
     }
 
-    @Test("what does not come from the peer's address, or is no answer, is dropped")
+    @Test("a datagram is dropped unless it is a reply from the peer's address")
     func strangers() throws {
         var stage = try Stage()
         try stage.transport.send(request)
@@ -100,7 +100,7 @@ struct ClientTransportTests {
         #expect(try stage.events(within: 50) == [])
     }
 
-    @Test("another peer at the address is told from the one that is meant")
+    @Test("a reply from a different peer at the expected address is detected")
     func otherPeer() throws {
         var stage = try Stage()
         try stage.transport.send(request)
@@ -110,7 +110,7 @@ struct ClientTransportTests {
         #expect(try stage.events() == [.unreachable(.otherPeer(NodeID(2)), 0)])
     }
 
-    @Test("a port where nothing listens is known at once")
+    @Test("a closed port is detected at once")
     func refusal() throws {
         let json = #"{ "cluster": "demo", "peers": [{ "id": 1, "address": "127.0.0.1:1" }] }"#
         var transport = try ClientTransport(
@@ -121,7 +121,7 @@ struct ClientTransportTests {
         #expect(events == [.unreachable(.refused, 0)])
     }
 
-    @Test("the addresses of this machine hold the one that every machine has")
+    @Test("this machine's addresses include the loopback address")
     func ownAddresses() throws {
         #expect(try SocketAddress.ownAddresses().contains(.loopback(.ipv4, port: 0)))
     }

@@ -11,7 +11,7 @@ func cluster(of count: Int) throws -> ClusterConfiguration {
     return try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
 }
 
-/// What a peer says in a test, in short.
+/// Shorthand for a peer's answer in a test.
 enum Saying: Sendable {
     case follows(UInt64?, UInt64)
     case stands(UInt64)
@@ -39,7 +39,7 @@ func report(
         commitIndex: .zero, lastLog: .zero)
 }
 
-/// What the peers of a cluster say, in the order of their ids from 1 on.
+/// A view of a cluster whose peers give these answers, in the order of their ids from 1.
 func view(_ sayings: [Saying]) throws -> ClusterView {
     let cluster = try cluster(of: sayings.count)
     return ClusterView(

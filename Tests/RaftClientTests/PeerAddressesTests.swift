@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Where the peers are")
 struct PeerAddressesTests {
-    @Test("a name that nobody knows is looked up again when its peer was silent for five seconds")
+    @Test("an unresolved name is looked up again after its peer was silent for five seconds")
     func lateName() throws {
         SignalPipe.ignoreBrokenPipes()
         let json = #"{ "cluster": "demo", "peers": [{ "id": 1, "address": "late.invalid:7001" }] }"#
@@ -67,7 +67,7 @@ struct PeerAddressesTests {
         #expect(namesakes.addresses(of: 0) == [], "two peers could be meant")
     }
 
-    @Test("a peer that is said to be here is asked here too, unless its address is this machine's")
+    @Test("a peer marked as local is also asked at local addresses, unless it already has one")
     func behindRouter() throws {
         var addresses = try peers("203.0.113.1", "10.0.0.1")
         for index in 0...1 { addresses.noteHere(index) }
@@ -77,7 +77,7 @@ struct PeerAddressesTests {
         #expect(addresses.addresses(of: 1) == [here[1]])
     }
 
-    @Test("a name that no name server answers for is told as that, with the time that it had")
+    @Test("an unanswered look-up is reported with the time that it has taken")
     func silence() throws {
         let addresses = try peers("db2.invalid")
         let reason = try #require(addresses.silence(of: 0, at: instant(512)))

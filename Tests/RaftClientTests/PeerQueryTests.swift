@@ -23,7 +23,7 @@ struct PeerQueryTests {
         (0...end).flatMap { time in query.requests(at: instant(time)).map { _ in time } }
     }
 
-    @Test("all are asked at once, and who is silent again after 50, 100 and then every 200 ms")
+    @Test("all peers are asked at once, and silent ones again after 50, 100, then every 200 ms")
     func retries() {
         var query = query()
         #expect(query.requests(at: instant(0)).map(\.sequence) == [100, 101])
@@ -36,19 +36,19 @@ struct PeerQueryTests {
         #expect(query.deadline == nil)
     }
 
-    @Test("a peer that is silent is asked for smaller pages, for a path may lose what is long")
+    @Test("a silent peer is asked for smaller pages, because its path may drop long datagrams")
     func smallPages() {
         var query = query(of: 1, .metrics(after: 0))
         #expect(query.requests(at: instant(0)).map(\.bytes) == [1_200])
         #expect(query.requests(at: instant(50)).map(\.bytes) == [768])
         let page = MetricsPage(text: "a 1\n", next: 1)
         query.handle(.reply(.metrics(page), from: 0, sequence: 100), at: instant(60))
-        // The path is the same for the next one.
+        // The next page takes the same path.
         #expect(query.requests(at: instant(60)).map(\.bytes) == [768])
         #expect(query.requests(at: instant(110)).map(\.bytes) == [768])
     }
 
-    @Test("a silent peer counts as gone if another one was refused there, after 200 ms")
+    @Test("a silent peer counts as gone after 200 ms if another peer reports that it refuses")
     func refusalOfOthers() throws {
         var query = query()
         _ = query.requests(at: instant(0))
@@ -76,7 +76,7 @@ struct PeerQueryTests {
                 == [.init(reply: state(1), at: instant(2), asked: instant(0))])
     }
 
-    @Test("who refuses has answered, unless it is asked again and again")
+    @Test("a refusal ends a one-time query, but not a repeating one")
     func refusals() throws {
         var once = query(of: 1)
         _ = once.requests(at: instant(0))
@@ -98,7 +98,7 @@ struct PeerQueryTests {
             quick.view(of: try cluster(of: 1), at: instant(23)).reports.map(\.term) == [Term(2)])
     }
 
-    @Test("who waits for a change takes an answer that is too old for none")
+    @Test("a recent view ignores stale answers")
     func age() throws {
         var query = query(of: 1, .state, .calm)
         _ = query.requests(at: instant(0))
@@ -111,7 +111,7 @@ struct PeerQueryTests {
         #expect(count(at: 261) == 0)
     }
 
-    @Test("a page that says that there is more is followed by the query for the next one")
+    @Test("the next page is requested if a page says that there is more")
     func pages() {
         var query = query(of: 1, .metrics(after: 0))
         _ = query.requests(at: instant(0))
@@ -129,7 +129,7 @@ struct PeerQueryTests {
         #expect(query.isFinished)
     }
 
-    @Test("a quicker pace holds at once, for those who have answered")
+    @Test("a faster retry policy applies at once to peers that have answered")
     func hurry() {
         var query = query(of: 1, .state, .calm)
         _ = query.requests(at: instant(0))
@@ -139,7 +139,7 @@ struct PeerQueryTests {
         #expect(query.deadline == instant(15))
     }
 
-    @Test("a leader that is gone is looked for quickly for two seconds, and each time anew")
+    @Test("each loss of the leader starts two seconds of fast polling")
     func search() {
         var query = query(of: 1, .state, .calm)
         func pace(_ isLost: Bool, at time: UInt64) -> RetryPolicy {
@@ -153,19 +153,19 @@ struct PeerQueryTests {
         #expect(pace(true, at: 5_000) == .quick)
     }
 
-    @Test("a lease that ran out while its answer was on the way is none")
+    @Test("a lease counts from the first request, not from the arrival of the answer")
     func lease() {
         var leader = report(NodeID(1), .leader, 1, leader: NodeID(1))
         leader.lease = .milliseconds(200)
         var query = query(of: 1)
-        // Which of the two requests is answered, nobody knows.
+        // The reply could belong to either request.
         for time in [0, 50] as [UInt64] { _ = query.requests(at: instant(time)) }
         query.handle(.reply(.state(leader), from: 0, sequence: 100), at: instant(150))
         #expect(query.targets[0].hasLease(at: instant(199)))
         #expect(!query.targets[0].hasLease(at: instant(200)))
     }
 
-    @Test("a view has the digest of the file by which the peers were asked, as a peer has it")
+    @Test("a view has the digest of the client's file, computed as a peer computes it")
     func digest() throws {
         let json = #"""
             { "cluster": "demo", "preempt": true, "peers": [

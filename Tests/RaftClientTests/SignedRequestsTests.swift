@@ -30,7 +30,7 @@ struct SignedRequestsTests {
     }
     private struct Unsigned: Error {}
 
-    @Test("without keys, requests are sent as they are and all replies are taken")
+    @Test("without keys, requests are sent unchanged and all replies are accepted")
     func withoutKeys() throws {
         var requests = SignedRequests(try cluster(of: 3), nil)
         let bytes = try request(.state)
@@ -38,7 +38,7 @@ struct SignedRequestsTests {
         #expect(requests.receive(bytes, from: 0) == .taken)
     }
 
-    @Test("with keys, a request leaves room for the signature of its reply, which alone is taken")
+    @Test("with keys, a request is padded for a signed reply, and only that reply is accepted")
     mutating func replies() throws {
         var requests = SignedRequests(try cluster(of: 3), ring)
         var peer = peer()
@@ -54,7 +54,7 @@ struct SignedRequestsTests {
         #expect(requests.sign(try request(.history(after: 0)), to: 0).count == 1_200)
     }
 
-    @Test("a request that is repeated is signed anew, and the reply to each copy is taken")
+    @Test("a retried request is signed again, and the reply to an earlier copy is still accepted")
     mutating func repetition() throws {
         var requests = SignedRequests(try cluster(of: 3), ring)
         var peer = peer()
@@ -86,7 +86,7 @@ struct SignedRequestsTests {
         #expect(repeated == .fresh(try asker(repeated)))
     }
 
-    @Test("an unsigned reply does not end the asking, but is said if nothing better comes")
+    @Test("an unsigned reply does not end the query, but is reported if no signed one arrives")
     func unsigned() {
         var query = PeerQuery(of: 1, .state, .once, sequence: 7, at: .zero)
         _ = query.requests(at: .zero)

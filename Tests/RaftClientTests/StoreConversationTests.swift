@@ -18,7 +18,7 @@ struct StoreConversationTests {
         .reply(.store(report), from: request.peerIndex, sequence: request.sequence)
     }
 
-    @Test("all peers are asked, those that do not lead again, and the one that leads answers")
+    @Test("all peers are asked, and non-leaders are retried until the leader answers")
     mutating func search() {
         var conversation = conversation(10, to: [0, 1, 2])
         let first = conversation.requests(at: instant(0))
@@ -33,7 +33,7 @@ struct StoreConversationTests {
         #expect(conversation.leader == 1)
     }
 
-    @Test("a third of the datagrams is lost and a third comes twice, and 32 at most are under way")
+    @Test("a long exchange survives loss and duplication, with at most 32 datagrams in flight")
     mutating func loss() {
         var conversation = conversation(100_000, to: [0])
         let answer = (0..<100_000).map { UInt8(truncatingIfNeeded: $0 / 3) }
@@ -62,7 +62,7 @@ struct StoreConversationTests {
         #expect(conversation.end.map { $0 == .answer(answer) } == true)
     }
 
-    @Test("nothing was done for certain only if the peer says so and no copy was sent before")
+    @Test("a request certainly had no effect only if the peer says so and it was sent just once")
     mutating func declined() {
         for (report, attempts, isCertain) in [
             (StoreReply.notLeader(nil), 1, true), (.busy, 1, true), (.notLeader(nil), 2, false),
@@ -80,7 +80,7 @@ struct StoreConversationTests {
         }
     }
 
-    @Test("if no peer may or can answer, there is no point in waiting")
+    @Test("the conversation ends as soon as all peers have refused")
     mutating func refused() {
         var conversation = conversation(10, to: [0, 1])
         let requests = conversation.requests(at: instant(0))

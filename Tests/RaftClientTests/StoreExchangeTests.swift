@@ -24,7 +24,7 @@ struct StoreExchangeTests {
             sequence: request.sequence)
     }
 
-    /// The request for the change that a datagram has.
+    /// The change that a request carries.
     private func change(in request: PeerQuery.Request) -> StoreRequest? {
         guard case .store(let inquiry) = request.query, case .question(let piece) = inquiry.part,
             case .change(let change)? = StoreQuestion(piece.data)
@@ -32,7 +32,7 @@ struct StoreExchangeTests {
         return change
     }
 
-    @Test("the leader is found first, and the change names the position that it tells")
+    @Test("the leader is found first, and the change carries the log position that it reported")
     mutating func position() throws {
         var exchange = try change()
         let search = exchange.requests(at: instant(0))
@@ -47,9 +47,7 @@ struct StoreExchangeTests {
         #expect(exchange.leader == 1)
     }
 
-    @Test(
-        "a change whose leader dies is asked of the next one as the same request, and may be undecided"
-    )
+    @Test("if the leader dies, the same request goes to the next one, and may stay undecided")
     mutating func secondLeader() throws {
         var exchange = try change()
         let search = exchange.requests(at: instant(0))
