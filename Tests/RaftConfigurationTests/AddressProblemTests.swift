@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Addresses that cannot work together")
 struct AddressProblemTests {
-    /// What is said about peers at these addresses, each of which leads to what the table has.
+    /// The problems of peers at these addresses, with host names resolved by `names`.
     private func problems(
         _ addresses: [String], _ names: [String: [String]] = [:]
     ) throws -> [String] {
@@ -33,7 +33,7 @@ struct AddressProblemTests {
         #expect(try problems(addresses) == [])
     }
 
-    @Test("a loopback address beside real ones, also behind a name")
+    @Test("a loopback address among remote ones is reported, even behind a name")
     func loopback() throws {
         let others = ["10.0.0.2:1", "10.0.0.3:1"]
         let expected = [
@@ -48,7 +48,7 @@ struct AddressProblemTests {
         #expect(try problems(["db1:1"] + others, ["db1": ["127.0.1.1", "10.0.0.1"]]) == [])
     }
 
-    @Test("an address that nobody can send to, or that lacks its interface")
+    @Test("an address is reported if it is not unicast or lacks its interface")
     func unusable() throws {
         let words = { (host: String) in
             "peer 1: \(host) is not an address that others can reach; write the machine's own "
@@ -69,7 +69,7 @@ struct AddressProblemTests {
             ])
     }
 
-    @Test("peers of two families, unless one of a name's addresses fits")
+    @Test("a mix of IPv4 and IPv6 is reported, unless a name resolves to both")
     func families() throws {
         #expect(
             try problems(["127.0.0.1:1", "127.0.0.1:2", "[::1]:3"]) == [
@@ -80,7 +80,7 @@ struct AddressProblemTests {
         #expect(try problems(["db1:1", "10.0.0.2:1", "10.0.0.3:1"], both) == [])
     }
 
-    @Test("one address that several peers have, by whatever names")
+    @Test("an address that several peers share is reported, even under different names")
     func shared() throws {
         let names = ["localhost": ["::1", "127.0.0.1"], "loop": ["127.0.0.1"]]
         #expect(

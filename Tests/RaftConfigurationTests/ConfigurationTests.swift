@@ -3,14 +3,13 @@ import Testing
 
 @testable import RaftConfiguration
 
-/// The configuration that this text is.
 func configuration(_ json: String) throws(ConfigurationError) -> ClusterConfiguration {
     try ClusterConfiguration(json: [UInt8](json.utf8), fileName: "cluster.json")
 }
 
-@Suite("Right configurations")
+@Suite("Valid configurations")
 struct ConfigurationTests {
-    @Test("a full configuration means what it says")
+    @Test("every value of a full configuration is read")
     func full() throws {
         let cluster = try configuration(
             """
@@ -42,7 +41,7 @@ struct ConfigurationTests {
         #expect(cluster.peer(NodeID(1)) == nil)
     }
 
-    @Test("what is left out has its default")
+    @Test("omitted keys have their defaults")
     func defaults() throws {
         let cluster = try configuration(
             #"{"cluster":"a","peers":[{"id":1,"address":"localhost:1"}]}"#)
@@ -54,7 +53,7 @@ struct ConfigurationTests {
                     electionTimeout: .milliseconds(300) ... .milliseconds(600), isProbing: true))
     }
 
-    @Test("null is as good as a missing key, where the key may be missing")
+    @Test("null for an optional key is the same as omitting it")
     func nulls() throws {
         let keys = [
             "heartbeatMilliseconds", "electionTimeoutMilliseconds", "probing", "preempt", "keyFile",
@@ -67,7 +66,7 @@ struct ConfigurationTests {
                 == configuration(#"{"cluster":"a","peers":[\#(peer)}]}"#))
     }
 
-    @Test("keys that begin with _ or $ are notes, at every level and as often as one likes")
+    @Test("keys that begin with _ or $ are notes, which may appear at any level and repeat")
     func notes() throws {
         let peer = #"{"id":1,"address":"localhost:1""#
         #expect(
@@ -76,7 +75,7 @@ struct ConfigurationTests {
                 == configuration(#"{"cluster":"a","peers":[\#(peer)}]}"#))
     }
 
-    @Test("what the file says is repeated in words")
+    @Test("the summary describes the timing and the priorities in words")
     func summary() throws {
         let plain = try configuration(
             #"{"cluster":"a","peers":[{"id":1,"address":"a:1"},{"id":2,"address":"b:1"}]}"#)
@@ -96,7 +95,7 @@ struct ConfigurationTests {
                 + "the highest that is healthy leads")
     }
 
-    @Test("a setting that has no effect without keys is named, and so is a key as a name")
+    @Test("it warns about `unsigned` without keys, and about a cluster name that looks like a key")
     func doubts() throws {
         let peers = #""peers":[{"id":1,"address":"a:1"}]"#
         let silent = try configuration(#"{"cluster":"a",\#(peers)}"#)

@@ -25,7 +25,7 @@ struct FileTests {
         }
     }
 
-    @Test("a file that is missing, and one that is a directory")
+    @Test("a missing file and a directory are rejected with the reason")
     func obstacles() throws {
         try withDirectory {
             check(
@@ -53,7 +53,7 @@ struct FileTests {
     }
 
     @Test(
-        "what cannot be read as text is refused with the remedy",
+        "a file in an invalid encoding is rejected with advice",
         arguments: [
             [0xFF, 0xFE, 0, 0, 0x7B, 0, 0, 0], [0xFF, 0xFE, 0x7B], [0xFF, 0xFE, 0, 0xD8, 0x7B, 0],
         ] as [[UInt8]])
@@ -63,8 +63,7 @@ struct FileTests {
         }
     }
 
-    @Test(
-        "a file of more than 1 MiB is refused; if its beginning was enough, a peer starts with it")
+    @Test("a file over 1 MiB is rejected, or loaded with a warning if its first MiB is complete")
     func large() throws {
         try withDirectory {
             let words = "the file is larger than 1 MiB, and the rest of it is not read"
@@ -78,7 +77,7 @@ struct FileTests {
     }
 
     @Test(
-        "a missing file whose name was not meant so is refused with the reason",
+        "the error for a missing file points out a likely mistake in its name",
         arguments: [
             ("~/raft.json", "~/raft.json: no such file; no shell replaced ~; write the whole path"),
             (

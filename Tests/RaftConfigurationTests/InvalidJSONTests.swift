@@ -3,10 +3,10 @@ import Testing
 
 private let noComments = #"JSON has no comments; write "_comment": "..." instead"#
 
-@Suite("A file that is no JSON is refused with the place")
+@Suite("Invalid JSON is rejected with its position")
 struct InvalidJSONTests {
     @Test(
-        "the line and the column where it goes wrong",
+        "the error has the line and the column",
         arguments: [
             Wrong(
                 file: "{\n  \"cluster\": \"demo\"\n  \"peers\": []\n}",
@@ -43,7 +43,7 @@ struct InvalidJSONTests {
     }
 
     @Test(
-        "a mistake that people make is called by its name",
+        "common mistakes have their own messages",
         arguments: [
             Wrong(file: "", "the file is empty"), Wrong(file: " \r\n ", "the file is empty"),
             Wrong(
@@ -80,7 +80,7 @@ struct InvalidJSONTests {
     func habits(_ wrong: Wrong) { place(wrong) }
 
     @Test(
-        "no digit of a key is repeated, wherever it stands",
+        "an error never shows a secret key, wherever it is in the file",
         arguments: [
             Wrong(file: "KEY", "expected the configuration of a cluster, found a file with keys"),
             Wrong(
@@ -102,7 +102,7 @@ struct InvalidJSONTests {
         place(Wrong(file: json, message))
     }
 
-    @Test("a character that is not UTF-8 has a place, and the remedy is named")
+    @Test("invalid UTF-8 is reported with its position and advice")
     func notUTF8() {
         let latin1 = Array("{\n\"_note\": \"f".utf8) + [0xFC] + Array("r uns\"}".utf8)
         for (json, place) in [(latin1, "line 2, column 12"), ([0x7B, 0xFC], "line 1, column 2")] {
@@ -116,7 +116,7 @@ struct InvalidJSONTests {
     }
 
     @Test(
-        "JSON that is no object",
+        "JSON that is not an object is rejected",
         arguments: ["[]", "7", "-1.5E-3", "true", "null", #""\ud83d\ude00""#])
     func noObject(_ json: String) {
         let error = #expect(throws: ConfigurationError.self) { try configuration(json) }

@@ -12,7 +12,7 @@ struct KeysTests {
         return try ClusterConfiguration(json: Array(json.utf8), fileName: path)
     }
 
-    @Test("without a key file nothing is signed, and unsigned datagrams are refused with one")
+    @Test("by default there is no key file, and `unsigned` is set to refused")
     func defaults() throws {
         let configuration = try configuration("")
         #expect(configuration.keyFile == nil)
@@ -20,7 +20,7 @@ struct KeysTests {
     }
 
     @Test(
-        "a key file is found from the directory of the configuration",
+        "the path of a key file is relative to the directory of the configuration",
         arguments: [
             ("cluster.json", "cluster.key", "cluster.key"),
             ("/etc/raft/cluster.json", "cluster.key", "/etc/raft/cluster.key"),
@@ -38,7 +38,7 @@ struct KeysTests {
     }
 
     @Test(
-        "another value is refused with its key",
+        "an invalid value is rejected with the name of its key",
         arguments: [
             (#""keyFile":"","#, #"keyFile: expected the path of a file with keys, found """#),
             (
@@ -53,7 +53,7 @@ struct KeysTests {
         #expect(error?.description == "cluster.json: " + message)
     }
 
-    @Test("a key file is read, and what is wrong with it is told with its name and line")
+    @Test("a key file is read, and its errors have the file name and the line")
     func file() throws {
         let directory = FileManager.default.temporaryDirectory
             .appending(path: "raft-keys-\(UUID().uuidString)")

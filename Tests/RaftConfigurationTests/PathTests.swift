@@ -5,7 +5,7 @@ import Testing
 @Suite("Where the configuration is looked for")
 struct PathTests {
     @Test(
-        "the file that was given, else RAFT_CONFIG, else cluster.json here, else the machine's",
+        "the order is the given file, RAFT_CONFIG, ./cluster.json, /etc/raft/cluster.json",
         arguments: [
             ("a.json", "b.json", ["cluster.json"], "a.json"),
             (nil, "b.json", ["cluster.json"], "b.json"),

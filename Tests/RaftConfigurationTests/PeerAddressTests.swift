@@ -30,7 +30,7 @@ struct PeerAddressTests {
     }
 
     @Test(
-        "what is no IPv6 address",
+        "an invalid IPv6 address is rejected",
         arguments: [
             "", ":", ":::", "1", "1:2:3:4:5:6:7", "1:2:3:4:5:6:7:8:9", "1:2:3:4:5:6:7::8",
             "1::2::3",
@@ -45,7 +45,7 @@ struct PeerAddressTests {
     }
 
     @Test(
-        "a URL is refused by its scheme",
+        "a URL is rejected, and the error names its scheme",
         arguments: [("http://127.0.0.1:7001", "http://"), ("udp://db1:7001/", "udp://")])
     func url(_ text: String, _ scheme: String) {
         let refusal = #expect(throws: PeerAddress.Refusal.self) { try PeerAddress(text) }
@@ -77,7 +77,7 @@ struct PeerAddressTests {
     }
 
     @Test(
-        "other addresses differ",
+        "different addresses are not equal",
         arguments: [
             ("localhost:7001", "localhost:7002"), ("localhost:7001", "127.0.0.1:7001"),
             ("[::1]:7001", "[::2]:7001"), ("[1::]:7001", "[::1]:7001"),
@@ -87,7 +87,7 @@ struct PeerAddressTests {
         #expect(try PeerAddress(one) != PeerAddress(other))
     }
 
-    @Test("port 0, any free one, is for listening only")
+    @Test("port 0 (any free port) is allowed for listening")
     func anyPort() throws {
         #expect(try PeerAddress(listeningOn: "0.0.0.0:0").port == 0)
         #expect(try PeerAddress(listeningOn: "[::]:7001").port == 7_001)

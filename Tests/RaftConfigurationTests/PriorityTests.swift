@@ -14,7 +14,7 @@ struct PriorityTests {
         return try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
     }
 
-    @Test("a peer has priority 1, and a leader gives way to nobody, unless it is said otherwise")
+    @Test("by default, a peer has priority 1 and preemption is off")
     func defaults() throws {
         let configuration = try configuration("")
         #expect(configuration.peers.map(\.priority) == [1, 1])
@@ -31,7 +31,7 @@ struct PriorityTests {
     }
 
     @Test(
-        "another value is refused with its key",
+        "an invalid value is rejected with the name of its key",
         arguments: [
             (
                 #","priority":101"#, "",

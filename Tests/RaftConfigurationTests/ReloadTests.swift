@@ -14,7 +14,7 @@ struct ReloadTests {
     }
 
     @Test(
-        "each key but the log level needs a restart",
+        "changing any key except the log level needs a restart",
         arguments: [
             ("cluster", #""other""#), ("heartbeatMilliseconds", "110"),
             ("electionTimeoutMilliseconds", "[300,700]"), ("probing", "false"),
@@ -28,14 +28,14 @@ struct ReloadTests {
         #expect(new.keysToRestartFor(in: new) == [])
     }
 
-    @Test("the log level does not, nor does another order of the peers")
+    @Test("changing the log level or the order of the peers needs no restart")
     func noRestart() throws {
         let other = #"[{"id":2,"address":"b:1"},{"id":1,"address":"a:1"}]"#
         let new = try configuration(["logLevel": #""debug""#, "peers": other])
         #expect(try configuration([:]).keysToRestartFor(in: new) == [])
     }
 
-    @Test("the log level is one of four, or not said", arguments: LogLevel.allCases)
+    @Test("the log level is optional, and must be one of four values", arguments: LogLevel.allCases)
     func levels(_ level: LogLevel) throws {
         #expect(try configuration(["logLevel": "\"\(level.rawValue)\""]).logLevel == level)
         #expect(try configuration([:]).logLevel == nil)

@@ -1,7 +1,7 @@
 import RaftConfiguration
 import Testing
 
-/// A wrong configuration, and what is said about it after the file's name.
+/// An invalid configuration, and its error message without the file name.
 struct Wrong: Sendable, CustomTestStringConvertible {
     let json: String
     let message: String
@@ -12,7 +12,7 @@ struct Wrong: Sendable, CustomTestStringConvertible {
         self.message = message
     }
 
-    /// A file that is right but for this key; a value of none leaves the key out.
+    /// A file that is valid except for this key; `nil` omits the key.
     init(_ key: String, _ value: String?, _ message: String) {
         var fields = [
             ("cluster", #""demo""#), ("peers", #"[{"id":1,"address":"127.0.0.1:7001"}]"#),
@@ -23,12 +23,12 @@ struct Wrong: Sendable, CustomTestStringConvertible {
         self.init(file: "{\(members.joined(separator: ","))}", message)
     }
 
-    /// A file that is right but for the second peer's fields.
+    /// A file that is valid except for the second peer's fields.
     init(peer fields: String, _ message: String) {
         self.init("peers", #"[{"id":1,"address":"127.0.0.1:7001"},{\#(fields)}]"#, message)
     }
 
-    /// A file that is right but for an address.
+    /// A file that is valid except for an address.
     init(address: String, _ expected: String) {
         self.init(
             peer: #""id":2,"address":"\#(address)""#,
@@ -38,7 +38,7 @@ struct Wrong: Sendable, CustomTestStringConvertible {
     var testDescription: String { message }
 }
 
-// What the configuration should have had.
+// The "expected …" parts of the error messages.
 let clusterName = "1 to 64 letters, digits, dots, underscores or hyphens"
 private let goodHost =
     "\"host:port\" with an IPv4 address, an IPv6 address in brackets or a DNS name before the port"
@@ -49,10 +49,10 @@ let allKeys =
     "one of the keys cluster, heartbeatMilliseconds, electionTimeoutMilliseconds, probing, preempt, keyFile,"
     + " unsigned, logLevel, peers"
 
-@Suite("Wrong configurations are refused in one line that names the key")
+@Suite("Invalid configurations are rejected in one line that names the key")
 struct WrongConfigurationTests {
     @Test(
-        "the cluster's name",
+        "an invalid cluster name is rejected",
         arguments: [
             Wrong("cluster", nil, "cluster: expected \(clusterName), found nothing"),
             Wrong("cluster", "7", "cluster: expected \(clusterName), found 7"),
@@ -80,7 +80,7 @@ struct WrongConfigurationTests {
     func cluster(_ wrong: Wrong) { check(wrong) }
 
     @Test(
-        "a port with a key of its own is shown where it belongs",
+        "the error for a separate port key shows where the port belongs",
         arguments: [
             Wrong(
                 peer: #""id":2,"address":"127.0.0.1","port":7002"#,
@@ -97,7 +97,7 @@ struct WrongConfigurationTests {
     func separatePort(_ wrong: Wrong) { check(wrong) }
 
     @Test(
-        "the timing",
+        "invalid timing is rejected",
         arguments: [
             Wrong(
                 "heartbeatMilliseconds", "99",
@@ -152,7 +152,7 @@ struct WrongConfigurationTests {
     func timing(_ wrong: Wrong) { check(wrong) }
 
     @Test(
-        "the peers",
+        "an invalid list of peers is rejected",
         arguments: [
             Wrong("peers", nil, "peers: expected a list of 1 to 101 peers, found nothing"),
             Wrong("peers", "{}", "peers: expected a list of 1 to 101 peers, found {}"),
@@ -184,7 +184,7 @@ struct WrongConfigurationTests {
     func peers(_ wrong: Wrong) { check(wrong) }
 
     @Test(
-        "the addresses",
+        "invalid addresses are rejected",
         arguments: [
             Wrong(peer: #""id":2"#, #"peers[1].address: expected "host:port", found nothing"#),
             Wrong(
@@ -225,7 +225,7 @@ struct WrongConfigurationTests {
     func addresses(_ wrong: Wrong) { check(wrong) }
 
     @Test(
-        "unknown keys, and keys that stand there twice",
+        "unknown and duplicate keys are rejected",
         arguments: [
             Wrong("colour", "7", "colour: expected \(allKeys), found an unknown key; \(note)"),
             Wrong(
