@@ -17,7 +17,7 @@ struct PageTests {
         #expect(occurrences(of: "page.css", in: html) == 0)
     }
 
-    @Test("what it plays stands in it, and cannot end its own element")
+    @Test("its data is embedded, and cannot close the script element")
     func hasData() {
         #expect(
             html.contains(#"id="data">{"recordings":[],"title":"\u003c/script>\u003cb>"}</script>"#)
@@ -25,7 +25,7 @@ struct PageTests {
         #expect(Page.live.html.contains(#"id="data">{"live":"events"}</script>"#))
     }
 
-    @Test("its policy lets its own style and script pass, by their digests, and nothing else")
+    @Test("its security policy allows only its own style and script, by their digests")
     func hasPolicy() {
         let policy = Page(playing: "{}").policy
         #expect(html.contains("http-equiv=\"Content-Security-Policy\" content=\"\(policy)\">"))
@@ -37,7 +37,7 @@ struct PageTests {
         #expect(occurrences(of: "onclick=", in: html) + occurrences(of: "style=", in: html) == 0)
     }
 
-    @Test("every place that it refers to is a heading of the documentation")
+    @Test("each of its references is to a heading that exists in the documentation")
     func refersToHeadings() throws {
         let places = try text("Sources/CRaftPage/Source/words.js").split(separator: "\n")
             .drop { $0 != "const RULES = {" }.dropFirst().prefix { $0 != "};" }
@@ -54,7 +54,7 @@ struct PageTests {
     }
 }
 
-/// The pages that it refers to.
+/// The documentation that the page refers to.
 private let pages = [
     "Algorithm": "Sources/Raft/Raft.docc/Algorithm.md",
     "Safety": "Sources/Raft/Raft.docc/Safety.md",
@@ -63,7 +63,7 @@ private let pages = [
     "WireProtocol": "Sources/raftd/Manual.docc/WireProtocol.md",
 ]
 
-/// A text of the repository.
+/// Reads a file of the repository.
 private func text(_ path: String, file: String = #filePath) throws -> String {
     let parts = file.split(separator: "/").dropLast(3)
     let bytes = try WholeFile.read("/" + parts.joined(separator: "/") + "/" + path, atMost: 1 << 20)
