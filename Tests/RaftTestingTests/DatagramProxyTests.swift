@@ -31,19 +31,19 @@ struct DatagramProxyTests {
             return try codec.encode(.peer(from: NodeID(1), to: NodeID(2), sequence: 7, probe))
         }
 
-        /// The first peer sends something to where it believes the second one to be.
+        /// Sends a probe from the first peer to the address at which it expects the second.
         borrowing func send(term: UInt64) throws {
             let sent = one.send(try bytes(term: term), to: proxy.addresses(seenBy: 0)[1])
             #expect(sent == .sent)
             try serve()
         }
 
-        /// Lets the proxy read what waits for it.
+        /// Lets the proxy read its pending datagrams.
         borrowing func serve() throws {
             try proxy.serve(Poll.wait(for: proxy.descriptors, until: MonotonicClock.now + 100_000))
         }
 
-        /// What reaches the second peer within so many microseconds.
+        /// The next datagram that reaches the second peer within `span` microseconds.
         borrowing func arrival(within span: UInt64) throws -> POSIX.Datagram? {
             let end = MonotonicClock.now + span
             while MonotonicClock.now < end {
@@ -56,7 +56,7 @@ struct DatagramProxyTests {
         }
     }
 
-    @Test("a datagram comes from where its receiver expects the sender, and is noted")
+    @Test("a datagram is recorded, and arrives from the address that its receiver expects")
     func forwards() throws {
         let stage = try Stage()
         try stage.send(term: 3)
@@ -69,7 +69,7 @@ struct DatagramProxyTests {
         #expect(stage.proxy.takeCaptured() == [])
     }
 
-    @Test("on a way that is cut nothing arrives, and what came by is noted as lost")
+    @Test("a datagram on a cut route does not arrive, and is recorded as lost")
     func cut() throws {
         let stage = try Stage()
         stage.proxy.isolate([NodeID(2)])
@@ -82,7 +82,7 @@ struct DatagramProxyTests {
         #expect(try stage.arrival(within: 5_000_000)?.bytes == stage.bytes(term: 4))
     }
 
-    @Test("a datagram that is delayed waits for its time")
+    @Test("a delayed datagram does not arrive early")
     func delay() throws {
         let stage = try Stage()
         let span = Duration.milliseconds(30)
@@ -94,7 +94,7 @@ struct DatagramProxyTests {
         #expect(MonotonicClock.now >= began + 30_000)
     }
 
-    @Test("what does not come from a peer is not passed on")
+    @Test("a datagram from a stranger is not forwarded")
     func strangers() throws {
         let stage = try Stage()
         let stranger = try UDPSocket(boundTo: stage.one.localAddress.withPort(0))

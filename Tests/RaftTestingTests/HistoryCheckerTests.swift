@@ -3,7 +3,7 @@ import Raft
 import RaftWire
 import Testing
 
-@Suite("What is noted of real processes")
+@Suite("Checking the history of real processes")
 struct HistoryCheckerTests {
     private let one = NodeID(1)
     private let two = NodeID(2)
@@ -32,7 +32,7 @@ struct HistoryCheckerTests {
             votedFor: vote, commitIndex: .zero, lastLog: .zero)
     }
 
-    @Test("two who lead a term, whether the one is heard or says so itself")
+    @Test("two leaders in a term are a violation, whether seen in heartbeats or in reports")
     func leaders() {
         var record = HistoryChecker()
         record.note(datagram(heartbeat(3, of: one), from: one, to: two, at: 1))
@@ -43,7 +43,7 @@ struct HistoryCheckerTests {
         #expect(record.lastTerm == Term(3))
     }
 
-    @Test("a second vote, but not a pre-vote or a refusal")
+    @Test("a second vote in a term is a violation, but a pre-vote or a refusal is not")
     func votes() {
         var record = HistoryChecker()
         for (isGranted, isPreVote) in [(false, false), (true, true), (true, false)] {
@@ -57,7 +57,7 @@ struct HistoryCheckerTests {
             record.violations == ["peer 1 votes twice in term 2: for peer 2 and for peer 1"])
     }
 
-    @Test("a vote that was forgotten, when the question came after it was seen")
+    @Test("a missing vote is a violation only if the peer was asked after the vote was seen")
     func forgottenVote() {
         var record = HistoryChecker()
         let granted = RequestVote.Reply(term: Term(2), isGranted: true)
@@ -69,7 +69,7 @@ struct HistoryCheckerTests {
         #expect(record.violations == ["peer 1 forgot its vote for 2 in term 2"])
     }
 
-    @Test("a term that goes down, unless the disk was taken away or it is only a question")
+    @Test("a term that goes down is a violation, except on a wiped peer or in a probe")
     func terms() {
         var record = HistoryChecker()
         let question = Message.probe(Probe(term: Term(1)))

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("What a peer has logged")
 struct LogLineTests {
-    @Test("a line has an event, fields of two kinds and a sentence")
+    @Test("a line has an event, text and number fields, and a message")
     func fields() throws {
         let text =
             #"{"time":"t","level":"warning","event":"peerSilent","cluster":"c","peer":1,"other":2,"#
@@ -21,6 +21,7 @@ struct LogLineTests {
         #expect(line.text("nothing") == nil)
     }
 
-    @Test("what a command writes is no line of the log", arguments: ["", "run 4", "{", "[]", "7"])
+    @Test(
+        "a command's output is not parsed as a log line", arguments: ["", "run 4", "{", "[]", "7"])
     func others(text: String) { #expect(LogLine(text.utf8) == nil) }
 }

@@ -1,12 +1,12 @@
 import RaftTesting
 import Testing
 
-@Suite("What measured spans are like")
+@Suite("Statistics of measured durations")
 struct StatisticsTests {
     private static let hundred = Sample((1...100).shuffled().map { .milliseconds($0) })
 
     @Test(
-        "a percentile is the shortest span that so many percent do not exceed",
+        "the nth percentile is the shortest duration that n percent do not exceed",
         arguments: [(1, 1), (50, 50), (90, 90), (99, 99), (100, 100)])
     func percentiles(percent: Int, milliseconds: Int) {
         #expect(Self.hundred.percentile(percent) == .milliseconds(milliseconds))
@@ -23,7 +23,7 @@ struct StatisticsTests {
         #expect(sample.greatest == .milliseconds(30))
     }
 
-    @Test("a histogram's rows are 1, 2 or 5 times a power of ten wide, and as few as allowed")
+    @Test("a histogram uses the narrowest rows that fit: 1, 2 or 5 times a power of ten")
     func rows() {
         let histogram = Histogram(Self.hundred, rows: 12)
         #expect(histogram.width == .milliseconds(10))
@@ -46,7 +46,7 @@ struct StatisticsTests {
         #expect(Histogram(Sample([.zero])).counts == [1])
     }
 
-    @Test("the longest bar has all the room, and a row with one span is seen")
+    @Test("the longest bar fills the width, and a row with one duration is still visible")
     func bars() {
         let spans = [Duration](repeating: .milliseconds(10), count: 999) + [.milliseconds(12)]
         let lines = Histogram(Sample(spans), rows: 3).lines(columns: 34)
