@@ -18,9 +18,9 @@ struct Calm {
     private var restarts = 0
     private let progress: Progress
 
-    /// Watches as long as wanted, or until the followers were restarted as often as wanted.
+    /// Watches for the requested time, or for the requested number of follower restarts.
     static func measure(_ options: Options) throws -> [CalmReport] {
-        // They end when this array goes.
+        // The generators are killed when this array is released.
         let generators = try (0..<options.busy).map { _ in try LoadGenerator() }
         var calm = try Calm(options)
         try calm.watch()
@@ -51,7 +51,7 @@ struct Calm {
         while Instant.now < start + span { try look(for: .seconds(1)) }
     }
 
-    /// Sees every change of leader: one that is over before the next look has cost a term.
+    /// Polls for changes of leader; one that falls between two polls still shows in the term.
     private mutating func look(for span: Duration) throws {
         let end = Instant.now + span
         while Instant.now < end {
@@ -76,7 +76,7 @@ struct Calm {
         }
     }
 
-    /// Crashes and clean stops in turn; the peer is back in its place when it names the leader.
+    /// Restarts a random follower, alternating between a crash and a clean stop.
     private mutating func restartFollower() throws {
         let followers = cluster.ids.filter { $0 != newest.leader }
         guard let id = followers.randomElement() else { throw Timeout("there is no follower") }
@@ -144,7 +144,7 @@ struct CalmReport: Report {
     }
 }
 
-/// A process that computes all the time.
+/// A process that keeps a core busy.
 final class LoadGenerator {
     private let process: ChildProcess
 
@@ -153,7 +153,7 @@ final class LoadGenerator {
             Launch(ownProgram, [Command.spin], diesWithParent: true))
     }
 
-    /// What it does.
+    /// The main loop of that process.
     static func spin() -> Never {
         var state: UInt64 = 1
         while true { state = state &* 6_364_136_223_846_793_005 &+ 1 }

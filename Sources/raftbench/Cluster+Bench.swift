@@ -15,10 +15,10 @@ extension Cluster {
         return cluster
     }
 
-    /// Waits until all peers have agreed on a leader for so long without a break.
+    /// Waits until all peers have agreed on a leader for `span` without a break.
     ///
-    /// A peer that was restarted does not vote before it is sure not to break a promise; when all
-    /// have been quiet for longer than that, the cluster is as good as one that always was.
+    /// A restarted peer does not vote until it is sure not to break a promise. After a longer calm
+    /// period, the cluster behaves as if no peer had restarted.
     @discardableResult
     func waitUntilCalm(for span: Duration = .seconds(1)) throws -> Leadership {
         var since: (leadership: Leadership, start: Instant)?
@@ -33,13 +33,14 @@ extension Cluster {
         return found
     }
 
-    /// Lets time pass without asking anybody.
+    /// Lets time pass without querying any peer.
     func rest(for span: Duration) throws {
         _ = try poll(for: span, asking: []) { _ in nil as Never? }
     }
 
-    /// Sends a signal to a peer, and if wanted to its guard in the same instant: before it, or the
-    /// guard would have its say.
+    /// Sends a signal to a peer, and optionally to its guard.
+    ///
+    /// The guard gets the signal first, because it would otherwise announce the peer's death.
     func send(_ signal: Signal, to id: NodeID, withGuard: Bool) {
         let guards = withGuard ? self[id].guards : []
         for guardian in guards { try? guardian.send(signal) }
@@ -59,14 +60,14 @@ extension PeerProcess {
     var guards: [ProcessID] { (processID?.children ?? []).filter { $0.name == "raftd-guard" } }
 }
 
-/// What is done to a leader.
+/// A fault to inject into a leader.
 enum Fault: Equatable {
-    /// Its process gets a signal, and in the same instant perhaps its guard.
+    /// The leader gets a signal, and optionally so does its guard.
     case signal(Signal, withGuard: Bool)
-    /// It hears nobody any more, and is heard by all.
+    /// The leader can still send, but receives nothing.
     case deafness
 
-    /// What happens, in a few words.
+    /// A short description for the report.
     var title: String {
         switch self {
         case .signal(let signal, let withGuard):
@@ -75,7 +76,7 @@ enum Fault: Equatable {
         }
     }
 
-    /// The name for programs: the signal's, or `DEAF`.
+    /// The name in JSON: the signal's, or `DEAF`.
     var name: String {
         switch self {
         case .signal(let signal, _): signal.shortName
@@ -83,12 +84,10 @@ enum Fault: Equatable {
         }
     }
 
-    /// Whether the guard is hit as well.
     var hitsGuard: Bool {
         if case .signal(_, let withGuard) = self { withGuard } else { false }
     }
 
-    /// Does it to a peer.
     func inject(into id: NodeID, of cluster: Cluster) {
         switch self {
         case .signal(let signal, let withGuard): cluster.send(signal, to: id, withGuard: withGuard)

@@ -1,7 +1,7 @@
 import CommandLine
 import POSIX
 
-/// What can be measured.
+/// The benchmarks.
 enum Command: String, CaseIterable {
     case failover
     case start
@@ -12,16 +12,16 @@ enum Command: String, CaseIterable {
     case log
     case hash
 
-    /// The arguments with which a guarded command is started that says when it started.
+    /// The argument that runs `raftbench` as a guarded command that reports its start time.
     static let stamp = "--stamp"
 
-    /// The same for one that reads first how far the last run came.
+    /// Like `stamp`, but the command first reads its cursor from the store.
     static let stampWithCursor = "--stamp-with-cursor"
 
-    /// The arguments with which a process is started that keeps a core busy.
+    /// The argument that runs `raftbench` as a process that keeps a core busy.
     static let spin = "--spin"
 
-    /// How many peers it makes sense with: the others can do without one of three.
+    /// The smallest useful cluster; a benchmark that takes a peer down needs three.
     var leastPeers: UInt64 {
         switch self {
         case .failover, .service, .store, .log: 3
@@ -38,7 +38,6 @@ enum Command: String, CaseIterable {
         }
     }
 
-    /// Its command line.
     var syntax: CommandSyntax {
         switch self {
         case .failover:
@@ -173,8 +172,7 @@ let syntax = ProgramSyntax(
     examples: ["raftbench failover --peers 5 --rounds 200 --signal KILL"])
 
 extension Signal {
-    /// Its name as `kill` knows it, without `SIG`; that of the system's number for one that is sent
-    /// to no peer here.
+    /// The name without `SIG`, or the number for a signal that no benchmark sends.
     var shortName: String {
         let names: [Signal: String] = [.kill: "KILL", .stop: "STOP", .terminate: "TERM"]
         return names[self] ?? "\(rawValue)"

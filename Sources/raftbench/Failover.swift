@@ -5,29 +5,31 @@ import RaftClient
 import RaftTesting
 import RaftWire
 
-/// Takes the leader away again and again, and measures how long it takes until another peer leads, or
-/// until the command runs there.
+/// Repeatedly takes the leader down, and measures the time until another peer leads or runs the
+/// command.
 struct Failover {
     private let cluster: Cluster
     private let fault: Fault
 
-    /// Whether it waits for the command.
+    /// Whether a round lasts until the command has started, instead of until the election.
     private let isOfCommand: Bool
 
     private(set) var rounds: [Round] = []
 
     /// One change of leader.
     struct Round {
-        /// From the signal on.
+        /// The time from the fault to the end of the round.
         let span: Duration
         /// How many terms it took.
         let terms: UInt64
-        /// Why the new leader was elected, as it says itself.
+        /// The cause of the election, as the new leader reports it.
         let cause: String
     }
 
-    /// So long before the signal nobody is asked: a client that learnt of a lease may rely on it, and
-    /// the next leader waits until it has run out.
+    /// The time without queries before the signal.
+    ///
+    /// A client that has learnt of a lease may rely on it, so the next leader would wait until that
+    /// lease expires.
     private static let quiet = Duration.milliseconds(450)
 
     /// Measures each variant, a round of each in turn.
@@ -82,9 +84,9 @@ struct Failover {
             span: start.at - signal, terms: start.term.number - old.term.number, cause: "started")
     }
 
-    /// Waits for the start of a command in such a term.
+    /// Waits for a start of the command that matches `isWanted`.
     ///
-    /// The command tells when it has started, so it does no harm that this looks rarely.
+    /// The command reports its own start time, so the polling interval does not affect the result.
     private func start(
         upTo limit: Duration, where isWanted: (CommandStart) -> Bool
     ) throws -> CommandStart? {
@@ -96,9 +98,9 @@ struct Failover {
 }
 
 extension Cluster {
-    /// Takes the leader away, and waits until a majority of the others agrees on another one.
+    /// Takes the leader down, and waits until a majority agrees on a new one.
     ///
-    /// It asks them no more often than needed to see a millisecond.
+    /// Polls just often enough for a resolution of one millisecond.
     func replace(
         _ old: Leadership, by fault: Fault
     ) throws -> (round: Failover.Round, start: Instant) {
@@ -133,7 +135,7 @@ struct FailoverReport: Report {
     private var sample: Sample { Sample(rounds.map(\.span)) }
     private var terms: UInt64 { rounds.map(\.terms).reduce(0, +) }
 
-    /// A term that nobody won, or that was lost again at once.
+    /// The number of terms that had no leader, or lost their leader at once.
     private var splitVotes: UInt64 { terms - UInt64(rounds.count) }
 
     /// How often each cause was given, the most frequent first.
@@ -169,19 +171,19 @@ struct FailoverReport: Report {
     }
 }
 
-/// What the guarded command says when it has started, on the standard error of its peer.
+/// The line that the guarded command writes to its peer's standard error when it starts.
 struct CommandStart {
     let at: Instant
     let term: Term
 
-    /// Where the store is; `nil` from a version that has none.
+    /// The path of the store's socket; `nil` if this version of `raftd` has no store.
     let socket: String?
 
     private static let mark = "raftbench-stamp"
 
-    /// What the command does: says that it has started, and waits for its end.
+    /// Runs as the guarded command: reports the start, and waits to be killed.
     ///
-    /// - Parameter hasCursor: Whether it reads first from the store how far it came.
+    /// - Parameter hasCursor: Whether to read the cursor from the store first.
     /// - Throws: ``Timeout``, if the store does not answer.
     static func tellAndWait(hasCursor: Bool) throws -> Never {
         let socket = Environment.inherited["RAFT_SOCKET"] ?? ""
@@ -194,7 +196,7 @@ struct CommandStart {
         while true { _ = try Poll.wait(for: [], until: nil) }
     }
 
-    /// The last one in the log of a peer.
+    /// The last start in the log of a peer.
     static func last(in log: String) -> CommandStart? {
         let line = log.utf8.suffix(8_192).split(separator: UInt8(ascii: "\n"))
             .last { $0.starts(with: mark.utf8) }

@@ -3,7 +3,7 @@ import Raft
 import RaftClient
 import RaftTesting
 
-/// A client that asks one thing after the other over HTTP, on a connection to a Unix socket.
+/// An HTTP client that sends one request at a time over a Unix socket.
 final class HTTPClient {
     private let connection: FileDescriptor
     private var received: [UInt8] = []
@@ -12,21 +12,20 @@ final class HTTPClient {
     /// How long an answer may take.
     private static let patience = Duration.seconds(10)
 
-    /// - Throws: `SystemError`, if nobody listens at this path.
+    /// - Throws: `SystemError`, if nothing listens at this path.
     init(at path: String) throws {
         connection = try FileDescriptor(connectedTo: path)
         try connection.letCallsWait()
     }
 
-    /// A request with this body.
     static func request(_ method: String, _ target: String, _ body: String = "") -> [UInt8] {
         let length = "Content-Length: \(body.utf8.count)"
         return Array("\(method) \(target) HTTP/1.1\r\nHost: raft\r\n\(length)\r\n\r\n\(body)".utf8)
     }
 
-    /// Asks, and returns the body of the answer.
+    /// Sends a request, and returns the body of the response.
     ///
-    /// - Throws: ``Timeout``, if there is none, or none that says "done".
+    /// - Throws: ``Timeout``, if there is no response, or its status is neither 2xx nor 404.
     func ask(_ request: [UInt8]) throws -> [UInt8] {
         try send(request)
         while true {
@@ -36,15 +35,15 @@ final class HTTPClient {
         }
     }
 
-    /// Has all these clients ask at the same time, each again as soon as it has its answer.
+    /// Runs the clients concurrently; each repeats its request as soon as it has a response.
     ///
     /// - Parameters:
-    ///   - clients: The clients that ask.
-    ///   - span: For how long.
-    ///   - requests: What each of them asks.
-    ///   - isLeft: Whether to return while they still wait for their last answers.
-    /// - Returns: how long each answer took.
-    /// - Throws: ``Timeout``, if an answer does not come, or does not say "done".
+    ///   - clients: The clients to run.
+    ///   - span: How long to run them.
+    ///   - requests: The request of each client.
+    ///   - isLeft: Whether to return without waiting for the last responses.
+    /// - Returns: how long each response took.
+    /// - Throws: ``Timeout``, if a response is missing, or its status is neither 2xx nor 404.
     static func ask(
         _ clients: [HTTPClient], for span: Duration, _ requests: [[UInt8]], isLeft: Bool = false
     ) throws -> [Duration] {
@@ -81,7 +80,7 @@ final class HTTPClient {
         }
     }
 
-    /// The answer, once all of it has come.
+    /// Reads from the connection; `nil` until the response is complete.
     private func take() throws -> (body: [UInt8], span: Duration)? {
         guard case .bytes(let bytes) = try connection.read(maximumBytes: 1 << 16) else {
             throw Self.closed
@@ -95,7 +94,7 @@ final class HTTPClient {
         let head = received[...end]
         guard received.count - head.count >= head.contentLength else { return nil }
         defer { received = [] }
-        // What is not there is an answer, too.
+        // A missing key (404) is a valid result too.
         let status = head.dropFirst("HTTP/1.1 ".utf8.count).prefix(3)
         guard status.first == UInt8(ascii: "2") || status.elementsEqual("404".utf8) else {
             throw Timeout("the answer is \(String(decoding: received, as: UTF8.self))")
@@ -107,7 +106,7 @@ final class HTTPClient {
 }
 
 extension ArraySlice<UInt8> {
-    /// The number behind `Content-Length`; 0 if there is none.
+    /// The value of `Content-Length`; 0 if there is none.
     fileprivate var contentLength: Int {
         let name = Array("Content-Length: ".utf8)
         let begin = indices.first { self[$0] == name[0] && self[$0...].starts(with: name) }

@@ -37,7 +37,7 @@ enum Hash {
     }
 }
 
-/// Two peers that know each other.
+/// Two peers with an established session.
 private struct SigningPair {
     /// A heartbeat of a small cluster.
     private static let datagram = Array(
@@ -60,7 +60,7 @@ private struct SigningPair {
         exchange(1)
     }
 
-    /// Signs this many datagrams, and has each of them verified; does what a challenge asks for.
+    /// Signs and verifies this many datagrams, and answers any challenge.
     mutating func exchange(_ count: Int) {
         for _ in 0..<count {
             guard let bytes = sender.sign(Self.datagram, to: 2, at: .zero) else { return }
@@ -88,7 +88,7 @@ struct HashReport: Report {
     /// Millions of bytes in a second: the same number as bytes in a microsecond.
     private func rate(_ span: Duration) -> UInt64 { UInt64(bytes) / max(1, span.wholeMicroseconds) }
 
-    /// For one datagram.
+    /// The time per datagram.
     private func nanoseconds(_ span: Duration) -> UInt64 {
         span.wholeMicroseconds * 1_000 / UInt64(datagrams)
     }

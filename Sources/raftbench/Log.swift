@@ -19,7 +19,7 @@ struct Log {
         HTTPClient.request("PUT", "/store/k\($0)", String(repeating: "x", count: 48))
     }
 
-    /// As many values of the greatest length as fit into the store.
+    /// The number of maximum-size values that fit into the store.
     private static let values = 62
 
     static func measure(_ options: Options) throws -> [LogReport] {
@@ -38,7 +38,7 @@ struct Log {
         cluster = try Cluster.started(options) { $0.arguments = ["--", ownProgram, Command.stamp] }
     }
 
-    /// How long the disk takes for a few bytes in a file that does not grow.
+    /// Measures writing and flushing a few bytes in a file that does not grow.
     private func flushes() throws -> Sample {
         let directory = try TemporaryDirectory(isInMemory: false)
         let file = try LocalFiles().openDirectory(directory.path).create("flushes")
@@ -72,14 +72,14 @@ struct Log {
         }
     }
 
-    /// What all peers together have used, in microseconds.
+    /// The total processor time of all peers, in microseconds.
     private func processorTime() throws -> Int {
         try cluster.peers.compactMap(\.processID).reduce(0) { sum, process in
             sum + Int(try ProcessStatistics(of: process).processorMicroseconds)
         }
     }
 
-    /// Kills the leader while everybody writes, and has another client write as soon as there is a new one.
+    /// Kills the leader under write load, and writes again as soon as there is a new leader.
     private func measureFailover(_ rounds: Int, _ report: inout LogReport) throws {
         guard let key = StoreKey("failover") else { return }
         for round in 1...rounds {
@@ -97,7 +97,7 @@ struct Log {
         }
     }
 
-    /// Takes a follower's disk away, and waits until the follower has everything again.
+    /// Wipes a follower's disk, and waits until the follower has caught up.
     private func measureReplacedDisk(_ report: inout LogReport) throws {
         let leader = try cluster.waitUntilCalm().leader
         let client = try connect(1)[0]
@@ -125,7 +125,7 @@ struct Log {
         _ = try client.ask(HTTPClient.request("PUT", "/store/s\(number)", value))
     }
 
-    /// How many heartbeats were late for those peers that have run all the time.
+    /// The total of late heartbeats that the peers report; a restart resets a peer's count.
     private func lateHeartbeats() throws -> Int {
         var client = try ClusterClient(cluster.configuration)
         let name = "raft_heartbeats_late_total "
@@ -137,7 +137,7 @@ struct Log {
             }
     }
 
-    /// Starts a follower again and again that has 8 MiB of log.
+    /// Repeatedly restarts a follower that has 8 MiB of log.
     private func measureStart(_ report: inout LogReport) throws {
         let leader = try cluster.waitUntilCalm().leader
         guard let follower = cluster.ids.first(where: { $0 != leader }) else { return }
@@ -176,7 +176,7 @@ struct LogReport: Report {
     var lateHeartbeats = 0
     var starts: [Duration] = []
 
-    /// The spans, by their names for programs and for people.
+    /// The samples, each with its JSON key and its title.
     private var samples: [(key: String, title: String, sample: Sample)] {
         [
             ("flush", "a flush of this disk", flushes),

@@ -3,7 +3,7 @@ import POSIX
 import Raft
 import RaftTesting
 
-/// What the command line asks for.
+/// The parsed command line.
 struct Options {
     let command: Command
     let peers: Int
@@ -46,7 +46,7 @@ struct Options {
         busy = try arguments.count(.busy, in: 1...1_024, default: 0)
     }
 
-    /// The cluster that is asked for; its state is on this machine's disk.
+    /// The requested cluster, with its state on this machine's disk.
     var plan: ClusterPlan {
         var plan = ClusterPlan(program, peers: peers)
         plan.isInMemory = false
@@ -83,22 +83,21 @@ extension ParsedArguments {
     }
 }
 
-/// How a cluster differs from the usual one that is measured beside it, in the same run.
+/// How a cluster differs from the baseline that is measured in the same run.
 struct Variant {
     var isProbing = true
     var hasKeys = false
     var isInMemory = false
 
-    /// Another version of the daemon; none for the one that is measured.
+    /// Another version of the daemon; `nil` for the baseline's.
     var program: String?
 
-    /// What it is called after the rest of a title; nothing for the usual one.
+    /// The suffix for a report's title; empty for the baseline.
     var title: String {
         (isProbing ? "" : ", without probing") + (hasKeys ? ", with keys" : "")
             + (isInMemory ? ", state in memory" : "") + (program.map { ", \($0)" } ?? "")
     }
 
-    /// Makes the plan of a cluster one of this kind.
     func apply(to plan: inout ClusterPlan) {
         plan.timing = Timing(isProbing: isProbing)
         plan.isInMemory = isInMemory

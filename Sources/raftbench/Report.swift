@@ -3,7 +3,7 @@ import POSIX
 import Raft
 import RaftTesting
 
-/// What was measured, for people and for programs.
+/// The result of a benchmark, as text or as JSON.
 protocol Report {
     /// A few lines of text.
     func lines(columns: Int) -> [String]
@@ -30,7 +30,7 @@ extension Sample {
         return figures.map { "\($0) \($1.wholeMicroseconds)" }.joined(separator: "   ") + " µs"
     }
 
-    /// The figures, and all spans in order of length.
+    /// Writes the number of rounds and the figures.
     func write(to json: inout JSONWriter) {
         json.write(UInt64(spans.count), "rounds")
         json.write(least.wholeMicroseconds, "min")
@@ -42,21 +42,21 @@ extension Sample {
 }
 
 extension [Int] {
-    /// The middle one in order of size.
     var median: Int { sorted()[count / 2] }
 
-    /// The middle one, the least and the greatest.
+    /// The median, the minimum and the maximum.
     var spread: String { "median \(median), from \(self.min() ?? 0) to \(self.max() ?? 0)" }
 }
 
 extension Duration {
-    /// Whole microseconds; none of a negative span.
+    /// Whole microseconds; 0 for a negative duration.
     var wholeMicroseconds: UInt64 { UInt64(max(0, microseconds)) }
 }
 
-/// One line on the terminal that tells how far a measurement is; nothing where there is none.
+/// A progress line, shown only if standard error is a terminal.
 ///
-/// Who interrupts a measurement gets a clean end of it: no process and no directory is left behind.
+/// It also catches SIGINT and SIGTERM, so that an interrupted measurement leaves no process or
+/// directory behind.
 final class Progress {
     private let stream = StandardStream.error
     private let signals: SignalPipe
@@ -85,7 +85,7 @@ final class Progress {
     }
 }
 
-/// Somebody wanted a measurement to end before it was complete.
+/// A signal ended the measurement before it was complete.
 struct Interrupted: Error, CustomStringConvertible {
     var description: String { "interrupted, so nothing is reported" }
 }

@@ -18,7 +18,7 @@ enum Rest {
             plan.isProxied = true
         }
         let leadership = try cluster.waitUntilCalm()
-        // What the questions have woken up may come to rest.
+        // Let the peers settle after the queries.
         try cluster.rest(for: .seconds(1))
         _ = cluster.proxy?.takeCaptured()
         let progress = try Progress("rest")
@@ -52,7 +52,7 @@ enum Rest {
         }
     }
 
-    /// What the guards use; none for a version of raftd that has none.
+    /// The statistics of each guard; `nil` for a version of `raftd` without one.
     private static func guards(of cluster: Cluster) throws -> [ProcessStatistics?] {
         try cluster.peers.map { try $0.guards.first.map { try ProcessStatistics(of: $0) } }
     }
@@ -60,10 +60,9 @@ enum Rest {
 
 /// What a peer's guard costs at rest.
 struct GuardUse {
-    /// Memory that is its own alone, in bytes.
+    /// Memory that is not shared with other processes.
     let privateBytes: UInt64
 
-    /// How often it woke up.
     let wakeUps: UInt64
 
     init?(before: ProcessStatistics?, after: ProcessStatistics?) {
@@ -156,8 +155,7 @@ struct RestReport: Report {
 }
 
 extension [CapturedDatagram] {
-    /// The most heartbeats that a peer sent to the same other one within one second, whenever that
-    /// second began.
+    /// The most heartbeats that a peer sent to any one follower in any one-second window.
     fileprivate func mostHeartbeatsInASecond(from id: NodeID) -> Int {
         let heartbeats = filter { $0.route.from == id && $0.message?.isHeartbeat == true }
         return Dictionary(grouping: heartbeats, by: \.route).values.map { captured in

@@ -4,7 +4,7 @@ import Raft
 import RaftClient
 import RaftTesting
 
-/// Measures the store as the guarded command uses it, and an etcd beside it, round by round.
+/// Measures the store as the guarded command uses it, alternating rounds with etcd.
 enum Store {
     /// How many clients there are when throughput is measured.
     private static let clients = 32
@@ -41,13 +41,13 @@ enum Store {
         private let changes: [[UInt8]]
         private let reads: [[UInt8]]
 
-        /// How long a change took with one client, and a read.
+        /// The latencies of changes and of reads, with one client.
         private(set) var (change, read) = ([Duration](), [Duration]())
 
-        /// How many changes a second 32 clients made in each round, and how many reads.
+        /// The changes and the reads per second in each round, with 32 clients.
         private(set) var (changeRates, readRates) = ([Int](), [Int]())
 
-        /// Peers of this project; their guards count as well.
+        /// Measures a `raftd` cluster, including its guards.
         init(_ cluster: Cluster) throws {
             name = "raftd"
             processes = cluster.peers.flatMap { peer in
@@ -91,7 +91,7 @@ enum Store {
 }
 
 extension Cluster {
-    /// The socket of the store, as soon as the guarded command has told where it is.
+    /// Waits until the guarded command has reported the store's socket, and returns its path.
     func storeSocket() throws -> String {
         try wait(for: "the command to start", upTo: .seconds(20)) { _ in
             peers.compactMap { CommandStart.last(in: $0.log) }.max { $0.term < $1.term }?.socket
@@ -99,7 +99,7 @@ extension Cluster {
     }
 }
 
-/// What a store can do.
+/// The performance of a store.
 struct StoreReport: Report {
     private let name: String
     private let change: Sample
@@ -107,7 +107,7 @@ struct StoreReport: Report {
     private let changeRates: [Int]
     private let readRates: [Int]
 
-    /// Of a peer, on average, in bytes.
+    /// The average private memory of a peer, in bytes.
     private let memory: UInt64
 
     /// From `kill -9` of the leader until the service runs elsewhere and has read its cursor.
@@ -183,7 +183,6 @@ final class Etcd {
         }
     }
 
-    /// The members' processes.
     var processes: [ProcessID] { members.map { $0.process.id } }
 
     /// The socket of the leader, as soon as there is one.

@@ -6,9 +6,8 @@ import RaftTesting
 StandardStream.openMissing()
 ThisProcess.exit(Program.run(ThisProcess.arguments))
 
-/// The whole program.
 enum Program {
-    /// Runs it, and returns its exit status.
+    /// Runs the program, and returns its exit status.
     static func run(_ arguments: [String]) -> CInt {
         do {
             switch arguments {
