@@ -20,7 +20,7 @@ package struct CapturedDatagram: Hashable, Sendable {
     package let isForwarded: Bool
 }
 
-/// The way from one peer to another.
+/// The path from one peer to another.
 package struct Route: Hashable, Sendable {
     package let from: NodeID
 

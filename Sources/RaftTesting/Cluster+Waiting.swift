@@ -35,8 +35,8 @@ extension Cluster {
         return nil
     }
 
-    /// When the question was sent that a peer has answered last; `nil` if there is none, or if
-    /// nothing is being waited for.
+    /// When the query that a peer answered last was sent; `nil` if there is none, or outside a
+    /// wait.
     package func lastAsked(_ id: NodeID) -> Instant? {
         ids.firstIndex(of: id).flatMap { queries.first?.targets[$0].replies.last?.asked }
     }
@@ -77,10 +77,10 @@ extension Cluster {
         }
     }
 
-    /// Waits until each peer that runs may vote.
+    /// Waits until every running peer may vote.
     ///
-    /// A new peer that comes after the first election first has to ask *all* others. If a leader is
-    /// killed before it has answered, the new peer cannot vote until that leader is back.
+    /// A new peer that joins after the first election must ask *all* others. If a leader is killed
+    /// before it has answered, the new peer cannot vote until that leader is back.
     ///
     /// - Throws: ``Timeout`` if a peer may not vote in time.
     package func waitUntilAllMayVote(upTo limit: Duration = .seconds(10)) throws {
@@ -164,7 +164,7 @@ extension Cluster {
 
 /// Something did not happen in time.
 package struct Timeout: Error, CustomStringConvertible {
-    /// The awaited event, the time, and the state of the cluster instead.
+    /// The awaited event, the time limit, and the actual state of the cluster.
     package let description: String
 
     package init(_ description: String) { self.description = description }

@@ -5,8 +5,8 @@ package import RaftConfiguration
 
 /// A cluster of real processes, each with an address and a directory of its own.
 ///
-/// Everything happens on the calling thread: while that waits, it serves the proxy, reads the logs
-/// and queries the peers. No process is left behind, however this one ends. A peer dies with the
+/// Everything happens on the calling thread, which serves the proxy, reads the logs and queries the
+/// peers while it waits. No peer is left behind, however this process ends. A peer dies with the
 /// thread that started it, so that thread must live long enough.
 package final class Cluster {
     /// The cluster as its peers are configured, without the proxy.
@@ -61,7 +61,7 @@ package final class Cluster {
         id.map { "cluster-\($0).key" } ?? "cluster.key"
     }
 
-    /// Replaces the lines in the key file of a peer; without an id, in that of the clients.
+    /// Replaces the lines in a peer's key file, or in the clients' key file if `id` is `nil`.
     package func writeKeys(_ lines: [String], of id: NodeID?) throws {
         try directory.write(
             lines.map { $0 + "\n" }.joined(), to: Self.keyFile(id), isSecret: true)
@@ -99,7 +99,7 @@ package final class Cluster {
     }
 
     deinit {
-        // End the peers before their directory is removed, so that none of them misses it.
+        // Kill the peers first, so that their directory is not removed while they use it.
         for peer in peers { try? peer.kill() }
     }
 }

@@ -15,9 +15,9 @@ package struct ClusterPlan: Sendable {
     /// this machine; `nil` for an IPv4 loopback address that no other run has.
     package var host: String?
 
-    /// The first lines of the key files; empty for no keys.
+    /// The initial lines of the key files; empty for no keys.
     ///
-    /// Each peer has a file of its own, `cluster-ID.key`; that of the clients is `cluster.key`.
+    /// Each peer has its own file, `cluster-ID.key`; clients use `cluster.key`.
     package var keys: [String] = []
 
     /// The priorities of the peers that do not have the default.
@@ -32,13 +32,13 @@ package struct ClusterPlan: Sendable {
     /// More arguments for `raftd`, such as `--log-level debug`.
     package var arguments: [String] = []
 
-    /// Arguments for each single peer, after all others.
+    /// Per-peer arguments, which follow all others.
     package var argumentsOfPeer: (@Sendable (_ id: NodeID) -> [String])?
 
     /// A program that runs `raftd`, with its arguments; they precede `raftd` on the command line.
     ///
-    /// The function gets the peer's id, and a path with which the names of all files of the peer
-    /// begin. The program must replace itself by `raftd` in the same process.
+    /// The function gets the peer's id and the path prefix of the peer's files. The program must
+    /// exec `raftd`, so that the process stays the same.
     package var wrapper: (@Sendable (_ id: NodeID, _ path: String) -> [String])?
 
     /// Plans a cluster of this many peers, with the ids from 1 on.

@@ -22,7 +22,7 @@ package final class DatagramProxy {
     private var qualities: [Route: LinkQuality] = [:]
     private var delayed: [Delivery] = []
 
-    /// A socket that one peer (the observer) takes for another one (the role).
+    /// A socket that one peer (the observer) sees as another peer (the role).
     private final class StandIn {
         let observer: Int
         let role: Int
@@ -67,7 +67,6 @@ package final class DatagramProxy {
 
     // MARK: The state of the network
 
-    /// The quality of a route.
     package subscript(route: Route) -> LinkQuality {
         get { qualities[route] ?? .perfect }
         set { qualities[route] = newValue }
@@ -140,7 +139,7 @@ extension DatagramProxy {
             Delivery(due: .now + delay, sender: sender, bytes: datagram.bytes))
     }
 
-    /// Sends bytes to a peer that seem to come from another peer.
+    /// Sends bytes to a peer as if they came from another peer.
     package func inject(_ bytes: [UInt8], on route: Route) {
         guard let observer = ids.firstIndex(of: route.to),
             let role = ids.firstIndex(of: route.from),

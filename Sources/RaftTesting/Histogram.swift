@@ -58,7 +58,7 @@ extension Duration {
 }
 
 extension String {
-    /// The text at the right end of a column of this width.
+    /// The text, right-aligned in a column of this width.
     package func padded(to columns: Int) -> String {
         String(repeating: " ", count: max(0, columns - count)) + self
     }
@@ -81,7 +81,6 @@ package struct Sample: Hashable, Sendable {
 
     package var greatest: Duration { spans[spans.count - 1] }
 
-    /// The duration that half of all do not exceed.
     package var median: Duration { percentile(50) }
 
     /// The shortest duration that this percentage of all do not exceed ("nearest rank").

@@ -13,12 +13,12 @@ package struct HistoryChecker: Sendable {
     /// The rules that were broken, a sentence each.
     package private(set) var violations: [String] = []
 
-    /// The peers that may go back to an earlier term, because their disk was taken away.
+    /// The peers that may go back to an earlier term, because their disk was wiped.
     package var mayForgetTerms: Set<NodeID> = []
 
     private var elections = ElectionChecker()
 
-    /// When each vote was first seen: the voter has known of it since then at the latest.
+    /// When each vote was first seen; the voter must remember it from then on.
     private var seen: [Ballot: Instant] = [:]
     private var sent: [Route: Term] = [:]
     private var told: [NodeID: Term] = [:]

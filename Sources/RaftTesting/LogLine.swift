@@ -25,10 +25,10 @@ package struct LogLine: Sendable, CustomStringConvertible {
     /// The sentence for people.
     package var message: String { text("message") ?? "" }
 
-    /// The peer that the event is about, if that is another one.
+    /// The other peer that the event is about, if any.
     package var other: NodeID? { number("other").map { NodeID($0) } }
 
-    /// The text of a field; `nil` if there is no such field, or if it is no text.
+    /// The text of a field; `nil` if the field is missing or not a string.
     package func text(_ name: String) -> String? {
         guard case .string(let text)? = members.first(where: { $0.key == name })?.value else {
             return nil
@@ -36,7 +36,7 @@ package struct LogLine: Sendable, CustomStringConvertible {
         return text
     }
 
-    /// The number of a field; `nil` if there is no such field, or if it is no whole number.
+    /// The number in a field; `nil` if the field is missing or not a whole number.
     package func number(_ name: String) -> UInt64? {
         guard case .number(let text)? = members.first(where: { $0.key == name })?.value else {
             return nil

@@ -35,7 +35,6 @@ package final class PeerProcess {
     /// Whether there is a process, running or stopped.
     package var isRunning: Bool { process != nil }
 
-    /// The ID of its process.
     package var processID: ProcessID? { process?.id }
 
     /// Starts the process, and returns once it runs.
@@ -75,7 +74,6 @@ package final class PeerProcess {
         return exit
     }
 
-    /// The descriptor of its log.
     var logDescriptor: CInt? { errors?.rawValue }
 
     /// Reads everything that the process has written so far.
