@@ -19,6 +19,8 @@ final class FakePeers: Sendable {
         var age = Duration.seconds(60)
         /// The peers that do not answer.
         var silent: Set<UInt64> = []
+        /// Whether all queries are lost on their way.
+        var isCutOff = false
         var drained: Set<UInt64> = []
         /// Whether a leader that is asked to hand over does so.
         var handsOver = true
@@ -116,6 +118,7 @@ final class FakePeers: Sendable {
 
 extension FakePeers.World {
     mutating func reply(to query: Query, of peer: UInt64) -> Reply? {
+        guard !isCutOff else { return nil }
         asked.append((peer, query))
         guard !silent.contains(peer) else { return nil }
         switch query {

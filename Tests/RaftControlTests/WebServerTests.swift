@@ -12,21 +12,30 @@ import Testing
 private final class Site: Sendable {
     let peers: FakePeers
     private let port: UInt16
-    private let isOver = Mutex(false)
+    private let isOver = Atomic(false)
+    private let hasEnded = DispatchSemaphore(value: 0)
+    private let alarm: FileDescriptor
+    private let alarmReader: FileDescriptor
 
-    init(peersHere: [Int]? = [0], timeout: Duration = .milliseconds(100)) throws {
+    init(peersHere: [Int]? = [0], timeout: Duration = .seconds(4)) throws {
         let peers = try FakePeers()
         let context = try peers.context("serve", on: Paper())
         let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
-        self.peers = peers
-        port = listener.localAddress.port
+        let port = listener.localAddress.port
         let running = Running(
             try WebServer(
                 context.connect(), listener, peersHere: peersHere, hosts: HostNames(["a"]),
                 timeout: timeout))
+        var pipe = try POSIX.Pipe()
+        alarm = pipe.takeWriter()
+        alarmReader = pipe.takeReader()
+        self.peers = peers
+        self.port = port
         Thread.detachNewThread { [self] in
-            guard let pipe = try? SilentPipe() else { return }
-            try? running.server.run(wakingOn: pipe.descriptor) { isOver.withLock { $0 } }
+            try? running.server.run(wakingOn: alarmReader.rawValue) {
+                isOver.load(ordering: .relaxed)
+            }
+            hasEnded.signal()
         }
     }
 
@@ -38,40 +47,47 @@ private final class Site: Sendable {
     }
 
     func end() {
-        isOver.withLock { $0 = true }
-        _ = try? ask("GET /")  // wakes it
+        isOver.store(true, ordering: .relaxed)
+        _ = try? alarm.write([0])
+        hasEnded.wait()
         peers.end()
     }
 
-    /// What a request is answered with, until the connection ends or the text has come.
+    /// The response to a request, up to the end of the connection or to this text.
     func ask(_ request: String, until text: String? = nil) throws -> String {
-        try answers([request], until: text)[0]
+        let connection = try send(request)
+        defer { close(connection) }
+        return try read(connection, until: text)
     }
 
-    /// The same for several requests, each over a connection of its own, which all wait at once.
-    func answers(_ requests: [String], until text: String? = nil) throws -> [String] {
-        let connections = try requests.map { request in
-            let connection = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-            var address = sockaddr_in()
-            address.sin_family = sa_family_t(AF_INET)
-            address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
-            address.sin_port = port.bigEndian
-            let result = unsafe withUnsafePointer(to: address) { pointer in
-                unsafe pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { pointer in
-                    unsafe Glibc.connect(
-                        connection, pointer, socklen_t(MemoryLayout<sockaddr_in>.size))
-                }
-            }
-            try #require(result == 0)
-            let bytes = Array("\(request) HTTP/1.0\r\n\r\n".utf8)
-            _ = unsafe write(connection, bytes, bytes.count)
-            return connection
-        }
+    /// The responses to several requests, which wait at the same time.
+    func answers(_ requests: [String], meanwhile: () throws -> Void = {}) throws -> [String] {
+        let connections = try requests.map(send)
         defer { for connection in connections { close(connection) } }
-        return try connections.map { try read($0, until: text) }
+        try meanwhile()
+        return try connections.map { try read($0, until: nil) }
     }
 
-    private func read(_ connection: Int32, until text: String?) throws -> String {
+    /// Sends a request over a new connection, which the caller closes.
+    func send(_ request: String) throws -> Int32 {
+        let connection = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+        var address = sockaddr_in()
+        address.sin_family = sa_family_t(AF_INET)
+        address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
+        address.sin_port = port.bigEndian
+        let result = unsafe withUnsafePointer(to: address) { pointer in
+            unsafe pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { pointer in
+                unsafe Glibc.connect(
+                    connection, pointer, socklen_t(MemoryLayout<sockaddr_in>.size))
+            }
+        }
+        try #require(result == 0)
+        let bytes = Array("\(request) HTTP/1.0\r\n\r\n".utf8)
+        _ = unsafe write(connection, bytes, bytes.count)
+        return connection
+    }
+
+    func read(_ connection: Int32, until text: String?) throws -> String {
         var (answer, buffer) = ("", [UInt8](repeating: 0, count: 65_536))
         let end = MonotonicClock.now + 5_000_000
         while MonotonicClock.now < end {
@@ -111,23 +127,26 @@ struct WebServerTests {
         }
     }
 
-    @Test("the state and the metrics are asked once for all who wait")
+    @Test("one query serves all clients that wait for the state, and one those for the metrics")
     func once() throws {
         try with(Site()) { site in
-            let answers = try site.answers([
-                "GET /state", "GET /state", "GET /metrics", "GET /none",
-            ])
+            // The peers answer only when the server has seen every request.
+            site.peers.change { $0.isCutOff = true }
+            let answers = try site.answers(["GET /state", "GET /state", "GET /metrics"]) {
+                let last = try site.ask("GET /none")
+                #expect(last.hasPrefix("HTTP/1.1 404 "))
+                site.peers.change { $0.isCutOff = false }
+            }
             #expect(answers[0].contains(#""id":3"#) && answers[0] == answers[1])
             #expect(answers[2].contains(#"raft_term{peer="3"} 4"#))
-            #expect(answers[3].hasPrefix("HTTP/1.1 404 "))
             #expect(site.peers.asked(of: 3).count { $0 == .state } == 1)
             #expect(site.peers.asked(of: 3).count { $0 == .metrics(after: 0) } == 1)
         }
     }
 
-    @Test("peers that do not answer are waited for, and no longer")
+    @Test("silent peers delay a response only until the timeout")
     func silence() throws {
-        try with(Site()) { site in
+        try with(Site(timeout: .milliseconds(100))) { site in
             site.peers.change { $0.silent = [1, 2, 3] }
             let answers = try site.answers(["GET /leader", "GET /metrics", "GET /state"])
             #expect(answers[0].hasPrefix("HTTP/1.1 503 "))
@@ -137,7 +156,7 @@ struct WebServerTests {
     }
 
     @Test(
-        "those who watch are told the settings, the verdict, the state and the past, then changes")
+        "/events sends the settings, the verdict, the state and the history, and then changes")
     func events() throws {
         try with(Site()) { site in
             let first = try site.ask("GET /events", until: "event: history")
@@ -145,19 +164,18 @@ struct WebServerTests {
                 #expect(first.contains("event: \(name)\n"), "\(name)")
             }
             #expect(first.contains("peer 1 leads term 4"))
-            Thread.detachNewThread { [peers = site.peers] in
-                usleep(200_000)
-                peers.change { ($0.leader, $0.term) = (3, 5) }
-            }
-            let second = try site.ask("GET /events", until: "peer 3 leads term 5")
-            #expect(
-                second.contains("peer 1 leads term 4") && second.contains("peer 3 leads term 5"))
+            let stream = try site.send("GET /events")
+            defer { close(stream) }
+            let (before, after) = ("peer 1 leads term 4", "peer 3 leads term 5")
+            #expect(try site.read(stream, until: before).contains(before))
+            site.peers.change { ($0.leader, $0.term) = (3, 5) }
+            #expect(try site.read(stream, until: after).contains(after))
             let past = #"{"term":5,"leader":3,"#
             #expect(try site.ask("GET /events", until: past).contains(past))
         }
     }
 
-    @Test("without --here it is about the peers that have an address of this machine")
+    @Test("without --here, /leader is about the peers that have an address of this machine")
     func found() throws {
         try with(Site(peersHere: nil)) { site in
             site.peers.change { $0.leader = 3 }
