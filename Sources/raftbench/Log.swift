@@ -105,9 +105,9 @@ struct Log {
         guard let follower = cluster.ids.first(where: { $0 != leader }) else { return }
         for round in 1...5 {
             try progress.show("a follower without a log, round \(round) of 5")
-            let late = try lateHeartbeats()
             cluster[follower].send(.kill)
             _ = try cluster.waitForExit(of: follower, upTo: .seconds(10))
+            let late = try lateHeartbeats(ofPeers: cluster.ids.count - 1)
             cluster.wipe(follower)
             let start = Instant.now
             try cluster[follower].start()
@@ -116,7 +116,7 @@ struct Log {
                 return $0[follower]?.commitIndex == last ? () : nil
             }
             report.catchUps.append(Instant.now - start)
-            report.lateHeartbeats += try lateHeartbeats() - late
+            report.lateHeartbeats += try lateHeartbeats(ofPeers: cluster.ids.count) - late
         }
     }
 
@@ -125,16 +125,23 @@ struct Log {
         _ = try client.ask(HTTPClient.request("PUT", "/store/s\(number)", value))
     }
 
-    /// The total of late heartbeats that the peers report; a restart resets a peer's count.
-    private func lateHeartbeats() throws -> Int {
+    /// The total of late heartbeats that the running peers report.
+    ///
+    /// - Throws: `Timeout`, unless this many peers report a number.
+    private func lateHeartbeats(ofPeers running: Int) throws -> Int {
         var client = try ClusterClient(cluster.configuration)
-        let name = "raft_heartbeats_late_total "
-        return try client.replies(to: .metrics(after: 0), until: .now + .seconds(1))
-            .flatMap(\.replies).reduce(0) { sum, received in
-                guard case .metrics(let page) = received.reply else { return sum }
-                let line = page.text.split(separator: "\n").first { $0.hasPrefix(name) }
-                return sum + (line.flatMap { Int($0.dropFirst(name.count)) } ?? 0)
+        let counts = try client.replies(to: .metrics(after: 0), until: .now + .seconds(1))
+            .flatMap(\.replies).compactMap { received -> Int? in
+                guard case .metrics(let page) = received.reply else { return nil }
+                let line = page.text.split(separator: "\n").first {
+                    $0.hasPrefix("raft_heartbeats_late_total{")
+                }
+                return line?.split(separator: " ").last.flatMap { Int($0) }
             }
+        guard counts.count == running else {
+            throw Timeout("\(counts.count) of \(running) peers report their late heartbeats")
+        }
+        return counts.reduce(0, +)
     }
 
     /// Repeatedly restarts a follower that has 8 MiB of log.
@@ -204,6 +211,6 @@ struct LogReport: Report {
     func write(to json: inout JSONWriter) {
         json.write(UInt64(rates.median), "commandsPerSecond")
         for (key, _, sample) in samples { json.writeObject(key) { sample.write(to: &$0) } }
-        json.write(UInt64(max(0, lateHeartbeats)), "lateHeartbeats")
+        json.write(UInt64(lateHeartbeats), "lateHeartbeats")
     }
 }
