@@ -13,17 +13,15 @@ package enum Base64 {
     /// Encodes bytes, padded to a multiple of four characters.
     package static func text(of bytes: [UInt8]) -> String {
         let alphabet = Self.alphabet
-        var text: [UInt8] = []
-        text.reserveCapacity((bytes.count + 2) / 3 * 4)
+        var text = [UInt8](repeating: UInt8(ascii: "="), count: (bytes.count + 2) / 3 * 4)
         for start in stride(from: 0, to: bytes.count, by: 3) {
             let count = min(3, bytes.count - start)
             var bits = 0
             for index in 0..<3 {
                 bits = bits << 8 | (index < count ? Int(bytes[start + index]) : 0)
             }
-            for index in 0..<4 {
-                text.append(
-                    index > count ? UInt8(ascii: "=") : alphabet[bits >> (18 - 6 * index) & 63])
+            for index in 0...count {
+                text[start / 3 * 4 + index] = alphabet[bits &>> (18 - 6 * index) & 63]
             }
         }
         return String(decoding: text, as: UTF8.self)
@@ -43,8 +41,8 @@ package enum Base64 {
             guard value < 64 else { return nil }
             bits = (bits << 6 | Int(value)) & 0xFFFF
             // The second, the third and the fourth character of a group complete a byte each.
-            let left = [6, 4, 2, 0][index % 4]
-            if left < 6 { bytes.append(UInt8(bits >> left & 255)) }
+            let left = 6 - index % 4 * 2
+            if left < 6 { bytes.append(UInt8(bits &>> left & 255)) }
         }
         // The unused bits of the last character must be zero.
         let isExact = bits & [0, 3, 15][padding] == 0

@@ -9,7 +9,15 @@ extension JSONParser {
             if !advance(over: "+") { advance(over: "-") }
             try digits()
         }
-        return String(decoding: bytes[start..<position], as: UTF8.self)
+        return asciiText(from: start)
+    }
+
+    /// The text from this place up to the current one.
+    private func asciiText(from start: Int) -> String {
+        unsafe bytes.withUnsafeBytes { all in
+            unsafe String(
+                decoding: UnsafeRawBufferPointer(rebasing: all[start..<position]), as: UTF8.self)
+        }
     }
 
     private mutating func digits() throws(JSONProblem) {
@@ -24,9 +32,11 @@ extension JSONParser {
         let start = position
         position += 1
         skipPlainText()
-        let plain = bytes[(start + 1)..<position]
-        guard !advance(over: "\"") else { return try text(plain, from: start) }
-        var content = Array(plain)
+        if next == UInt8(ascii: "\"") {
+            defer { position += 1 }
+            return asciiText(from: start + 1)
+        }
+        var content = Array(bytes[(start + 1)..<position])
         while !advance(over: "\"") {
             guard next >= UInt8(ascii: " ") else {
                 throw problem("a quotation mark at the end of the text")
@@ -38,22 +48,16 @@ extension JSONParser {
                 position += 1
             }
         }
-        return try text(content, from: start)
+        if let text = String(validating: content, as: UTF8.self) { return text }
+        position = start
+        throw problem("text in UTF-8")
     }
 
     /// Skips the characters that stand for themselves: most texts have no others.
     private mutating func skipPlainText() {
-        while next >= UInt8(ascii: " "), next != UInt8(ascii: "\""), next != UInt8(ascii: "\\") {
-            position += 1
-        }
-    }
-
-    private mutating func text(
-        _ content: some Collection<UInt8>, from start: Int
-    ) throws(JSONProblem) -> String {
-        if let text = String(validating: content, as: UTF8.self) { return text }
-        position = start
-        throw problem("text in UTF-8")
+        var end = position
+        while end < bytes.count, bytes[end].standsForItself { end += 1 }
+        position = end
     }
 
     /// Reads an escape, after its backslash.

@@ -50,6 +50,7 @@ extension JSONParser {
 
     private mutating func members(depth: Int) throws(JSONProblem) -> [JSONValue.Member] {
         var members: [JSONValue.Member] = []
+        members.reserveCapacity(depth < 2 ? 10 : 3)  // as in most datagrams
         try sequence(closedBy: "}") { parser throws(JSONProblem) in
             guard parser.next == UInt8(ascii: "\"") else {
                 throw parser.problem("a key in quotation marks")
@@ -89,8 +90,8 @@ extension JSONParser {
         throw problem("a JSON value")
     }
 
-    private mutating func advance(overWord word: StaticString) -> Bool {
-        let letters = String(describing: word).utf8
+    private mutating func advance(overWord word: String) -> Bool {
+        let letters = word.utf8
         guard bytes[position...].starts(with: letters) else { return false }
         position += letters.count
         return true
@@ -134,7 +135,7 @@ extension JSONParser {
 
 /// A JSON value as it is written: objects keep the order of their keys and every duplicate, and
 /// numbers keep their spelling, so that an error can quote them.
-package indirect enum JSONValue: Hashable, Sendable {
+package enum JSONValue: Hashable, Sendable {
     case null
     case bool(Bool)
     case number(String)

@@ -5,32 +5,33 @@ package struct JSONWriter: Sendable {
 
     private var isFirst = true
 
-    package init() { bytes.reserveCapacity(256) }
-
-    /// Gives its bytes away: if two held them, the next write would copy them.
-    package mutating func take() -> JSONWriter {
-        defer { bytes = [] }
-        return self
-    }
+    package init() { bytes.reserveCapacity(640) }
 
     /// The finished object.
     package var object: [UInt8] { bytes + [UInt8(ascii: "}")] }
 
     package mutating func write(_ flag: Bool, _ key: String) {
         begin(key)
-        bytes += (flag ? "true" : "false").utf8
+        bytes.append(plain: flag ? "true" : "false")
     }
 
     package mutating func writeNull(_ key: String) {
         begin(key)
-        bytes += "null".utf8
+        bytes.append(plain: "null")
     }
 
     /// Adds a whole number, or a null if there is none.
     package mutating func write(_ number: UInt64?, _ key: String) {
-        guard let number else { return writeNull(key) }
+        guard var number else { return writeNull(key) }
         begin(key)
-        bytes += String(number).utf8
+        let start = bytes.count
+        repeat {
+            bytes.append(UInt8(ascii: "0") + UInt8(number % 10))
+            number /= 10
+        } while number > 0
+        for place in 0..<(bytes.count - start) / 2 {
+            bytes.swapAt(start + place, bytes.count - 1 - place)
+        }
     }
 
     /// Adds a text, or a null if there is none.
@@ -50,8 +51,9 @@ package struct JSONWriter: Sendable {
     package mutating func writeObject<Failure: Error>(
         _ key: String, _ body: (inout JSONWriter) throws(Failure) -> Void
     ) throws(Failure) {
-        begin(key)
-        try writeObject(body)
+        open("{", key)
+        try body(&self)
+        close("}")
     }
 
     /// Adds a list of objects, whose fields the body writes for each element.
@@ -59,31 +61,35 @@ package struct JSONWriter: Sendable {
         of elements: [Element], _ key: String,
         _ body: (Element, inout JSONWriter) throws(Failure) -> Void
     ) throws(Failure) {
-        begin(key)
-        bytes.append(UInt8(ascii: "["))
-        for (index, element) in elements.enumerated() {
-            if index > 0 { bytes.append(UInt8(ascii: ",")) }
-            try writeObject { writer throws(Failure) in try body(element, &writer) }
+        open("[", key)
+        for element in elements {
+            open("{")
+            try body(element, &self)
+            close("}")
         }
-        bytes.append(UInt8(ascii: "]"))
+        close("]")
     }
 
-    private mutating func writeObject<Failure: Error>(
-        _ body: (inout JSONWriter) throws(Failure) -> Void
-    ) throws(Failure) {
-        bytes.append(UInt8(ascii: "{"))
+    /// Begins an object or a list; an element of a list has no key.
+    package mutating func open(_ bracket: Unicode.Scalar, _ key: String? = nil) {
+        begin(key)
+        bytes.append(UInt8(ascii: bracket))
         isFirst = true
-        try body(&self)
-        bytes.append(UInt8(ascii: "}"))
+    }
+
+    /// Ends the innermost object or list.
+    package mutating func close(_ bracket: Unicode.Scalar) {
+        bytes.append(UInt8(ascii: bracket))
         isFirst = false
     }
 
-    /// Adds a key; keys are our own words and need no escapes.
-    private mutating func begin(_ key: String) {
+    /// Begins the next value; keys are our own words and need no escapes.
+    private mutating func begin(_ key: String?) {
         if !isFirst { bytes.append(UInt8(ascii: ",")) }
         isFirst = false
+        guard let key else { return }
         bytes.append(UInt8(ascii: "\""))
-        bytes += key.utf8
+        bytes.append(plain: key)
         bytes.append(UInt8(ascii: "\""))
         bytes.append(UInt8(ascii: ":"))
     }

@@ -16,12 +16,19 @@ extension String {
 }
 
 extension [UInt8] {
+    /// Adds the bytes of a text in one piece.
+    mutating func append(plain text: String) {
+        var text = text
+        text.withUTF8 { unsafe append(contentsOf: $0) }
+    }
+
     /// Adds a text as a JSON string.
     mutating func append(quoted text: String) {
         append(UInt8(ascii: "\""))
-        if text.utf8.allSatisfy({ $0.standsForItself }) {
-            self += text.utf8
-        } else {
+        let start = count
+        append(plain: text)
+        if !self[start...].allSatisfy(\.standsForItself) {
+            removeSubrange(start...)
             for scalar in text.unicodeScalars {
                 if scalar == "\"" || scalar == "\\" { append(UInt8(ascii: "\\")) }
                 append(visible: scalar)
@@ -49,7 +56,7 @@ extension [UInt8] {
 
 extension UInt8 {
     /// Whether it is a character on every keyboard that needs no escape.
-    fileprivate var standsForItself: Bool {
+    var standsForItself: Bool {
         UInt8(ascii: " ")...UInt8(ascii: "~") ~= self && self != UInt8(ascii: "\"")
             && self != UInt8(ascii: "\\")
     }

@@ -94,7 +94,10 @@ private func hexadecimal(_ number: UInt64, digits: Int) -> String {
 
 extension String {
     fileprivate func isHexadecimal(digits: Int) -> Bool {
-        let allowed = "0123456789abcdef".utf8
-        return utf8.count == digits && utf8.allSatisfy { allowed.contains($0) }
+        utf8.count == digits
+            && utf8.allSatisfy {
+                UInt8(ascii: "0")...UInt8(ascii: "9") ~= $0
+                    || UInt8(ascii: "a")...UInt8(ascii: "f") ~= $0
+            }
     }
 }

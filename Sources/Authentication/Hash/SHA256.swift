@@ -105,11 +105,7 @@ package struct Digest: Sendable {
 
     /// The 32 bytes.
     package var bytes: [UInt8] {
-        words.indices.flatMap { index in
-            stride(from: 24, through: 0, by: -8).map {
-                UInt8(truncatingIfNeeded: words[index] >> $0)
-            }
-        }
+        (0..<32).map { UInt8(truncatingIfNeeded: words[$0 / 4] >> (24 - $0 % 4 * 8)) }
     }
 
     /// The first 128 bits, beginning with the highest: HMAC-SHA-256-128 (RFC 2104 §5, RFC 4868).

@@ -114,7 +114,9 @@ extension Signature {
 
     /// The size of a datagram without the white space at its end (RFC 8259 §2).
     private static func unpaddedCount(_ datagram: [UInt8]) -> Int {
-        let isContent = { (byte: UInt8) in ![0x20, 0x09, 0x0a, 0x0d].contains(byte) }
+        let isContent = { (byte: UInt8) in
+            byte != 0x20 && byte != 0x09 && byte != 0x0a && byte != 0x0d
+        }
         return datagram.lastIndex(where: isContent).map { $0 + 1 } ?? 0
     }
 }

@@ -26,7 +26,18 @@ struct FieldReader {
     }
 
     private subscript(field: String) -> JSONValue? {
-        members.first { $0.key == field }?.value
+        // Lengths are much quicker to compare than texts.
+        let length = field.utf8.count
+        for index in members.indices
+        where members[index].key.utf8.count == length && members[index].key == field {
+            return members[index].value
+        }
+        return nil
+    }
+
+    /// Whether the field is there, and is not null.
+    private func hasValue(_ field: String) -> Bool {
+        if case .null = self[field] ?? .null { false } else { true }
     }
 
     func contains(_ field: String) -> Bool { self[field] != nil }
@@ -45,10 +56,9 @@ struct FieldReader {
 
     func list<Element: WireObject>(_ field: String) throws(WireError) -> [Element] {
         guard case .list(let values) = self[field] else { throw malformed(field) }
-        let place = place(field)
         var elements: [Element] = []
         for (index, value) in values.enumerated() {
-            elements.append(try Element(FieldReader(value, at: place, index)))
+            elements.append(try Element(FieldReader(value, at: place(field), index)))
         }
         return elements
     }
@@ -65,7 +75,7 @@ extension FieldReader {
 
     /// A number; `nil` if the field is absent or null.
     func numberIfPresent<Number: WireNumber>(_ field: String) throws(WireError) -> Number? {
-        contains(field) ? try numberOrNull(field) : nil
+        hasValue(field) ? try number(field) : nil
     }
 
     /// A number; `nil` if the field is null, but not if it is absent.
@@ -85,8 +95,7 @@ extension FieldReader {
 
     /// A flag; `fallback` if the field is absent or null.
     func flagIfPresent(_ field: String, else fallback: Bool = false) throws(WireError) -> Bool {
-        guard let value = self[field], value != .null else { return fallback }
-        return try flag(field)
+        hasValue(field) ? try flag(field) : fallback
     }
 
     func text(_ field: String) throws(WireError) -> String {
@@ -96,8 +105,7 @@ extension FieldReader {
 
     /// A text; `nil` if the field is absent or null.
     func textIfPresent(_ field: String) throws(WireError) -> String? {
-        guard let value = self[field], value != .null else { return nil }
-        return try text(field)
+        hasValue(field) ? try text(field) : nil
     }
 
     /// A span of whole milliseconds.

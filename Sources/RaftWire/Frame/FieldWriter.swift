@@ -3,17 +3,7 @@ internal import Raft
 
 /// The fields of an outgoing JSON object.
 struct FieldWriter {
-    private var json: JSONWriter
-
-    /// The path of the object, such as `args.`; empty for the outermost one.
-    private let path: String
-
-    init() { self.init(JSONWriter(), at: "") }
-
-    private init(_ json: JSONWriter, at path: String) {
-        self.json = json
-        self.path = path
-    }
+    private var json = JSONWriter()
 
     /// The bytes of the finished object.
     var object: [UInt8] { json.object }
@@ -21,7 +11,7 @@ struct FieldWriter {
     /// Writes a whole number; throws if it is above ``Limits/number``, because no peer would accept
     /// it.
     mutating func write(_ value: some WireNumber, _ field: String) throws(WireError) {
-        guard value.number <= Limits.number else { throw .malformed(field: path + field) }
+        guard value.number <= Limits.number else { throw .malformed(field: field) }
         json.write(value.number, field)
     }
 
@@ -75,12 +65,9 @@ struct FieldWriter {
     mutating func write(
         _ field: String, with write: (inout FieldWriter) throws(WireError) -> Void
     ) throws(WireError) {
-        let path = "\(path)\(field)."
-        try json.writeObject(field) { json throws(WireError) in
-            var fields = FieldWriter(json.take(), at: path)
-            try write(&fields)
-            json = fields.json
-        }
+        json.open("{", field)
+        do { try write(&self) } catch { throw error.inside(field) }
+        json.close("}")
     }
 
     mutating func write(_ object: some WireObject, _ field: String) throws(WireError) {
@@ -88,11 +75,23 @@ struct FieldWriter {
     }
 
     mutating func write(_ elements: [some WireObject], _ field: String) throws(WireError) {
-        let path = "\(path)\(field)[]."
-        try json.writeList(of: elements, field) { element, json throws(WireError) in
-            var fields = FieldWriter(json.take(), at: path)
-            try element.write(to: &fields)
-            json = fields.json
+        json.open("[", field)
+        for element in elements {
+            json.open("{")
+            do { try element.write(to: &self) } catch { throw error.inside("\(field)[]") }
+            json.close("}")
+        }
+        json.close("]")
+    }
+}
+
+extension WireError {
+    /// The error as the enclosing object sees it.
+    fileprivate func inside(_ object: String) -> WireError {
+        if case .malformed(let field) = self {
+            .malformed(field: "\(object).\(field)")
+        } else {
+            self
         }
     }
 }
