@@ -77,6 +77,9 @@ struct Connection: Sendable {
         if case .ending = phase { true } else { false }
     }
 
+    /// The request that waits for a response, if any.
+    var request: Request? { if case .waiting(let request) = phase { request } else { nil } }
+
     /// When it began to send events; `nil` if it sends none.
     var streamingSince: Duration? {
         guard case .streaming(let begin) = phase else { return nil }
@@ -161,7 +164,7 @@ struct Connection: Sendable {
     private static let longBody = 1 << 14
 
     mutating func respond(_ response: Response, date: String?, at now: Duration) {
-        guard case .waiting(let request) = phase else { return }
+        guard let request else { return }
         let keepsAlive = request.keepsAlive && !hasEnded
         send(response, for: request.method, keepsAlive: keepsAlive, date: date)
         (phase, since) = (.sending(closes: !keepsAlive, from: now), now)
@@ -183,7 +186,7 @@ struct Connection: Sendable {
 
     /// Begins a response without an end; a HEAD request gets only the head.
     mutating func beginStream(_ response: Response, date: String?, at now: Duration) {
-        guard case .waiting(let request) = phase else { return }
+        guard let request else { return }
         guard request.method != .options else { return respond(response, date: date, at: now) }
         output += response.streamHead(date: date)
         since = now

@@ -11,6 +11,14 @@ package struct HTTPServer: Sendable {
 
     private let limits: Limits
     private var connections: [Int: Connection] = [:]
+
+    // Kept up to date with each change, so that idle connections cost a turn next to nothing.
+    private var deadlines: [Int: Duration] = [:]
+    private var streamingNumbers: [Int] = []
+
+    /// The connections whose requests wait for a response, in order.
+    package private(set) var waitingNumbers: [Int] = []
+
     private var lastComment = Duration.zero
 
     package init(_ limits: Limits = Limits()) { self.limits = limits }
@@ -19,13 +27,26 @@ package struct HTTPServer: Sendable {
     package var numbers: [Int] { connections.keys.sorted() }
 
     /// How many connections get events.
-    package var streams: Int { connections.values.count { $0.streamingSince != nil } }
+    package var streams: Int { streamingNumbers.count }
 
     /// When to call ``advance(to:)`` next.
     package var deadline: Duration? {
         let comment = streams > 0 ? lastComment + limits.commentTime : nil
-        return connections.values.compactMap { $0.deadline(limits) }
-            .reduce(comment) { first, next in min(first ?? next, next) }
+        return deadlines.values.reduce(comment) { first, next in min(first ?? next, next) }
+    }
+
+    /// Changes a connection, if there is one with this number.
+    private mutating func change(_ number: Int, _ body: (inout Connection) -> Void) {
+        guard var connection = connections.removeValue(forKey: number) else { return }
+        body(&connection)
+        store(connection, as: number)
+    }
+
+    private mutating func store(_ connection: Connection?, as number: Int) {
+        connections[number] = connection
+        deadlines[number] = connection?.deadline(limits)
+        waitingNumbers.include(number, if: connection?.request != nil)
+        streamingNumbers.include(number, if: connection?.streamingSince != nil)
     }
 
     // MARK: Receiving
@@ -41,7 +62,7 @@ package struct HTTPServer: Sendable {
     package mutating func open(_ number: Int, from client: Client = Client(0, 0), at now: Duration)
     {
         if openConnections >= limits.connections { makeRoom() }
-        connections[number] = Connection(of: client, limits, at: now)
+        store(Connection(of: client, limits, at: now), as: number)
     }
 
     private var openConnections: Int { connections.values.count { $0.phase != .closed } }
@@ -76,7 +97,7 @@ package struct HTTPServer: Sendable {
             ($0.value.worth, $0.value.since, $0.key) < ($1.value.worth, $1.value.since, $1.key)
         }
         guard let first else { return false }
-        connections[first.key]?.expireAtOnce()
+        change(first.key) { $0.expireAtOnce() }
         return true
     }
 
@@ -90,11 +111,11 @@ package struct HTTPServer: Sendable {
 
     /// Takes bytes that a client has sent.
     package mutating func receive(_ bytes: [UInt8], from number: Int, at now: Duration) {
-        connections[number]?.receive(bytes, date: date, at: now)
+        change(number) { [date] in $0.receive(bytes, date: date, at: now) }
         guard let held = connections[number]?.receivedBytes, held > limits.headBytes,
             connections.values.reduce(0, { $0 + $1.receivedBytes }) > limits.receivedBytes
         else { return }
-        connections[number]?.refuseForRoom(date: date, at: now)
+        change(number) { [date] in $0.refuseForRoom(date: date, at: now) }
     }
 
     /// How many bytes of responses the clients still have to take.
@@ -107,19 +128,18 @@ package struct HTTPServer: Sendable {
     package func isEnding(_ number: Int) -> Bool { connections[number]?.isEnding ?? false }
 
     /// Notes that a client sends nothing more.
-    package mutating func end(_ number: Int) { connections[number]?.end() }
+    package mutating func end(_ number: Int) { change(number) { $0.end() } }
 
     /// Whether a client has sent everything, so that there is nothing to read from it.
     package func hasEnded(_ number: Int) -> Bool { connections[number]?.hasEnded ?? true }
 
     /// Forgets a connection that is closed.
-    package mutating func forget(_ number: Int) { connections[number] = nil }
+    package mutating func forget(_ number: Int) { store(nil, as: number) }
 
     /// Disconnects clients that are too slow, and sends comments to event streams.
     package mutating func advance(to now: Duration) {
-        for (number, connection) in connections {
-            guard let deadline = connection.deadline(limits), deadline <= now else { continue }
-            connections[number]?.expire(date: date, at: now)
+        for (number, deadline) in deadlines where deadline <= now {
+            change(number) { [date] in $0.expire(date: date, at: now) }
         }
         guard streams > 0, now >= lastComment + limits.commentTime else { return }
         lastComment = now
@@ -130,17 +150,14 @@ package struct HTTPServer: Sendable {
 
     /// The requests that wait for a response, in the order of their connections.
     package var waiting: [(number: Int, request: Request)] {
-        numbers.compactMap { number in
-            guard case .waiting(let request)? = connections[number]?.phase else { return nil }
-            return (number, request)
-        }
+        waitingNumbers.compactMap { number in connections[number]?.request.map { (number, $0) } }
     }
 
     /// Answers the request of a connection.
     package mutating func respond(
         _ response: Response, to number: Int, at now: Duration
     ) {
-        connections[number]?.respond(response, date: date, at: now)
+        change(number) { [date] in $0.respond(response, date: date, at: now) }
     }
 
     /// Answers the request of a connection with events from now on.
@@ -151,23 +168,23 @@ package struct HTTPServer: Sendable {
     package mutating func beginStream(
         to number: Int, at now: Duration
     ) -> Bool {
-        guard case .waiting(let request)? = connections[number]?.phase else { return false }
+        guard let request = connections[number]?.request else { return false }
         if request.method == .get, streams >= limits.streams {
             _ = makeRoom { $0.streamingSince != nil }
         }
         if streams == 0 { lastComment = now }
-        connections[number]?.beginStream(Response(.ok, .events, ""), date: date, at: now)
+        change(number) { [date] in $0.beginStream(Response(.ok, .events, ""), date: date, at: now) }
         return connections[number]?.streamingSince != nil
     }
 
     /// Sends an event to one connection.
     package mutating func publish(_ event: ServerSentEvent, to number: Int, at now: Duration) {
-        connections[number]?.stream(event.bytes, atMost: limits.streamBytes, at: now)
+        change(number) { [limits] in $0.stream(event.bytes, atMost: limits.streamBytes, at: now) }
     }
 
     /// Sends an event to all event streams.
     package mutating func publish(_ event: ServerSentEvent, at now: Duration) {
-        for number in connections.keys { publish(event, to: number, at: now) }
+        for number in streamingNumbers { publish(event, to: number, at: now) }
     }
 
     /// The bytes to send to a client next; more may follow once it has taken these.
@@ -175,12 +192,20 @@ package struct HTTPServer: Sendable {
 
     /// Notes that a client has taken this many bytes of the output.
     package mutating func noteSent(_ count: Int, to number: Int, at now: Duration) {
-        connections[number]?.noteSent(count, date: date, at: now)
+        change(number) { [date] in $0.noteSent(count, date: date, at: now) }
     }
 
     /// Whether to close a connection.
     package func isClosed(_ number: Int) -> Bool {
         connections[number].map { $0.phase == .closed } ?? true
+    }
+}
+
+extension [Int] {
+    /// Adds a number to this sorted list, or removes it.
+    fileprivate mutating func include(_ number: Int, if isMember: Bool) {
+        removeAll { $0 == number }
+        if isMember { insert(number, at: firstIndex { $0 > number } ?? endIndex) }
     }
 }
 

@@ -121,7 +121,7 @@ private struct Fields {
     /// value is rejected, and so is a space before the colon.
     mutating func take(_ line: ArraySlice<UInt8>) throws(Refusal) {
         guard let colon = line.firstIndex(of: .colon),
-            let name = line[..<colon].token?.lowercased()
+            let name = line[..<colon].lowercased.token
         else { throw Refusal(.badRequest) }
         let value = line[(colon + 1)...].trimmed
         guard value.allSatisfy({ $0 == .tab || $0 >= .space && $0 != 0x7F }) else {
@@ -198,6 +198,11 @@ extension UInt8 {
 }
 
 extension ArraySlice<UInt8> {
+    /// The bytes with the letters of ASCII in lower case.
+    var lowercased: ArraySlice<UInt8> {
+        map { UInt8(ascii: "A")...UInt8(ascii: "Z") ~= $0 ? $0 | 0x20 : $0 }[...]
+    }
+
     /// The text, if it is a token.
     fileprivate var token: String? {
         isEmpty || !allSatisfy(\.isTokenByte) ? nil : String(decoding: self, as: UTF8.self)

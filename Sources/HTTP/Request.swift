@@ -68,7 +68,7 @@ struct Authority {
         guard port.isEmpty || port.first == .colon && port.dropFirst().allSatisfy(\.isDigit) else {
             throw Refusal(.badRequest)
         }
-        host = String(decoding: text[..<port.startIndex], as: UTF8.self).lowercased()
+        host = String(decoding: text[..<port.startIndex].lowercased, as: UTF8.self)
     }
 }
 

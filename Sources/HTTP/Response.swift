@@ -74,23 +74,29 @@ extension Response {
     func streamHead(date: String?) -> [UInt8] { head(date, keepsAlive: false, []) + body }
 
     private func head(_ date: String?, keepsAlive: Bool, _ fields: [String]) -> [UInt8] {
-        var lines = ["HTTP/1.1 \(status.rawValue) \(status.reason)"]
-        if let date { lines.append("Date: \(date)") }
-        if status.hasContent { lines.append("Content-Type: \(type.rawValue)") }
-        if let tag { lines.append("ETag: \"\(tag)\"") }
-        lines += fields
-        lines += [
-            "Connection: \(keepsAlive ? "keep-alive" : "close")",
-            "Cache-Control: no-store",
-            "Content-Security-Policy: \(policy)",
-            "X-Content-Type-Options: nosniff",
-            "Referrer-Policy: no-referrer",
-            "Cross-Origin-Resource-Policy: same-origin",
-        ]
+        var head: [UInt8] = []
+        head.reserveCapacity(512)
+        func line(_ name: String, _ value: String = "") {
+            head += name.utf8
+            head += value.utf8
+            head += [.carriageReturn, .lineFeed]
+        }
+        line("HTTP/1.1 \(status.rawValue) ", status.reason)
+        if let date { line("Date: ", date) }
+        if status.hasContent { line("Content-Type: ", type.rawValue) }
+        if let tag { line("ETag: ", "\"\(tag)\"") }
+        for field in fields { line(field) }
+        line("Connection: ", keepsAlive ? "keep-alive" : "close")
+        line("Cache-Control: no-store")
+        line("Content-Security-Policy: ", policy)
+        line("X-Content-Type-Options: nosniff")
+        line("Referrer-Policy: no-referrer")
+        line("Cross-Origin-Resource-Policy: same-origin")
         // Otherwise nginx would buffer the events.
-        if type == .events { lines.append("X-Accel-Buffering: no") }
-        if status == .serviceUnavailable { lines.append("Retry-After: 1") }
-        return Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8)
+        if type == .events { line("X-Accel-Buffering: no") }
+        if status == .serviceUnavailable { line("Retry-After: 1") }
+        line("")
+        return head
     }
 }
 

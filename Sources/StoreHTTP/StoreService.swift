@@ -69,7 +69,7 @@ package struct StoreService: Sendable {
     /// When to go on even if nothing comes in.
     package var deadline: Duration? {
         if hasNews { return .zero }
-        return requests.values.compactMap(\.until).reduce(server.deadline) { first, next in
+        return requests.values.lazy.compactMap(\.until).reduce(server.deadline) { first, next in
             min(first ?? next, next)
         }
     }
@@ -77,7 +77,7 @@ package struct StoreService: Sendable {
     /// Whether there is a new request, or one that can go on.
     private var hasNews: Bool {
         if !isListing, requests.values.contains(where: \.isUnasked) { return true }
-        return server.waiting.contains { requests[$0.number] == nil }
+        return server.waitingNumbers.contains { requests[$0] == nil }
     }
 
     // MARK: Requests
@@ -263,7 +263,7 @@ package struct StoreService: Sendable {
 
     /// Answers all requests, because the leadership is over.
     package mutating func end(at now: Duration) {
-        for (number, _) in server.waiting {
+        for number in server.waitingNumbers {
             switch requests[number] {
             case .change: respond(Response(.unknown), to: number, at: now)
             case .read, .watch, .listing: respond(Response(.fenced), to: number, at: now)

@@ -57,11 +57,11 @@ struct WebServer: ~Copyable {
             let now = Instant.now
             answer(at: now)
             service.server.advance(to: now.span)
-            let seen = Set(service.server.waiting.map(\.number))
+            let seen = Set(service.server.waitingNumbers)
             try sockets.send(from: &service.server, at: now)
             // A second request in the same packet becomes visible only after the first one is
             // answered.
-            hasUnseenRequests = service.server.waiting.contains { !seen.contains($0.number) }
+            hasUnseenRequests = service.server.waitingNumbers.contains { !seen.contains($0) }
         }
     }
 
