@@ -104,7 +104,7 @@ package struct GuardSupervisor: Hashable, Sendable {
             case .clearing(let next, _): next
             case .left: nil
             }
-        return [next, hasLeft ? nil : leaveBy].compactMap { $0 }.min()
+        return hasLeft ? nil : next?.orEarlier(leaveBy) ?? leaveBy
     }
 
     /// Takes one step: handles an event, and returns the actions that follow, in order.

@@ -38,20 +38,19 @@ extension RaftNode {
     }
 
     private func successors(of leader: Leader, _ now: Instant) -> [NodeID] {
-        let willing = liveFollowers(of: leader, leader.present(at: now)).filter { follower in
+        let willing = liveFollowers(of: leader, leader.present(at: now)).lazy.filter { follower in
             follower.isWilling && membership.priority(of: follower.peer) > 0
         }
         // A follower that did not answer one of the last two rounds may have died.
         let recent = leader.present(at: now) - timing.heartbeatPeriod * 3 / 2
-        func rank(_ follower: Progress) -> (Int, Int, Int) {
-            (
-                follower.isUpToDate(with: log) ? 1 : 0,
-                follower.answered ?? .zero >= recent ? 1 : 0, membership.priority(of: follower.peer)
+        let ranks = willing.map { follower in
+            let isRecent = follower.answered ?? .zero >= recent
+            return (
+                follower.isUpToDate(with: log) ? 0 : 1, isRecent ? 0 : 1,
+                -membership.priority(of: follower.peer), peer: follower.peer
             )
         }
-        return willing.sorted { one, other in
-            rank(one) == rank(other) ? one.peer < other.peer : rank(one) > rank(other)
-        }.map(\.peer)
+        return ranks.sorted { $0 < $1 }.map(\.peer)
     }
 
     /// The followers that had answered within the minimum election timeout before `now`.

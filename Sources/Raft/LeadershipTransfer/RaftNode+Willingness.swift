@@ -18,8 +18,8 @@ extension RaftNode {
         guard let leader = role.leader else { return nil }
         let reason: Succession.Reason = isDrained ? .drained : leader.isDeaf ? .deaf : .priority
         let mustHandOver = reason != .priority || leader.isCaretaker && !wantsToLead
+        guard mustHandOver || isPreempting else { return nil }
         let better = others.filter { membership.priority(of: $0) > membership.priority(of: id) }
-        guard mustHandOver || isPreempting && !better.isEmpty else { return nil }
         let successor = successors(at: now).first { peer in
             mustHandOver || better.contains(peer) && isSteady(peer, of: leader, at: now)
         }

@@ -118,10 +118,9 @@ public struct RaftNode: Hashable, Sendable {
             switch role {
             case .follower(let follower): follower.deadline
             case .candidate(let candidate): candidate.deadline
-            case .leader(let leader):
-                min(heartbeats.deadline, leader.deadline ?? heartbeats.deadline)
+            case .leader(let leader): leader.deadline(heartbeat: heartbeats.deadline)
             }
-        return min(next, recovery?.requests.next ?? next)
+        return next.orEarlier(recovery?.requests.next)
     }
 
     /// The leader of this term, if this peer knows it; it may be this peer itself.

@@ -54,7 +54,8 @@ extension RaftNode {
 
     /// The request with the entries of those that came before it and continue it.
     private mutating func joiningEarlyEntries(_ request: AppendEntries) -> AppendEntries {
-        var (request, early) = (request, role.follower?.early ?? [])
+        guard var early = role.follower?.early, !early.isEmpty else { return request }
+        var request = request
         while let next = early.first(where: { $0.previous == request.entries.last?.position }) {
             request.entries += next.entries
             early.removeAll { $0.previous.index <= next.previous.index }
@@ -128,9 +129,10 @@ extension RaftNode {
 
     /// Whether the request would delete a committed entry, which no leader asks for.
     private func contradictsCommitted(_ request: AppendEntries) -> Bool {
-        let replaced = request.snapshot == nil ? [] : [request.previous]
-        return (replaced + request.entries.map(\.position)).contains { position in
+        func contradicts(_ position: LogPosition) -> Bool {
             position.index <= commitIndex && !log.contains(position)
         }
+        return request.snapshot != nil && contradicts(request.previous)
+            || request.entries.contains { contradicts($0.position) }
     }
 }

@@ -144,8 +144,8 @@ extension RaftNode {
         let needed = membership.quorum - 1
         // A leader that is a majority by itself needs no answer.
         guard needed > 0 else { return now }
-        let answered = leader.followers.compactMap(\.answered)
-        return answered.count < needed ? nil : answered.sorted(by: >)[needed - 1]
+        let answered = leader.followers.lazy.compactMap(\.answered)
+        return answered.filter { round in answered.count { $0 >= round } >= needed }.max()
     }
 }
 

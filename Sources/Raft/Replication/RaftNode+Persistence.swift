@@ -16,7 +16,7 @@ extension RaftNode {
     /// Entries that an unsaved change replaces do not count, even if an earlier change wrote the
     /// same entries: in between, the disk may hold others.
     package var persisted: LogIndex {
-        unsaved.compactMap(\.firstIndex).min()?.previous ?? log.last.index
+        unsaved.lazy.compactMap(\.firstIndex).min()?.previous ?? log.last.index
     }
 
     var isSavingVote: Bool { durable.vote != nil && unsaved.contains { $0.state != nil } }

@@ -31,6 +31,9 @@ public struct Instant: Hashable, Comparable, Sendable, CustomStringConvertible {
         .microseconds(Int64(later.microseconds) - Int64(earlier.microseconds))
     }
 
+    /// The earlier of this instant and another one, if there is another one.
+    @inlinable package func orEarlier(_ other: Instant?) -> Instant { min(self, other ?? self) }
+
     /// The number and its unit.
     public var description: String { "\(microseconds) µs" }
 }

@@ -92,11 +92,8 @@ public struct Follower: Hashable, Sendable {
 
     /// The next instant at which there is something to do.
     var deadline: Instant {
-        var first = standsAt
-        if let probe = failureDetector.deadline { first = min(first, probe) }
-        if let preVote { first = min(first, preVote.requests.next) }
-        if let inquiry { first = min(first, inquiry.requests.next) }
-        return first
+        standsAt.orEarlier(failureDetector.deadline).orEarlier(preVote?.requests.next).orEarlier(
+            inquiry?.requests.next)
     }
 }
 
@@ -161,10 +158,10 @@ public struct Leader: Hashable, Sendable {
         }
     }
 
-    /// The next instant at which there is something to do, apart from heartbeats.
-    var deadline: Instant? {
-        let deadlines = followers.map(\.resendAt) + [failureDetector.deadline, transfer?.deadline]
-        return deadlines.compactMap(\.self).min()
+    /// The next instant at which there is something to do: the next heartbeat at the latest.
+    func deadline(heartbeat: Instant) -> Instant {
+        followers.reduce(heartbeat) { $0.orEarlier($1.resendAt) }
+            .orEarlier(failureDetector.deadline).orEarlier(transfer?.deadline)
     }
 }
 
