@@ -105,9 +105,7 @@ struct ByteWriter {
     private(set) var bytes: [UInt8] = []
 
     mutating func add(_ number: UInt64) {
-        for shift in stride(from: 0, to: 64, by: 8) {
-            bytes.append(UInt8(truncatingIfNeeded: number >> shift))
-        }
+        unsafe withUnsafeBytes(of: number.littleEndian) { unsafe bytes += $0 }
     }
 
     mutating func add(text: [UInt8]) {
@@ -118,21 +116,22 @@ struct ByteWriter {
 
 /// Decodes numbers and texts; `nil` if the next one is not complete.
 struct ByteReader {
-    private var rest: ArraySlice<UInt8>
+    private let bytes: [UInt8]
+    private var position = 0
 
-    var isAtEnd: Bool { rest.isEmpty }
+    var isAtEnd: Bool { position == bytes.count }
 
-    init(_ bytes: [UInt8]) { rest = bytes[...] }
+    init(_ bytes: [UInt8]) { self.bytes = bytes }
 
     mutating func number() -> UInt64? {
-        guard rest.count >= 8 else { return nil }
-        defer { rest.removeFirst(8) }
-        return rest.prefix(8).reversed().reduce(0) { $0 << 8 | UInt64($1) }
+        guard bytes.count - position >= 8 else { return nil }
+        defer { position += 8 }
+        return (0..<8).reduce(0) { $0 | UInt64(bytes[position + $1]) << (8 * $1) }
     }
 
     mutating func text() -> [UInt8]? {
-        guard let count = number(), count <= UInt64(rest.count) else { return nil }
-        defer { rest.removeFirst(Int(count)) }
-        return Array(rest.prefix(Int(count)))
+        guard let count = number(), count <= UInt64(bytes.count - position) else { return nil }
+        defer { position += Int(count) }
+        return Array(bytes[position..<position + Int(count)])
     }
 }

@@ -126,7 +126,9 @@ struct PeerDirectory: Hashable, Sendable {
     }
 
     /// When the next look-up is due.
-    func deadline(isLed: Bool) -> Instant? { entries.compactMap { $0.dueAt(isLed: isLed) }.min() }
+    func deadline(isLed: Bool) -> Instant? {
+        entries.lazy.compactMap { $0.dueAt(isLed: isLed) }.min()
+    }
 
     /// The peers whose names to look up now; without a leader, silent peers are needed sooner.
     mutating func dueLookups(isLed: Bool, at now: Instant) -> [NodeID] {

@@ -18,7 +18,7 @@ enum Proof: Hashable, Sendable {
     case freshClient(Asker)
 
     /// Whether this is enough to accept a peer's message.
-    var isPeers: Bool { [.notNeeded, .signed, .unsignedAccepted].contains(self) }
+    var isPeers: Bool { self == .notNeeded || self == .signed || self == .unsignedAccepted }
 
     /// The client with a fresh signature, which is enough for a change.
     var freshClient: Asker? { if case .freshClient(let asker) = self { asker } else { nil } }
@@ -31,6 +31,8 @@ enum Proof: Hashable, Sendable {
 struct PeerTrust: Hashable, Sendable {
     /// Signs and verifies datagrams; `nil` if there are no keys.
     var authenticator: Authenticator?
+    let hasKeys: Bool
+
     /// Whether unsigned datagrams of peers are accepted.
     let acceptsUnsigned: Bool
     private var said: [Said] = []
@@ -85,6 +87,7 @@ struct PeerTrust: Hashable, Sendable {
         _ settings: ServerSettings, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) {
+        hasKeys = settings.keys != nil
         acceptsUnsigned = settings.keys?.unsigned == .accepted
         guard let keys = settings.keys else { return }
         if acceptsUnsigned { reminder = Reminder(due: now + Self.interval, count: 0) }
@@ -93,8 +96,6 @@ struct PeerTrust: Hashable, Sendable {
             others: settings.peers.map(\.id.number).filter { $0 != settings.id.number },
             ring: keys.ring, unsigned: keys.unsigned, using: &generator)
     }
-
-    var hasKeys: Bool { authenticator != nil }
 
     /// The log lines at the start.
     var announcement: [LogRecord] {

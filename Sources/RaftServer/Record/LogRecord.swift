@@ -6,23 +6,43 @@ package import Raft
 package struct LogRecord: Hashable, Sendable {
     package let level: LogLevel
 
-    /// The kind of event, in one word.
-    package let event: String
+    private let content: Content
 
-    package let fields: [LogField]
-
-    /// The event in plain words.
-    package let message: String
+    /// An observation becomes words only on demand: few logs show every commit.
+    private enum Content: Hashable {
+        case observed(Observation)
+        case words(event: String, fields: [LogField], message: String)
+    }
 
     init(_ observation: Observation) {
-        self.init(observation.level, observation.name, observation.fields, observation.description)
+        (level, content) = (observation.level, .observed(observation))
     }
 
     init(_ level: LogLevel, _ event: String, _ fields: [LogField], _ message: String) {
-        self.level = level
-        self.event = event
-        self.fields = fields
-        self.message = message
+        (self.level, content) = (level, .words(event: event, fields: fields, message: message))
+    }
+
+    /// The kind of event, in one word.
+    package var event: String {
+        switch content {
+        case .observed(let observation): observation.name
+        case .words(let event, _, _): event
+        }
+    }
+
+    package var fields: [LogField] {
+        switch content {
+        case .observed(let observation): observation.fields
+        case .words(_, let fields, _): fields
+        }
+    }
+
+    /// The event in plain words.
+    package var message: String {
+        switch content {
+        case .observed(let observation): observation.description
+        case .words(_, _, let message): message
+        }
     }
 }
 

@@ -85,7 +85,9 @@ struct ClientRequests: Hashable, Sendable {
             return commands.map { answer($0, .unknown, at: now) }
                 + reads.map { ClientAnswer(ticket: $0.ticket, outcome: refusal) }
         }
-        guard now >= leaseFreeFrom else { return [] }
+        guard now >= leaseFreeFrom, commands.first?.applied != nil || !reads.isEmpty else {
+            return []
+        }
         let done = commands.prefix { $0.applied != nil }
         let readable = reads.prefix { node.mayRead(askedAt: $0.askedAt, at: now) }
         commands.removeFirst(done.count)

@@ -7,6 +7,7 @@ extension RaftServer {
 
     /// Proposes the clients' commands, each in as many entries as it takes.
     mutating func proposeCommands(_ turn: inout Turn) {
+        guard !turn.commands.isEmpty else { return }
         var (entries, ends) = ([[UInt8]](), [(ticket: UInt64, count: Int)]())
         for (command, ticket) in turn.commands {
             if command.count > Applier.longestCommand {
@@ -34,10 +35,11 @@ extension RaftServer {
     }
 
     mutating func serveClients(_ turn: inout Turn) {
-        if applier != nil, node.lacksOwnEntry {
+        if node.lacksOwnEntry, applier != nil {
             step(.proposed(command: [EntryKind.empty.rawValue]), &turn)
         }
         turn.output.actions.answers += requests.answers(of: node, at: turn.now)
+        guard !turn.output.actions.committed.isEmpty else { return }
         // So the snapshots cost no more than a fraction of what was written anyway.
         let interval = max(settings.leastLogBytes, 4 * (node.snapshot?.data.count ?? 0))
         guard let applier, applier.isBetweenCommands, applier.bytes > interval else { return }

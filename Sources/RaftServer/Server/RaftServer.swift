@@ -1,6 +1,6 @@
 package import Raft
 internal import RaftGuard
-internal import RaftWire
+package import RaftWire
 
 /// A peer with all its decisions: which datagrams it accepts, what it answers, when its command
 /// runs, how it stops, and what it logs.
@@ -11,7 +11,7 @@ internal import RaftWire
 package struct RaftServer: Hashable, Sendable {
     package let settings: ServerSettings
     package internal(set) var node: RaftNode
-    let digest: ConfigurationDigest
+    package let digest: ConfigurationDigest
     let codec: DatagramCodec
     var lifecycle = Lifecycle.running
     var peers: PeerDirectory
@@ -73,12 +73,10 @@ package struct RaftServer: Hashable, Sendable {
 
     /// When the server next needs ``ServerInput/tick``, if nothing else happens before.
     package var deadline: Instant {
-        let others = [
-            command?.deadline(of: node), requests.deadline(of: node), desk.deadline,
-            notifier.deadline, peers.deadline(isLed: node.leader != nil), health.deadline,
-            drops.deadline, trust.deadline,
-        ]
-        return others.compactMap { $0 }.reduce(node.deadline, min)
+        node.deadline.orEarlier(command?.deadline(of: node))
+            .orEarlier(requests.deadline(of: node)).orEarlier(desk.deadline)
+            .orEarlier(notifier.deadline).orEarlier(peers.deadline(isLed: node.leader != nil))
+            .orEarlier(health.deadline).orEarlier(drops.deadline).orEarlier(trust.deadline)
     }
 
     /// When the command has certainly ended, even if this process dies.

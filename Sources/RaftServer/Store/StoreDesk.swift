@@ -61,8 +61,7 @@ struct StoreDesk: Hashable, Sendable {
     var deadline: Instant? { questions.first.map { $0.askedAt + Self.patience } }
 
     mutating func forget(at now: Instant) {
-        let isOver = questions.prefix { $0.askedAt + Self.patience <= now }
-        questions.removeFirst(isOver.count)
+        while let deadline, deadline <= now { questions.removeFirst() }
     }
 
     /// Handles a datagram about a question; a refusal is the reply to a new question.

@@ -25,9 +25,11 @@ struct LogRecord {
 
     /// Encodes a change as the record at this offset of a file with this layout.
     static func encode(_ change: LogChange, at offset: Int, _ layout: LogLayout) -> [UInt8] {
-        let body = encode(change.entries) + (layout.hasRoom ? [endMark] : [])
+        var body = encode(change.entries)
+        if layout.hasRoom { body.append(endMark) }
         precondition(body.count <= bodyLimit + 1, "entries fit in one record")
         var header = mark
+        header.reserveCapacity(headerSize + body.count)
         header.append(number: UInt32(body.count))
         header.append(number: UInt64(layout.precedingBytes + offset))
         header.append(number: change.start.number)
@@ -38,6 +40,7 @@ struct LogRecord {
 
     private static func encode(_ entries: [LogEntry]) -> [UInt8] {
         var body: [UInt8] = []
+        body.reserveCapacity(entries.reduce(1) { $0 + 12 + $1.command.count })
         for entry in entries {
             body.append(number: entry.term.number)
             body.append(number: UInt32(entry.command.count))
