@@ -22,11 +22,9 @@ final class PeerSocketsTests {
 
     /// Waits for datagrams, and returns their source ports in the order in which they are read.
     private func sources(_ sockets: inout PeerSockets, atMost count: Int) throws -> [UInt16] {
-        let states = try Poll.wait(
-            for: sockets.descriptors, until: MonotonicClock.now + 5_000_000)
-        sockets.note(states)
+        var ready = try sockets.wait()
         var ports: [UInt16] = []
-        while ports.count < count, let input = try sockets.next() {
+        while ports.count < count, let input = try sockets.next(&ready) {
             guard case .datagram(let datagram) = input else { continue }
             ports.append(datagram.source.port)
         }
@@ -169,9 +167,8 @@ final class PeerSocketsTests {
         let port = everywhere.localAddress.port
         var sockets = PeerSockets(everywhere)
         #expect(stranger.send([1], to: .loopback(.ipv4, port: port)) == .sent)
-        sockets.note(
-            try Poll.wait(for: sockets.descriptors, until: MonotonicClock.now + 5_000_000))
-        let input = try sockets.next()
+        var ready = try sockets.wait()
+        let input = try sockets.next(&ready)
         guard case .datagram(let datagram)? = input else {
             Issue.record("nothing came in")
             return
@@ -204,10 +201,8 @@ final class PeerSocketsTests {
         // A port that was just closed may still be open in a child that another test is starting.
         let gone = SocketAddress.loopback(.ipv4, port: 1)
         _ = sockets.send(datagram(to: gone))
-        let states = try Poll.wait(
-            for: sockets.descriptors, until: MonotonicClock.now + 5_000_000)
-        sockets.note(states)
-        let inputs = [try sockets.next(), try sockets.next()]
+        var ready = try sockets.wait()
+        let inputs = [try sockets.next(&ready), try sockets.next(&ready)]
         #expect(inputs == [.refused(by: Endpoint(gone)), nil])
     }
 
@@ -230,5 +225,14 @@ final class PeerSocketsTests {
             #expect((heard > last) == isPeer)
             last = heard
         }
+    }
+}
+
+extension PeerSockets {
+    fileprivate func wait() throws -> PollList {
+        var list = PollList()
+        add(to: &list)
+        try list.wait(until: MonotonicClock.now + 5_000_000)
+        return list
     }
 }

@@ -62,7 +62,7 @@ package enum Poll {
         }
     }
 
-    private static func wait(
+    fileprivate static func wait(
         for entries: inout [pollfd], until deadline: UInt64?
     ) throws(SystemError) {
         let count = entries.count
@@ -84,6 +84,39 @@ package enum Poll {
         let (rest, overflow) = (deadline > now ? deadline - now : 0)
             .multipliedReportingOverflow(by: 1_000)
         return overflow ? .max : Int64(clamping: rest)
+    }
+}
+
+/// The descriptors of an event loop's wait, and their states; one list serves turn after turn.
+package struct PollList: Sendable {
+    private var entries: [pollfd] = []
+
+    package init() {}
+
+    package mutating func removeAll() { entries.removeAll(keepingCapacity: true) }
+
+    /// Adds an open descriptor to read from, if there is one.
+    package mutating func add(_ descriptor: CInt?) {
+        guard let descriptor else { return }
+        entries.append(pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0))
+    }
+
+    /// Waits as ``Poll`` does.
+    package mutating func wait(until deadline: UInt64?) throws(SystemError) {
+        try Poll.wait(for: &entries, until: deadline)
+    }
+
+    /// The state of a descriptor after the wait; empty if it is not in the list.
+    package subscript(descriptor: CInt?) -> Readiness {
+        Readiness(entries.first { $0.fd == descriptor }?.revents ?? 0)
+    }
+
+    package func isReady(_ descriptor: CInt?) -> Bool { !self[descriptor].isEmpty }
+
+    /// Notes that a descriptor has no error left, and whether it may still have data.
+    package mutating func settle(_ descriptor: CInt, isReadable: Bool) {
+        guard let index = entries.firstIndex(where: { $0.fd == descriptor }) else { return }
+        entries[index].revents = isReadable ? Int16(POLLIN) : 0
     }
 }
 

@@ -18,9 +18,14 @@ struct LocalMachine: Machine, ~Copyable {
     private var addresses: AddressWatch?
     private var storeDoor: StoreDoor
     private var snapshotTaker = SnapshotTaker()
-    private var hasSignals = false
+
     private var isMemoryUnsaved = false
-    private var hasSaved = false
+
+    /// The descriptors of the last wait, and their states.
+    private var watched = PollList()
+
+    /// The deadline of the last wait; before it, only a ready descriptor has news.
+    private var due = Instant.zero
 
     init(
         sockets: consuming PeerSockets, signals: consuming SignalPipe, disk: Disk,
@@ -43,31 +48,40 @@ struct LocalMachine: Machine, ~Copyable {
     var now: Instant { .now }
 
     mutating func wait(until deadline: Instant) throws(DaemonFailure) {
-        var descriptors = [signals.descriptor, disk.descriptor] + lookups.descriptors
-        if let guardian = guardDoor.descriptor { descriptors.append(guardian) }
-        for descriptor in [storeDoor.descriptor, snapshotTaker.descriptor] {
-            if let descriptor { descriptors.append(descriptor) }
+        watched.removeAll()
+        watched.add(signals.descriptor)
+        watched.add(disk.descriptor)
+        watched.add(guardDoor.descriptor)
+        watched.add(storeDoor.descriptor)
+        watched.add(snapshotTaker.descriptor)
+        for descriptor in lookups.descriptors { watched.add(descriptor) }
+        sockets.add(to: &watched)
+        due = deadline.orEarlier(guardDoor.deadline).orEarlier(storeDoor.deadline)
+        try DaemonFailure.calling { () throws(SystemError) in
+            try watched.wait(until: due.microseconds)
         }
-        let until = [guardDoor.deadline, storeDoor.deadline].compactMap(\.self)
-            .reduce(deadline, min)
-        let states = try DaemonFailure.calling { () throws(SystemError) in
-            try Poll.wait(for: descriptors + sockets.descriptors, until: until.microseconds)
-        }
-        hasSignals = !states[0].isEmpty
-        hasSaved = !states[1].isEmpty
-        sockets.note(Array(states.dropFirst(descriptors.count)))
     }
 
-    mutating func nextFromNetwork() throws(DaemonFailure) -> ServerInput? { try sockets.next() }
+    mutating func nextFromNetwork() throws(DaemonFailure) -> ServerInput? {
+        try sockets.next(&watched)
+    }
 
     mutating func takeFromElsewhere() throws(DaemonFailure) -> [ServerInput] {
         try checkAddresses()
-        let inputs = hasSignals ? takeSignals() : []
-        let others = guardDoor.advance(sparing: hook.process)
-        if (inputs + others).contains(where: \.isEndOfCommand) { log.followsCommand = true }
-        let requests = storeDoor.receive { guardDoor.hasStarted($0) }
-        let snapshot = snapshotTaker.next().map { [$0] } ?? []
-        return inputs + others + lookups.answers() + requests + snapshot
+        var inputs = watched.isReady(signals.descriptor) ? takeSignals() : []
+        let isDue = now >= due
+        if isDue || watched.isReady(guardDoor.descriptor) {
+            inputs += guardDoor.advance(sparing: hook.process)
+        }
+        if inputs.contains(where: \.isEndOfCommand) { log.followsCommand = true }
+        inputs += lookups.answers()
+        if isDue || watched.isReady(storeDoor.descriptor) {
+            inputs += storeDoor.receive { guardDoor.hasStarted($0) }
+        }
+        if watched.isReady(snapshotTaker.descriptor), let snapshot = snapshotTaker.next() {
+            inputs.append(snapshot)
+        }
+        return inputs
     }
 
     /// - Throws: ``DaemonFailure/moved(to:)``, if this peer has to listen at another address.
@@ -103,7 +117,7 @@ struct LocalMachine: Machine, ~Copyable {
     mutating func save(_ change: DurableChange) throws(DaemonFailure) { try disk.save(change) }
 
     mutating func takeSaved() throws(DaemonFailure) -> SaveOutcome? {
-        guard hasSaved else { return nil }
+        guard watched.isReady(disk.descriptor) else { return nil }
         while let answer = try disk.nextAnswer() {
             switch answer {
             case .saved(let result):

@@ -19,7 +19,7 @@ struct PeerSockets: ~Copyable {
     private var origins: PeerOrigins
     private var connections: [Connection] = []
     private var refusedAt: [NodeID: Instant] = [:]
-    private var ready: [CInt: Readiness] = [:]
+
     private var turn = 0
     private var question: Question?
 
@@ -102,14 +102,15 @@ struct PeerSockets: ~Copyable {
     /// The addresses where it listens, in the order of a ``ListeningPlace``.
     var addresses: [SocketAddress] { listeners.map(\.address) }
 
-    /// The descriptors to wait on, beginning with that of the first address.
+    /// All descriptors, beginning with that of the first address.
     var descriptors: [CInt] {
         listeners.map(\.descriptor) + connections.map(\.descriptor)
     }
 
-    /// Records which of the descriptors are ready.
-    mutating func note(_ states: [Readiness]) {
-        ready = Dictionary(uniqueKeysWithValues: zip(descriptors, states).filter { !$1.isEmpty })
+    /// Adds the descriptors to wait on.
+    func add(to list: inout PollList) {
+        for listener in listeners { list.add(listener.descriptor) }
+        for connection in connections { list.add(connection.descriptor) }
     }
 
     mutating func send(_ datagram: OutgoingDatagram) -> SendOutcome {
@@ -183,20 +184,23 @@ struct PeerSockets: ~Copyable {
         }
     }
 
-    /// The next input, from each socket in turn; `nil` if none is left.
-    mutating func next() throws(DaemonFailure) -> ServerInput? {
+    /// The next input, from each ready socket in turn; `nil` if none is left.
+    mutating func next(_ ready: inout PollList) throws(DaemonFailure) -> ServerInput? {
         let count = listeners.count + connections.count
         for _ in 0..<count {
             turn = (turn + 1) % count
             let input =
                 turn < listeners.count
-                ? try next(ofListener: turn) : next(of: connections[turn - listeners.count])
+                ? try next(ofListener: turn, &ready)
+                : next(of: connections[turn - listeners.count], &ready)
             if let input { return input }
         }
         return nil
     }
 
-    private mutating func next(ofListener index: Int) throws(DaemonFailure) -> ServerInput? {
+    private mutating func next(ofListener index: Int, _ ready: inout PollList) throws(DaemonFailure)
+        -> ServerInput?
+    {
         let listener = listeners[index]
         switch try Self.next(of: listener.socket, &ready) {
         case .datagram(let datagram):
@@ -222,7 +226,7 @@ struct PeerSockets: ~Copyable {
     }
 
     /// The next input from a peer; a broken socket is closed, and a listener replaces it.
-    private mutating func next(of connection: Connection) -> ServerInput? {
+    private mutating func next(of connection: Connection, _ ready: inout PollList) -> ServerInput? {
         do throws(DaemonFailure) {
             switch try Self.next(of: connection.socket, &ready) {
             case .datagram(let datagram):
@@ -252,17 +256,17 @@ struct PeerSockets: ~Copyable {
 
     /// Delivery failures come first; the system is asked for them only if `poll` has reported one.
     private static func next(
-        of socket: borrowing UDPSocket, _ ready: inout [CInt: Readiness]
+        of socket: borrowing UDPSocket, _ ready: inout PollList
     ) throws(DaemonFailure) -> Arrival? {
-        guard let state = ready[socket.descriptor] else { return nil }
-        if state.contains(.failed) {
+        guard ready.isReady(socket.descriptor) else { return nil }
+        if ready[socket.descriptor].contains(.failed) {
             if let failure = socket.nextDeliveryFailure() { return .failure(failure) }
-            ready[socket.descriptor]?.remove(.failed)
+            ready.settle(socket.descriptor, isReadable: true)
         }
         let datagram = try DaemonFailure.calling { () throws(SystemError) in
             try socket.receive(maximumBytes: Limits.datagramBytes)
         }
-        if datagram == nil { ready[socket.descriptor] = nil }
+        if datagram == nil { ready.settle(socket.descriptor, isReadable: false) }
         return datagram.map { .datagram($0) }
     }
 }

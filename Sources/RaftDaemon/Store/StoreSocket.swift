@@ -59,7 +59,7 @@ final class StoreSocket {
     /// When to call ``receive(from:at:)`` even if nothing comes in.
     var deadline: Instant? {
         let service = service.deadline.map { Instant.zero + $0 }
-        return [acceptsFrom, service].compactMap(\.self).min()
+        return service?.orEarlier(acceptsFrom) ?? acceptsFrom
     }
 
     // MARK: Receiving
