@@ -28,6 +28,9 @@ extension Flag {
     static let clients = Flag(
         "--clients", .required("N"),
         "how many programs use the store, 0 to 64 (default: half of the runs have some)")
+    static let burst = Flag(
+        "--burst", .required("N"),
+        "in runs without a store, propose up to N commands at once, 1 to 1024")
     static let jobs = Flag(
         "--jobs", .required("N"), "how many processes share the work of --seeds (default 1)")
     static let with = Flag(
@@ -63,7 +66,7 @@ let syntax = ProgramSyntax(
         """,
     flags: [],
     withoutCommand: [
-        .seed, .seeds, .shrink, .stories, .speed, .peers, .seconds, .pace, .clients, .jobs,
+        .seed, .seeds, .shrink, .stories, .speed, .peers, .seconds, .pace, .clients, .burst, .jobs,
         .with,
         .without, .trace, .details, .page, .picture, .worker, .noBytes,
     ],

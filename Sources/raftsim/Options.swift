@@ -25,6 +25,9 @@ struct Options {
     /// How many programs use the store; `nil` if each seed draws that.
     let clients: Int?
 
+    /// The most commands to propose at once; `nil` if each seed draws that.
+    let burst: Int?
+
     let showsTrace: Bool
     let showsDetails: Bool
     let page, picture: String?
@@ -43,6 +46,7 @@ struct Options {
             } ?? 20
         pace = Int(try arguments.number(.pace, in: 1...64) ?? 1)
         clients = try arguments.number(.clients, in: 0...64).map { Int($0) }
+        burst = try arguments.number(.burst, in: 1...1_024).map { Int($0) }
         showsTrace = arguments.has(.trace)
         showsDetails = arguments.has(.details)
         page = arguments.value(.page)
@@ -120,6 +124,7 @@ extension Options {
         simulation.settings.pace = pace
         simulation.settings.storeClients = clients ?? simulation.settings.storeClients
         simulation.settings.recordsDatagrams = showsTrace || page != nil || picture != nil
+        if let burst { simulation.settings.proposeInBursts(of: burst) }
         for kind in with { simulation.settings.require(kind) }
         for kind in without { simulation.settings.mix[kind] = 0 }
         return simulation
@@ -142,6 +147,7 @@ extension Options {
     var pacing: [String] {
         (pace == 1 ? [] : [Flag.pace.name, "\(pace)"])
             + (clients.map { [Flag.clients.name, "\($0)"] } ?? [])
+            + (burst.map { [Flag.burst.name, "\($0)"] } ?? [])
     }
 
     /// A flag that names kinds of faults, as words of a command line.

@@ -26,9 +26,7 @@ struct Ledger: StateMachine {
     }
 
     func snapshot() -> [UInt8] {
-        [last, digest].flatMap { number in
-            (0..<8).map { UInt8(truncatingIfNeeded: number >> ($0 * 8)) }
-        }
+        (0..<16).map { UInt8(truncatingIfNeeded: ($0 < 8 ? last : digest) >> ($0 % 8 * 8)) }
     }
 
     private static func number(_ bytes: ArraySlice<UInt8>) -> UInt64 {
@@ -50,6 +48,9 @@ struct ClientChecker: Sendable {
 
     /// The same when each client asked that waits for an answer.
     private var questions: [UInt64: UInt64] = [:]
+
+    /// How many different commands were applied.
+    var appliedCommands: Int { states.count }
 
     /// A client asks to read.
     mutating func noteQuestion(_ ticket: UInt64) { questions[ticket] = known }

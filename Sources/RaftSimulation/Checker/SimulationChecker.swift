@@ -49,9 +49,9 @@ package struct SimulationChecker: Sendable {
 
     /// Holds what clients see of a peer against what they know.
     mutating func noteClients(
-        _ actions: ServerActions, of index: Int, _ peers: [SimulatedPeer], at now: TrueTime
+        _ actions: ServerActions, of index: Int, _ machine: (any StateMachine)?, at now: TrueTime
     ) {
-        switch peers[index].server.machine {
+        switch machine {
         case let ledger as Ledger: report(clients.note(actions, by: ledger), by: index, at: now)
         case let store as Store:
             report(self.store.note(actions.applied, by: store), by: index, at: now)

@@ -38,12 +38,15 @@ extension SimulatedCluster {
         ask(.vouch, at: index)
     }
 
-    /// Proposes a command that nobody has proposed before.
-    mutating func propose(at index: Int) {
+    /// Proposes this many new commands in one step.
+    mutating func propose(_ count: Int = 1, at index: Int) {
         guard peers[index].process == .running else { return }
-        numbers.proposals += 1
-        statistics[.proposals] += 1
-        take(.command(numbers.proposalPrefix + randomPadding(), ticket: ticket), at: index)
+        statistics[.proposals] += count
+        var commands = (0..<count).map { _ in
+            numbers.proposals += 1
+            return ServerInput.command(numbers.proposalPrefix + randomPadding(), ticket: ticket)
+        }
+        take(commands.removeFirst(), and: commands, at: index)
     }
 
     /// The number of the last proposal: clients of the store have others.

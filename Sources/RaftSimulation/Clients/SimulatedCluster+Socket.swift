@@ -62,7 +62,9 @@ extension SimulatedCluster {
 
     /// Answers the clients of a leadership, and opens or closes its socket.
     mutating func serve(_ answers: [ClientAnswer], at index: Int) {
-        guard !clients.isEmpty, let store = peers[index].server.machine as? Store else { return }
+        guard !clients.isEmpty, let store = look(at: index, { $0.server.machine }) as? Store else {
+            return
+        }
         let (node, time) = (peers[index].node, span(index))
         _ = peers[index].storeService?.take(answers, from: store, at: time)
         let isOver = !node.isLeader || peers[index].storeService?.term != node.durable.term
@@ -75,7 +77,7 @@ extension SimulatedCluster {
     /// Clients read what they are sent, and close their connections.
     private mutating func sendResponses(at index: Int) {
         let time = span(index)
-        for number in peers[index].storeService?.server.numbers ?? [] {
+        for number in look(at: index, { $0.storeService?.server.numbers }) ?? [] {
             var response: [UInt8] = []
             while let output = peers[index].storeService?.server.output(of: number),
                 !output.isEmpty

@@ -24,9 +24,8 @@ extension SimulatedCluster {
 
     /// Sends a message as a peer of an earlier version writes or reads it.
     private mutating func launch(_ envelope: Envelope, from index: Int, to receiver: Int) {
-        let server = peers[index].server
         let bytes = Wire.bytes(
-            of: envelope, from: server.node.id, configuration: server.settings.digest)
+            of: envelope, from: NodeID(at: index), configuration: peers[index].server.digest)
         launch(
             Flight(
                 sender: index, receiver: receiver,

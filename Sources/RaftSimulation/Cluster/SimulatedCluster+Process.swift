@@ -13,7 +13,7 @@ extension SimulatedCluster {
 
     /// Plans the next call of a server, unless an earlier one is planned.
     mutating func planWake(of index: Int) {
-        plan(wakeOf: index, at: peers[index].server.deadline)
+        plan(wakeOf: index, at: look(at: index, { $0.server.deadline }))
     }
 
     /// Plans a call at this instant of the peer's clock, unless an earlier one is planned.
@@ -38,7 +38,7 @@ extension SimulatedCluster {
     private mutating func lookAtClock(_ index: Int) {
         supervise(.clockAdvanced, at: index)
         guard peers[index].process == .running else { return }
-        if clock(index) >= peers[index].server.deadline {
+        if clock(index) >= look(at: index, { $0.server.deadline }) {
             take(.tick, at: index)
         } else {
             planWake(of: index)

@@ -7,17 +7,22 @@ extension SimulatedCluster {
     ///
     /// - Parameters:
     ///   - input: What happens to it.
+    ///   - more: Further commands that arrive in the same turn of its event loop.
     ///   - index: The peer.
     ///   - flight: The datagram that the input is, if it came over the network.
-    mutating func take(_ input: ServerInput, at index: Int, from flight: Flight? = nil) {
-        guard peers[index].heldInputs?.append(input) == nil else { return }
+    mutating func take(
+        _ input: ServerInput, and more: [ServerInput] = [], at index: Int,
+        from flight: Flight? = nil
+    ) {
+        let inputs = [input] + more
+        guard peers[index].heldInputs?.append(contentsOf: inputs) == nil else { return }
         let instant = clock(index)
         if peers[index].node.isLeader, !checker.leases.isRunning(for: index, at: now) {
             checker.noteLease(of: index, peers, at: now)
         }
         let old = peers[index].node
         var stepChance = chance.steps
-        let output = peers[index].server.handle(input, at: instant, using: &stepChance)
+        let output = peers[index].server.handle(inputs, at: instant, using: &stepChance)
         // That the disk is done is no step of its own: nothing that it draws is used.
         if !input.isConfirmation {
             chance.steps = stepChance
@@ -177,7 +182,8 @@ extension SimulatedCluster {
         if let memory = actions.memory { peers[index].disk.memory = memory }
         checker.noteSaved(index, peers, at: now)
         if settings.hasStateMachine || !clients.isEmpty {
-            checker.noteClients(actions, of: index, peers, at: now)
+            let machine = look(at: index) { $0.server.machine }
+            checker.noteClients(actions, of: index, machine, at: now)
         }
         give(actions.guardOrders, at: index)
         sendAll(actions.datagrams, from: index)

@@ -151,6 +151,11 @@ package struct SimulatedCluster: Sendable {
     /// What a peer's own clock shows.
     func clock(_ index: Int) -> Instant { peers[index].clock.instant(at: now) }
 
+    /// Looks at a peer in place: for a call of its server, the compiler would copy the whole peer.
+    mutating func look<Value>(at index: Int, _ body: (inout SimulatedPeer) -> Value) -> Value {
+        body(&peers[index])
+    }
+
     /// Notes what is wrong with what a peer does, or with the whole cluster.
     mutating func report(_ broken: [String], by peer: Int? = nil) {
         checker.report(broken, by: peer, at: now)
@@ -172,6 +177,7 @@ package struct SimulatedCluster: Sendable {
         statistics.runs = 1
         statistics[.simulatedMilliseconds] = Int(now.microseconds / 1_000)
         statistics[.committed] = checker.committedEntries
+        statistics[.applied] = checker.clients.appliedCommands
     }
 
     /// Plans something that is void if the peer's process is another one by then.
@@ -208,9 +214,8 @@ extension SimulatedCluster {
         else { return nil }
         let term = peers[first].node.durable.term
         let isShared = indices.allSatisfy { index in
-            let peer = peers[index]
-            return peer.isWorking && peer.node.leader == leader
-                && peer.node.durable.term == term
+            peers[index].isWorking && peers[index].node.leader == leader
+                && peers[index].node.durable.term == term
         }
         return isShared ? AgreedLeader(leader: leader, term: term) : nil
     }

@@ -158,8 +158,10 @@ extension Operator {
         for offset in cluster.peers.indices {
             let index = (first + offset) % cluster.peers.count
             guard cluster.peers[index].isLeading else { continue }
-            return cluster.chance.faults.below(4) == 0
-                ? read(at: index) : cluster.propose(at: index)
+            guard cluster.chance.faults.below(4) > 0 else { return read(at: index) }
+            let burst = cluster.settings.longestBurst
+            return cluster.propose(
+                burst > 1 ? 1 + cluster.chance.faults.below(burst) : 1, at: index)
         }
     }
 

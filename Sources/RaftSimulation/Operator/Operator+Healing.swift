@@ -213,8 +213,8 @@ extension Operator.Outside {
 extension SimulatedCluster {
     /// A peer that leads, as it believes itself.
     fileprivate var anyLeader: AgreedLeader? {
-        peers.filter { $0.isWorking && $0.node.isLeader }
-            .map { AgreedLeader(leader: $0.node.id, term: $0.node.durable.term) }
+        peers.indices.filter { peers[$0].isLeading }
+            .map { AgreedLeader(leader: NodeID(at: $0), term: peers[$0].node.durable.term) }
             .max { $0.term < $1.term }
     }
 }

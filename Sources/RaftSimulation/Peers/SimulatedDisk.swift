@@ -31,6 +31,7 @@ package struct SimulatedDisk: Hashable, Sendable {
         if let state = change.state { self.state = state }
         guard extent == .everything else { return }
         snapshot = change.snapshot ?? snapshot
+        if change.snapshot == nil, let change = change.log { return log.make(change) }
         log = log.saving(change)
     }
 }

@@ -29,6 +29,7 @@ package struct RunStatistics: Hashable, Sendable {
         /// Datagrams that came back because nobody listened.
         case refusals = "connections refused"
         case proposals = "commands proposed"
+        case applied = "commands applied"
         case committed = "entries committed"
         case snapshots = "snapshots taken"
         case reads

@@ -49,6 +49,12 @@ extension Settings {
         return settings
     }
 
+    /// Lets clients propose up to this many commands at once, which together are no longer than one was.
+    package mutating func proposeInBursts(of count: Int) {
+        longestBurst = count
+        longestCommand = max(4, longestCommand / count)
+    }
+
     /// Has a kind of fault in any case, and often, with what it strikes at: keys for the adversary.
     package mutating func require(_ kind: FaultKind) {
         let isDrawn = mix[kind] > 0

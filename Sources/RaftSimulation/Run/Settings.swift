@@ -50,8 +50,11 @@ package struct Settings: Hashable, Sendable {
     /// How long commands may be, in bytes; most have four.
     package var longestCommand = 4
 
-    /// How many commands clients propose in a second, on average.
+    /// How often clients propose in a second, on average.
     package var proposalsPerSecond = 0
+
+    /// The most commands that clients propose at the same instant.
+    package var longestBurst = 1
 
     /// How many programs use the store, and how many microseconds they wait at least between two operations.
     ///
