@@ -123,7 +123,8 @@ extension Options {
         var simulation = Simulation(peers: peers(of: seed), seed: seed, seconds: seconds)
         simulation.settings.pace = pace
         simulation.settings.storeClients = clients ?? simulation.settings.storeClients
-        simulation.settings.recordsDatagrams = showsTrace || page != nil || picture != nil
+        simulation.settings.keepsWholeTrace = showsTrace
+        simulation.settings.recordsDatagrams = page != nil || picture != nil
         if let burst { simulation.settings.proposeInBursts(of: burst) }
         for kind in with { simulation.settings.require(kind) }
         for kind in without { simulation.settings.mix[kind] = 0 }

@@ -12,6 +12,12 @@ extension SimulatedCluster {
             return
         }
         if let envelope = datagram.envelope, min(index, receiver) < settings.oldPeers {
+            // An old follower is silent until its disk is done, and an old leader tries again with its next
+            // heartbeat. Today's node in their place would answer each "not yet" at once, without end.
+            if envelope.message.awaitsDisk, index < settings.oldPeers || chance.faults.below(2) == 0
+            {
+                return
+            }
             return launch(envelope.ofEarlierVersion, from: index, to: receiver)
         }
         let bytes = bytes(of: datagram, from: index)
@@ -212,6 +218,15 @@ extension Message {
                     isPreVote: request.isPreVote,
                     isLeadershipTransfer: request.isLeadershipTransfer))
         case .requestVoteReply, .probe, .probeReply, .timeoutNow, .timeoutNowReply: self
+        }
+    }
+
+    /// Whether it says that the follower has the entries, but not yet on its disk.
+    fileprivate var awaitsDisk: Bool {
+        if case .appendEntriesReply(let reply) = self {
+            !reply.isSuccess && reply.match != nil
+        } else {
+            false
         }
     }
 

@@ -89,7 +89,7 @@ package struct SimulatedCluster: Sendable {
             clients: SeededGenerator(seed: settings.seed ^ 0x434C_4945_4E54_0000))
         keyFiles = SimulatedKeyFiles(peers: settings.peers)
         checker = SimulationChecker(settings)
-        trace = Trace(recorder: settings.recordsDatagrams ? Recorder(of: settings) : nil)
+        trace = Trace(settings)
         for index in 0..<settings.peers { addPeer(at: index) }
         for index in peers.indices where peers[index].isUp { begin(index) }
         startClients()

@@ -105,6 +105,9 @@ package struct Settings: Hashable, Sendable {
     /// Whether everything is kept: the whole trace, and a recording.
     package var recordsDatagrams = false
 
+    /// Whether the trace keeps all lines even without a recording, which needs far more memory.
+    package var keepsWholeTrace = false
+
     package init(peers: Int, seed: UInt64) {
         precondition(peers > 0, "a cluster has at least one peer")
         self.peers = peers

@@ -25,7 +25,12 @@ package struct Trace: Sendable {
     /// Writes down all that happened, if everything is kept.
     var recorder: Recorder?
 
-    init(recorder: Recorder?) { self.recorder = recorder }
+    private let isWhole: Bool
+
+    init(_ settings: Settings) {
+        recorder = settings.recordsDatagrams ? Recorder(of: settings) : nil
+        isWhole = settings.recordsDatagrams || settings.keepsWholeTrace
+    }
 
     /// So many of the last lines are kept at least.
     static let lastPart = 200
@@ -44,7 +49,7 @@ package struct Trace: Sendable {
 
     private mutating func add(_ line: Line) {
         lines.append(line)
-        guard recorder == nil, lines.count >= 2 * Self.lastPart else { return }
+        guard !isWhole, lines.count >= 2 * Self.lastPart else { return }
         lines.removeFirst(Self.lastPart)
     }
 }
