@@ -45,13 +45,15 @@ let package = Package(
         module("Authentication"),
         module("CommandLine", "JSON"),
         .target(name: "CSystem", swiftSettings: strict),
-        module("POSIX", "CSystem"),
+        module("Address"),
+        module("POSIX", "Raft", "Address", "CSystem"),
         module("RaftWire", "Raft", "JSON"),
         module("RaftConfiguration", "Raft", "Authentication", "JSON", "POSIX", "CommandLine"),
         module("RaftStorage", "Raft", "POSIX"),
         module("RaftStore", "Raft", "JSON"),
         module("RaftGuard", "Raft"),
-        module("RaftServer", "Raft", "Authentication", "RaftWire", "RaftGuard", "RaftStore"),
+        module(
+            "RaftServer", "Raft", "Address", "Authentication", "RaftWire", "RaftGuard", "RaftStore"),
         module("HTTP"),
         module("StoreHTTP", "Raft", "JSON", "RaftStore", "HTTP", "RaftServer"),
         module(

@@ -1,5 +1,5 @@
 internal import POSIX
-package import Raft
+internal import Raft
 internal import RaftWire
 
 extension ClientTransport {
@@ -82,9 +82,4 @@ extension ClientTransport {
         case .tooLong, .other: break
         }
     }
-}
-
-extension Instant {
-    /// The time on this machine's clock, which all its processes share.
-    package static var now: Instant { Instant(microseconds: MonotonicClock.now) }
 }

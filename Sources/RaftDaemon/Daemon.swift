@@ -160,7 +160,7 @@ package struct Daemon: ~Copyable {
         let server = RaftServer(
             settings, restoring: storage.state, log: storage.log, snapshot: storage.snapshot,
             machine: Store(), reaching: found.place.family, at: .now, using: &generator)
-        let shown = ListeningPlace(sockets.addresses).shown.map { Endpoint($0) }
+        let shown = ListeningPlace(sockets.addresses).shown
         let startup = Startup(
             at: shown[0], and: Array(shown.dropFirst()), repairs: storage.repairs.map { "\($0)" },
             warnings: options.warnings + found.problems + storeDoor.problems,
@@ -203,7 +203,7 @@ package struct Daemon: ~Copyable {
             peers: configuration.peers.map { peer in
                 let address = SocketAddress(host: peer.address.host, port: peer.address.port)
                 return ServerSettings.Peer(
-                    id: peer.id, address: "\(peer.address)", endpoint: address.map { Endpoint($0) },
+                    id: peer.id, address: "\(peer.address)", endpoint: address,
                     priority: peer.priority)
             }, timing: configuration.timing, isPreempting: configuration.isPreempting,
             isDrained: storage.isDrained, keys: keys,

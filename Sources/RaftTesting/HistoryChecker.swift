@@ -1,3 +1,4 @@
+internal import POSIX
 package import Raft
 internal import RaftClient
 package import RaftWire

@@ -1,3 +1,4 @@
+import POSIX
 import Authentication
 import JSON
 import Raft

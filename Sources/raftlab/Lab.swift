@@ -35,8 +35,8 @@ struct Lab: ~Copyable {
     }
 
     /// The address that stands for a peer: the network is outside, and knows only ids.
-    private static func endpoint(at place: Int) -> Endpoint {
-        Endpoint(.ipv4(0x7F00_0001), port: UInt16(place + 1))
+    private static func endpoint(at place: Int) -> SocketAddress {
+        SocketAddress(.ipv4(0x7F00_0001), port: UInt16(place + 1))
     }
 
     /// Runs until the input ends.
@@ -180,9 +180,4 @@ struct Lab: ~Copyable {
         line.writeObject(key, body)
         StandardStream.output.write(String(decoding: line.object, as: UTF8.self) + "\n")
     }
-}
-
-extension Instant {
-    /// The clock of this machine.
-    fileprivate static var now: Instant { Instant(microseconds: MonotonicClock.now) }
 }

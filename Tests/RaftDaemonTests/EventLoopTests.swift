@@ -153,7 +153,7 @@ struct EventLoopTests {
                 [
                     { script in
                         let question = try? Fixture.codec.encode(.query(.drain, sequence: 1))
-                        let client = Endpoint(.ipv4(0x7F00_0001), port: 9)
+                        let client = SocketAddress(.ipv4(0x7F00_0001), port: 9)
                         script.inbox = [.datagram(ArrivedDatagram(question ?? [], from: client))]
                     }
                 ])
@@ -217,7 +217,7 @@ struct EventLoopTests {
             },
             { _ in },
             { script in
-                let client = Endpoint(.ipv4(0x7F00_0001), port: 9)
+                let client = SocketAddress(.ipv4(0x7F00_0001), port: 9)
                 for page in UInt64(0)..<30 {
                     let query = try? Fixture.codec.encode(
                         .query(.metrics(after: page * 5), sequence: page))

@@ -123,26 +123,3 @@ struct LogWriterTests {
                 + "\n")
     }
 }
-
-@Suite("Addresses of the system and of the server")
-struct EndpointConversionTests {
-    @Test(
-        "an address survives a round trip through Endpoint",
-        arguments: [
-            ("10.0.0.1", "10.0.0.1:7"), ("2001:db8::1", "[2001:db8::1]:7"),
-            ("fe80::1%7", "[fe80::1%7]:7"),
-        ])
-    func round(_ host: String, _ text: String) throws {
-        let address = try #require(SocketAddress(host: host, port: 7))
-        #expect("\(Endpoint(address))" == text)
-        #expect(SocketAddress(Endpoint(address)) == address)
-    }
-
-    @Test("an IPv4 source at an IPv6 socket never counts as loopback")
-    func mapped() {
-        let address = SocketAddress.loopback(.ipv4, port: 7)
-        #expect(Endpoint(address, arrivedAt: .ipv4).isLoopback)
-        #expect(!Endpoint(address, arrivedAt: .ipv6).isLoopback)
-        #expect(SocketAddress(Endpoint(address, arrivedAt: .ipv6)) == address)
-    }
-}

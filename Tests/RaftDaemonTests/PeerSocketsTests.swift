@@ -17,7 +17,7 @@ final class PeerSocketsTests {
 
     private func datagram(to address: SocketAddress) -> OutgoingDatagram {
         let probe = Envelope(to: NodeID(2), sequence: 1, message: .probe(.init(term: Term(1))))
-        return OutgoingDatagram(bytes: [1], destination: Endpoint(address), envelope: probe)
+        return OutgoingDatagram(bytes: [1], destination: address, envelope: probe)
     }
 
     /// Waits for datagrams, and returns their source ports in the order in which they are read.
@@ -152,7 +152,7 @@ final class PeerSocketsTests {
                 let ports = try sources(&sockets, atMost: 1)
                 #expect(ports == [stranger.localAddress.port])
                 let reply = OutgoingDatagram(
-                    bytes: [2], destination: Endpoint(stranger.localAddress), envelope: nil)
+                    bytes: [2], destination: stranger.localAddress, envelope: nil)
                 let outcome = sockets.send(reply)
                 #expect(outcome == .sent)
                 _ = try Poll.wait(for: [stranger.descriptor], until: MonotonicClock.now + 5_000_000)
@@ -173,7 +173,7 @@ final class PeerSocketsTests {
             Issue.record("nothing came in")
             return
         }
-        #expect(!datagram.source.isLoopback)
+        #expect(datagram.source == stranger.localAddress && !datagram.isLocal)
     }
 
     @Test("a peer that sends to another local address gets its datagrams from that address")
@@ -203,7 +203,7 @@ final class PeerSocketsTests {
         _ = sockets.send(datagram(to: gone))
         var ready = try sockets.wait()
         let inputs = [try sockets.next(&ready), try sockets.next(&ready)]
-        #expect(inputs == [.refused(by: Endpoint(gone)), nil])
+        #expect(inputs == [.refused(by: gone), nil])
     }
 
     @Test("Only a datagram from another peer shows that the others can reach this one")

@@ -95,8 +95,8 @@ struct ScriptedMachine: Machine, ~Copyable {
 enum Fixture {
     static let codec = DatagramCodec(cluster: "demo")
 
-    static func endpoint(_ id: UInt64) -> Endpoint {
-        Endpoint(.ipv4(UInt32(id)), port: 7_001)
+    static func endpoint(_ id: UInt64) -> SocketAddress {
+        SocketAddress(.ipv4(UInt32(id)), port: 7_001)
     }
 
     static let settings = ServerSettings(

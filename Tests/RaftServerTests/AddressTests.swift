@@ -152,8 +152,8 @@ struct AddressTests {
 
     @Test("an IPv4 socket uses a name's IPv4 address, and an IPv6 socket uses the first address")
     func families() {
-        let six = Endpoint(.ipv6(high: 0x2001_0DB8_0000_0000, low: 2), port: 7_001)
-        for (family, destination) in [(Endpoint.Family.ipv4, Rig.endpoint(2)), (.ipv6, six)] {
+        let six = SocketAddress(.ipv6(high: 0x2001_0DB8_0000_0000, low: 2), port: 7_001)
+        for (family, destination) in [(SocketAddress.Family.ipv4, Rig.endpoint(2)), (.ipv6, six)] {
             var rig = Rig(
                 Rig.settings(peers: [Rig.peer(1), Self.named, Rig.peer(3)]), reaching: family)
             start(&rig)
@@ -169,33 +169,33 @@ struct EndpointTests {
     @Test(
         "addresses are printed in standard notation",
         arguments: [
-            (Endpoint(.ipv4(0x0A00_0001), port: 7_001), "10.0.0.1:7001"),
-            (Endpoint(.ipv6(high: 0, low: 1), port: 1), "[::1]:1"),
-            (Endpoint(.ipv6(high: 0, low: 0), port: 1), "[::]:1"),
+            (SocketAddress(.ipv4(0x0A00_0001), port: 7_001), "10.0.0.1:7001"),
+            (SocketAddress(.ipv6(high: 0, low: 1), port: 1), "[::1]:1"),
+            (SocketAddress(.ipv6(high: 0, low: 0), port: 1), "[::]:1"),
             (
-                Endpoint(.ipv6(high: 0x2001_0DB8_0000_0000, low: 0x0000_0001_0000_0000), port: 2),
+                SocketAddress(
+                    .ipv6(high: 0x2001_0DB8_0000_0000, low: 0x0000_0001_0000_0000), port: 2),
                 "[2001:db8::1:0:0]:2"
             ),
             (
-                Endpoint(.ipv6(high: 0xFE80_0000_0000_0000, low: 0x1, scope: 3), port: 2),
+                SocketAddress(.ipv6(high: 0xFE80_0000_0000_0000, low: 0x1, scope: 3), port: 2),
                 "[fe80::1%3]:2"
             ),
             (
-                Endpoint(.ipv6(high: 0x1_0002_0003_0004, low: 0x5_0006_0007_0008), port: 2),
+                SocketAddress(.ipv6(high: 0x1_0002_0003_0004, low: 0x5_0006_0007_0008), port: 2),
                 "[1:2:3:4:5:6:7:8]:2"
             ),
         ])
-    func text(_ endpoint: Endpoint, _ text: String) {
+    func text(_ endpoint: SocketAddress, _ text: String) {
         #expect("\(endpoint)" == text)
     }
 
     @Test("only 127.0.0.0/8 and ::1 are loopback addresses")
     func loopback() {
-        #expect(Endpoint(.ipv4(0x7F00_0001), port: 1).isLoopback)
-        #expect(Endpoint(.ipv4(0x7FFF_FFFF), port: 1).isLoopback)
-        #expect(Endpoint(.ipv6(high: 0, low: 1), port: 1).isLoopback)
-        #expect(!Endpoint.mapped(ipv4: 0x7F00_0001, port: 1).isLoopback)
-        #expect(!Endpoint(.ipv4(0x0A00_0001), port: 1).isLoopback)
-        #expect(!Endpoint(.ipv6(high: 1, low: 1), port: 1).isLoopback)
+        #expect(SocketAddress(.ipv4(0x7F00_0001), port: 1).isLoopback)
+        #expect(SocketAddress(.ipv4(0x7FFF_FFFF), port: 1).isLoopback)
+        #expect(SocketAddress(.ipv6(high: 0, low: 1), port: 1).isLoopback)
+        #expect(!SocketAddress(.ipv4(0x0A00_0001), port: 1).isLoopback)
+        #expect(!SocketAddress(.ipv6(high: 1, low: 1), port: 1).isLoopback)
     }
 }

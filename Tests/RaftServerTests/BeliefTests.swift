@@ -29,7 +29,7 @@ struct BeliefTests {
     func anotherPort() {
         var rig = Rig()
         let before = rig.server.node
-        rig.heartbeat(from: 2, at: Endpoint(Rig.endpoint(2).host, port: 7_002))
+        rig.heartbeat(from: 2, at: SocketAddress(Rig.endpoint(2).host, port: 7_002))
         #expect(rig.server.node == before)
         #expect(rig.dropped(.stranger) == "1")
     }
@@ -83,7 +83,8 @@ struct BeliefTests {
     @Test("an IPv6 socket recognizes an IPv4 peer by its mapped address")
     func mapped() {
         var rig = Rig(reaching: .ipv6)
-        rig.heartbeat(from: 2, at: .mapped(ipv4: 0x0A00_0002, port: 7_001))
+        rig.heartbeat(
+            from: 2, at: SocketAddress(.ipv6(high: 0, low: 0xFFFF_0A00_0002), port: 7_001))
         #expect(rig.server.node.leader == NodeID(2))
         #expect(rig.actions.datagrams.map(\.destination) == [Rig.endpoint(2)])
     }
@@ -92,7 +93,8 @@ struct BeliefTests {
     func summary() {
         var rig = Rig()
         for port in UInt16(1)...5 {
-            rig.take(.datagram(ArrivedDatagram([0], from: Endpoint(Rig.client.host, port: port))))
+            rig.take(
+                .datagram(ArrivedDatagram([0], from: SocketAddress(Rig.client.host, port: port))))
         }
         rig.hear(.probe(Probe(term: Term(9))), from: 3, at: Rig.endpoint(2))
         rig.pass(.seconds(59))
@@ -123,7 +125,7 @@ struct BeliefTests {
     func boundedSummary() {
         var rig = Rig()
         for host in UInt32(1)...20 {
-            rig.take(.datagram(ArrivedDatagram([0], from: Endpoint(.ipv4(host), port: 1))))
+            rig.take(.datagram(ArrivedDatagram([0], from: SocketAddress(.ipv4(host), port: 1))))
         }
         rig.pass(.seconds(60))
         let line = rig.messages(of: "datagramsRefused").first ?? ""
@@ -189,7 +191,7 @@ struct RefusalTests {
         rig.heartbeat(from: 2)
         let before = rig.server.node
         for port in UInt16(40_000)..<40_050 {
-            let client = Endpoint(Rig.endpoint(2).host, port: port)
+            let client = SocketAddress(Rig.endpoint(2).host, port: port)
             _ = rig.ask(.state, from: client)
             rig.take(.refused(by: client))
         }

@@ -11,14 +11,14 @@ private struct FuzzedServer {
     private(set) var received = 0
     private(set) var answered = 0
     /// The recorded datagrams and their sources.
-    private var tape: [(source: Endpoint, bytes: [UInt8])] = []
+    private var tape: [(source: SocketAddress, bytes: [UInt8])] = []
     private var leader: Authenticator
     private var client: ClientSession
     private var generator: SplitMix64
     private var now = Instant.zero + .seconds(1_000)
     private var sequence: UInt64 = 0
 
-    private static let client = Endpoint(.ipv4(0x0A00_0063), port: 4_000)
+    private static let client = SocketAddress(.ipv4(0x0A00_0063), port: 4_000)
 
     init(seed: UInt64) {
         var generator = SplitMix64(seed: seed)
@@ -58,7 +58,9 @@ private struct FuzzedServer {
         return requests + actions.datagrams + hand(.event(.persisted(change)))
     }
 
-    private mutating func deliver(_ bytes: [UInt8], from source: Endpoint) -> [OutgoingDatagram] {
+    private mutating func deliver(_ bytes: [UInt8], from source: SocketAddress)
+        -> [OutgoingDatagram]
+    {
         tape.append((source, bytes))
         if tape.count > 64 { tape.removeFirst() }
         return hand(.datagram(ArrivedDatagram(bytes, from: source)))

@@ -44,7 +44,7 @@ struct KeyedRig {
                 cause: .timeout))
     }
 
-    mutating func deliver(_ bytes: [UInt8], from id: UInt64, at source: Endpoint? = nil) {
+    mutating func deliver(_ bytes: [UInt8], from id: UInt64, at source: SocketAddress? = nil) {
         rig.take(.datagram(ArrivedDatagram(bytes, from: source ?? Rig.endpoint(id))))
     }
 
@@ -53,7 +53,7 @@ struct KeyedRig {
     /// - Returns: The messages that the other peer accepted, and the number of datagrams.
     @discardableResult
     mutating func converse(
-        _ bytes: [UInt8], with id: UInt64, at source: Endpoint? = nil
+        _ bytes: [UInt8], with id: UInt64, at source: SocketAddress? = nil
     ) -> (believed: [Message], carried: Int) {
         let place = source ?? Rig.endpoint(id)
         deliver(bytes, from: id, at: place)
@@ -85,7 +85,8 @@ struct KeyedRig {
 
     /// Sends a query from a remote client and returns all replies.
     mutating func ask(
-        _ bytes: [UInt8], from client: Endpoint = Endpoint(.ipv4(0x0A00_0063), port: 4_000)
+        _ bytes: [UInt8],
+        from client: SocketAddress = SocketAddress(.ipv4(0x0A00_0063), port: 4_000)
     ) -> [[UInt8]] {
         rig.take(.datagram(ArrivedDatagram(bytes, from: client)))
         return rig.actions.datagrams.filter { $0.destination == client }.map(\.bytes)

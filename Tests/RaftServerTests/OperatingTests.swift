@@ -7,10 +7,10 @@ import Testing
 
 @Suite("Draining, priorities and preemption")
 struct OperatingTests {
-    private static let elsewhere = Endpoint(.ipv4(0x0A00_0063), port: 4_000)
+    private static let elsewhere = SocketAddress(.ipv4(0x0A00_0063), port: 4_000)
 
     private func drain(
-        _ rig: inout Rig, _ query: Query = .drain, from client: Endpoint = Rig.client
+        _ rig: inout Rig, _ query: Query = .drain, from client: SocketAddress = Rig.client
     ) -> TransferReport? {
         switch rig.ask(query, from: client) {
         case .drain(let report)?, .undrain(let report)?, .vouch(let report)?: report

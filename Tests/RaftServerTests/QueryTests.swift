@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Client queries")
 struct QueryTests {
-    private func transfer(_ rig: inout Rig, to id: UInt64?, from client: Endpoint = Rig.client)
+    private func transfer(_ rig: inout Rig, to id: UInt64?, from client: SocketAddress = Rig.client)
         -> TransferReport?
     {
         guard
@@ -66,10 +66,9 @@ struct QueryTests {
 
     @Test("Transfer is accepted only from a loopback address")
     func loopbackOnly() {
-        let addresses: [(Endpoint, Bool)] = [
-            (Rig.client, true), (Endpoint(.ipv6(high: 0, low: 1), port: 9), true),
-            (.mapped(ipv4: 0x7F00_0001, port: 9), false),
-            (Endpoint(Rig.endpoint(1).host, port: 9), false),
+        let addresses: [(SocketAddress, Bool)] = [
+            (Rig.client, true), (SocketAddress(.ipv6(high: 0, low: 1), port: 9), true),
+            (SocketAddress(Rig.endpoint(1).host, port: 9), false),
             (Rig.endpoint(2), false),
         ]
         for (client, isTaken) in addresses {
@@ -80,6 +79,17 @@ struct QueryTests {
             #expect((report?.reason == nil) == isTaken)
             #expect((rig.server.node.lease(at: rig.now) == nil) == isTaken)
         }
+    }
+
+    @Test("::ffff:127.0.0.1 may neither order a transfer nor use the store")
+    func mappedLoopback() {
+        var rig = Rig()
+        rig.lead()
+        _ = rig.ask(.transfer(to: NodeID(2)), at: .ipv6)
+        #expect(rig.server.node.lease(at: rig.now) != nil)
+        let inquiry = Query.store(StoreInquiry(number: 1, .question(Piece(of: [0], at: 0))))
+        #expect(rig.ask(inquiry, at: .ipv6) == .store(.forbidden))
+        #expect(rig.ask(inquiry, at: .ipv4) != .store(.forbidden))
     }
 
     @Test("a transfer that is accepted tells the successor to take over, at once")

@@ -33,11 +33,11 @@ struct Rig {
     var isWillingToLead = true
 
     static let codec = DatagramCodec(cluster: "demo")
-    static let client = Endpoint(.ipv4(0x7F00_0001), port: 40_000)
+    static let client = SocketAddress(.ipv4(0x7F00_0001), port: 40_000)
 
     /// A peer's address: 10.0.0.ID:7001.
-    static func endpoint(_ id: UInt64) -> Endpoint {
-        Endpoint(.ipv4(0x0A00_0000 | UInt32(id)), port: 7_001)
+    static func endpoint(_ id: UInt64) -> SocketAddress {
+        SocketAddress(.ipv4(0x0A00_0000 | UInt32(id)), port: 7_001)
     }
 
     static func peer(_ id: UInt64) -> ServerSettings.Peer {
@@ -57,7 +57,7 @@ struct Rig {
 
     init(
         _ settings: ServerSettings = settings(), restoring durable: DurableState = voter,
-        reaching family: Endpoint.Family = .ipv4
+        reaching family: SocketAddress.Family = .ipv4
     ) {
         now = .zero + .seconds(1_000)
         server = RaftServer(
@@ -121,7 +121,7 @@ struct Rig {
     @discardableResult
     mutating func hear(
         _ message: Message, from: UInt64, to: UInt64 = 1, sequence: UInt64 = 7,
-        at source: Endpoint? = nil, cluster: String = "demo",
+        at source: SocketAddress? = nil, cluster: String = "demo",
         configuration: ConfigurationDigest? = settings().digest
     ) -> ServerActions {
         let datagram = Datagram.peer(
@@ -133,7 +133,7 @@ struct Rig {
 
     @discardableResult
     mutating func heartbeat(
-        from leader: UInt64, term: UInt64 = 5, at source: Endpoint? = nil,
+        from leader: UInt64, term: UInt64 = 5, at source: SocketAddress? = nil,
         configuration: ConfigurationDigest? = settings().digest
     ) -> ServerActions {
         let message = AppendEntries(
@@ -145,11 +145,12 @@ struct Rig {
 
     /// Sends a query, optionally truncated to `bytes`, and returns the reply.
     mutating func ask(
-        _ query: Query, from client: Endpoint = client, bytes: Int? = nil
+        _ query: Query, from client: SocketAddress = client, at family: SocketAddress.Family? = nil,
+        bytes: Int? = nil
     ) -> Reply? {
         var query = (try? Self.codec.encode(.query(query, sequence: 9))) ?? []
         if let bytes { query = Array(query.prefix(bytes)) }
-        take(.datagram(ArrivedDatagram(query, from: client)))
+        take(.datagram(ArrivedDatagram(query, from: client, at: family)))
         for datagram in actions.datagrams where datagram.destination == client {
             if case .reply(let answer, NodeID(1), 9)? = try? Self.codec.decode(datagram.bytes) {
                 return answer

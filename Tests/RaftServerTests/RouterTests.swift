@@ -8,7 +8,7 @@ import Testing
 @Suite("Peers behind a router")
 struct RouterTests {
     /// Another port of peer 2's host.
-    private static let detour = Endpoint(.ipv4(0x0A00_0002), port: 1_024)
+    private static let detour = SocketAddress(.ipv4(0x0A00_0002), port: 1_024)
 
     @Test("without keys, a peer that sends from another port is rejected and logged")
     func unsigned() {

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Store queries over UDP")
 struct StoreQuestionTests {
-    private static let stranger = Endpoint(.ipv4(0x0A00_0063), port: 4_000)
+    private static let stranger = SocketAddress(.ipv4(0x0A00_0063), port: 4_000)
     private static let key = StoreKey("a") ?? { preconditionFailure("it is a key") }()
 
     /// Peer 1, as a leader with a lease or as a follower.
@@ -29,7 +29,7 @@ struct StoreQuestionTests {
     /// The reply to one piece of a question.
     private func ask(
         _ question: StoreQuestion, _ rig: inout Rig, _ number: UInt64 = 1, at offset: Int = 0,
-        from client: Endpoint = Rig.client
+        from client: SocketAddress = Rig.client
     ) -> StoreReply? {
         let part = StoreInquiry.Part.question(Piece(of: question.encoded, at: offset))
         return ask(part, &rig, number, from: client)
@@ -37,7 +37,7 @@ struct StoreQuestionTests {
 
     private func ask(
         _ part: StoreInquiry.Part, _ rig: inout Rig, _ number: UInt64 = 1,
-        from client: Endpoint = Rig.client
+        from client: SocketAddress = Rig.client
     ) -> StoreReply? {
         let reply = rig.ask(.store(StoreInquiry(number: number, part)), from: client)
         return if case .store(let report)? = reply { report } else { nil }
@@ -143,7 +143,7 @@ struct StoreQuestionTests {
     @Test("without keys, only peers' hosts are served, and no reply is larger than its query")
     func strangers() {
         var leader = peer()
-        let other = Endpoint(.ipv4(0x0A00_0002), port: 4_000)
+        let other = SocketAddress(.ipv4(0x0A00_0002), port: 4_000)
         #expect(ask(put(), &leader, from: Self.stranger) == .forbidden)
         #expect(ask(.position, &leader, from: Self.stranger) == .forbidden)
         #expect(ask(.position, &leader, from: other) == answer(.position(.zero)))

@@ -1,6 +1,7 @@
+@_exported public import Address
 import Glibc
 
-extension SocketAddress: CustomStringConvertible {
+extension SocketAddress {
     /// Parses a literal: `127.0.0.1`, `::1`, `fe80::1%eth0`, without brackets.
     ///
     /// `nil` for everything else, names included: nothing is looked up.
@@ -12,7 +13,7 @@ extension SocketAddress: CustomStringConvertible {
         self.init(host, port: port)
     }
 
-    /// Parses the form that ``description`` writes.
+    /// Parses the form that `description` writes.
     ///
     /// `nil` for everything else, names included.
     package init?(text: String) {
@@ -47,26 +48,6 @@ extension SocketAddress: CustomStringConvertible {
         return number == 0 ? nil : number
     }
 
-    /// Host and port as people write them: `127.0.0.1:7001`, `[::1]:7001`, `[fe80::1%2]:7001`.
-    package var description: String {
-        switch family {
-        case .ipv4: "\(hostText):\(port)"
-        case .ipv6: "[\(hostText)]:\(port)"
-        }
-    }
-
-    /// The host alone, without brackets, as ``init(host:port:)`` accepts it.
-    package var hostText: String {
-        switch host {
-        case .ipv4(let bits): Self.text(of: bits)
-        case .ipv6(_, _, scope: 0): host.textOfIPv6
-        case .ipv6(_, _, let scope): "\(host.textOfIPv6)%\(scope)"
-        }
-    }
-
-    private static func text(of bits: UInt32) -> String {
-        stride(from: 24, through: 0, by: -8).map { "\(bits >> $0 & 0xFF)" }.joined(separator: ".")
-    }
 }
 
 extension SocketAddress.Host {
@@ -97,14 +78,4 @@ extension SocketAddress.Host {
         return address
     }
 
-    /// The shortest spelling (RFC 5952).
-    var textOfIPv6: String {
-        var address = asIPv6.address
-        return unsafe withUnsafeTemporaryAllocation(of: CChar.self, capacity: 64) { buffer in
-            guard let start = buffer.baseAddress,
-                let text = unsafe inet_ntop(AF_INET6, &address, start, socklen_t(buffer.count))
-            else { return "?" }
-            return unsafe String(cString: text)
-        }
-    }
 }

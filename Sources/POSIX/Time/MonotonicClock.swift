@@ -1,4 +1,5 @@
 import Glibc
+package import Raft
 import Synchronization
 
 /// The time since this machine was started, which never goes back, never jumps, and keeps the rate
@@ -25,6 +26,11 @@ package enum MonotonicClock {
     }
 
     private static let sleep = Sleep()
+}
+
+extension Instant {
+    /// The time of ``MonotonicClock``, which all processes of this machine share.
+    package static var now: Instant { Instant(microseconds: MonotonicClock.now) }
 }
 
 /// How long the machine has slept, as far as it is known.

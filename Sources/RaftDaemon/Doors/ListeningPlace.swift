@@ -53,7 +53,7 @@ package struct ListeningPlace: Hashable, Sendable {
     }
 
     /// IPv6 if the peer can reach addresses of both versions, IPv4 if only those of IPv4.
-    var family: Endpoint.Family {
+    var family: SocketAddress.Family {
         let isBoth = addresses[0].family == .ipv6 || shown[0].family == .ipv6
         return isBoth ? .ipv6 : .ipv4
     }

@@ -88,9 +88,9 @@ struct LocalMachine: Machine, ~Copyable {
     private mutating func checkAddresses() throws(DaemonFailure) {
         switch addresses?.look(heard: sockets.lastHeard, at: .now) {
         case .moved(let place):
-            log.write(.addressChanged(to: place.shown.map { Endpoint($0) }))
+            log.write(.addressChanged(to: place.shown))
             throw .moved(to: place.addresses)
-        case .lost(let address): log.write(.addressLost(Endpoint(address)))
+        case .lost(let address): log.write(.addressLost(address))
         case nil: break
         }
     }

@@ -31,7 +31,7 @@ struct NameLookups {
         underWay.removeAll { entry in
             switch entry.lookup.answer() {
             case .success(let addresses):
-                answers.append(.resolved(entry.id, addresses.map { Endpoint($0) }))
+                answers.append(.resolved(entry.id, addresses))
             case .failure(let error): answers.append(.lookupFailed(entry.id, error.reason))
             case nil: return false
             }

@@ -58,7 +58,7 @@ struct PeerSockets: ~Copyable {
     /// A socket that is connected to one peer.
     private final class Connection {
         let peer: NodeID
-        let endpoint: Endpoint
+        let address: SocketAddress
         /// The source address; `nil` if the system chooses it.
         let origin: SocketAddress?
         let socket: UDPSocket
@@ -66,14 +66,13 @@ struct PeerSockets: ~Copyable {
         var heard = Instant.now
 
         var descriptor: CInt { socket.descriptor }
-        var address: SocketAddress { SocketAddress(endpoint) }
 
         init(
-            _ peer: NodeID, at endpoint: Endpoint, from origin: SocketAddress?, isCertain: Bool,
+            _ peer: NodeID, at address: SocketAddress, from origin: SocketAddress?, isCertain: Bool,
             _ socket: consuming UDPSocket
         ) {
             self.peer = peer
-            self.endpoint = endpoint
+            self.address = address
             self.origin = origin
             self.isCertain = isCertain
             self.socket = socket
@@ -114,10 +113,10 @@ struct PeerSockets: ~Copyable {
     }
 
     mutating func send(_ datagram: OutgoingDatagram) -> SendOutcome {
-        let destination = SocketAddress(datagram.destination)
+        let destination = datagram.destination
         let known =
-            datagram.envelope.flatMap { connection(to: $0.to, at: datagram.destination) }
-            ?? connections.first { $0.endpoint == datagram.destination }
+            datagram.envelope.flatMap { connection(to: $0.to, at: destination) }
+            ?? connections.first { $0.address == destination }
         if let connection = known {
             let outcome = connection.socket.send(datagram.bytes, to: destination)
             switch outcome {
@@ -145,9 +144,9 @@ struct PeerSockets: ~Copyable {
     }
 
     /// The connected socket for a peer at this address; `nil` if a listener has to send.
-    private mutating func connection(to peer: NodeID, at endpoint: Endpoint) -> Connection? {
+    private mutating func connection(to peer: NodeID, at address: SocketAddress) -> Connection? {
         if let known = connections.first(where: { $0.peer == peer }) {
-            if known.endpoint == endpoint {
+            if known.address == address {
                 let isDeaf = !known.isCertain && .now >= known.heard + Self.pause
                 guard isDeaf else { return known }
                 // A deaf socket has the wrong source address: try the next one. If the system
@@ -157,14 +156,13 @@ struct PeerSockets: ~Copyable {
                 }
             }
             connections.removeAll { $0 === known }
-            if known.endpoint == endpoint, known.origin == nil { refusedAt[peer] = .now }
+            if known.address == address, known.origin == nil { refusedAt[peer] = .now }
         }
         guard refusedAt[peer].map({ .now >= $0 + Self.pause }) ?? true else { return nil }
-        return connect(to: peer, at: endpoint)
+        return connect(to: peer, at: address)
     }
 
-    private mutating func connect(to peer: NodeID, at endpoint: Endpoint) -> Connection? {
-        let address = SocketAddress(endpoint)
+    private mutating func connect(to peer: NodeID, at address: SocketAddress) -> Connection? {
         let origin = origins.origin(for: address)
         guard let listener = listeners.last(where: { $0.socket.reaches(address.family) }),
             origin != nil || listener.address.isWildcard
@@ -174,7 +172,7 @@ struct PeerSockets: ~Copyable {
                 beside: listener.socket, descriptors.filter { $0 != listener.descriptor },
                 at: origin, connectedTo: address)
             let connection = Connection(
-                peer, at: endpoint, from: origin, isCertain: origins.isCertain(for: address),
+                peer, at: address, from: origin, isCertain: origins.isCertain(for: address),
                 socket)
             connections.append(connection)
             return connection
@@ -282,14 +280,14 @@ extension ServerInput {
     fileprivate init(_ datagram: POSIX.Datagram, arrivedAt family: SocketAddress.Family) {
         self = .datagram(
             ArrivedDatagram(
-                datagram.bytes, from: Endpoint(datagram.source, arrivedAt: family),
+                datagram.bytes, from: datagram.source, at: family,
                 isTruncated: datagram.isTruncated))
     }
 
     fileprivate init(_ failure: DeliveryFailure) {
         self =
             switch failure {
-            case .refused(let address): .refused(by: Endpoint(address))
+            case .refused(let address): .refused(by: address)
             case .unreachable: .undelivered(.unreachable)
             case .tooLong: .undelivered(.tooLong)
             case .other: .undelivered(.other)

@@ -7,7 +7,7 @@ internal import Raft
 /// peer keeps its addresses until another peer has them.
 struct PeerDirectory: Hashable, Sendable {
     private var entries: [Entry]
-    private let family: Endpoint.Family
+    private let family: SocketAddress.Family
 
     /// How long a peer must have been silent before its name is looked up again.
     static let patience = Duration.seconds(1)
@@ -21,12 +21,12 @@ struct PeerDirectory: Hashable, Sendable {
     fileprivate struct Entry: Hashable, Sendable {
         let id: NodeID
         let isName: Bool
-        var endpoints: [Endpoint]
+        var endpoints: [SocketAddress]
         var heard: Instant?
         /// When the peer's host last refused a datagram, because no process listens there.
         var refused: Instant?
         /// The last source of the peer's datagrams, if a router has changed its port.
-        var detour: Endpoint?
+        var detour: SocketAddress?
         /// When the log last said that a router has changed the port.
         var warned: Instant?
         /// The start of the pause before the next look-up; `nil` while a look-up is under way.
@@ -35,12 +35,12 @@ struct PeerDirectory: Hashable, Sendable {
     }
 
     /// Creates the directory for a socket of this family; no name has been looked up yet.
-    init(_ peers: [ServerSettings.Peer], family: Endpoint.Family, at now: Instant) {
+    init(_ peers: [ServerSettings.Peer], family: SocketAddress.Family, at now: Instant) {
         self.family = family
         entries = peers.map { peer in
             Entry(
                 id: peer.id, isName: peer.endpoint == nil,
-                endpoints: peer.endpoint.map { [$0.unmapped] } ?? [], pausedAt: now)
+                endpoints: peer.endpoint.map { [$0] } ?? [], pausedAt: now)
         }
     }
 
@@ -55,7 +55,7 @@ struct PeerDirectory: Hashable, Sendable {
     }
 
     /// Where to send datagrams for this peer; an IPv6 socket reaches both versions.
-    func endpoint(of id: NodeID, at now: Instant) -> Endpoint? {
+    func endpoint(of id: NodeID, at now: Instant) -> SocketAddress? {
         guard let entry = self[id] else { return nil }
         if let detour = entry.detour, let heard = entry.heard, now - heard < Self.memory {
             return detour
@@ -64,25 +64,23 @@ struct PeerDirectory: Hashable, Sendable {
     }
 
     /// The peer with exactly this address and port.
-    func peer(at endpoint: Endpoint) -> NodeID? {
-        let address = endpoint.unmapped
-        return entries.first { $0.endpoints.contains(address) || $0.detour == address }?.id
+    func peer(at address: SocketAddress) -> NodeID? {
+        entries.first { $0.endpoints.contains(address) || $0.detour == address }?.id
     }
 
     /// Whether this is a peer's own address, and not a port that a router has given it.
-    func isConfigured(_ endpoint: Endpoint) -> Bool {
-        let address = endpoint.unmapped
-        return entries.contains { $0.endpoints.contains(address) }
+    func isConfigured(_ address: SocketAddress) -> Bool {
+        entries.contains { $0.endpoints.contains(address) }
     }
 
     /// Whether a peer has this host address.
-    func hasHost(_ host: Endpoint.Host) -> Bool {
+    func hasHost(_ host: SocketAddress.Host) -> Bool {
         entries.contains { $0.endpoints.contains { $0.host == host } }
     }
 
     /// The silent peers with the same host address, whatever their ports.
-    func silentPeers(onHostOf endpoint: Endpoint, at now: Instant) -> [NodeID] {
-        let host = endpoint.unmapped.host
+    func silentPeers(onHostOf endpoint: SocketAddress, at now: Instant) -> [NodeID] {
+        let host = endpoint.host
         return entries.filter { entry in
             entry.endpoints.contains { $0.host == host }
                 && entry.heard.map { now - $0 >= Self.patience } ?? true
@@ -116,11 +114,10 @@ struct PeerDirectory: Hashable, Sendable {
     }
 
     /// Notes that a peer was heard, from its address or from another port of its host.
-    mutating func hear(_ id: NodeID, from source: Endpoint, at now: Instant) {
+    mutating func hear(_ id: NodeID, from source: SocketAddress, at now: Instant) {
         guard var entry = self[id] else { return }
-        let address = source.unmapped
         (entry.heard, entry.refused) = (now, nil)
-        entry.detour = entry.endpoints.contains(address) ? nil : address
+        entry.detour = entry.endpoints.contains(source) ? nil : source
         if entry.pausedAt != nil { (entry.pausedAt, entry.pause) = (now, Self.patience) }
         self[id] = entry
     }
@@ -143,12 +140,12 @@ struct PeerDirectory: Hashable, Sendable {
     /// An address belongs to one peer: the one whose look-up had it last, because a host that is
     /// gone leaves its address to another one. But a peer that is heard keeps its addresses,
     /// because a name server may still have them for a host that is gone.
-    mutating func resolve(_ id: NodeID, to endpoints: [Endpoint], at now: Instant) -> Bool {
+    mutating func resolve(_ id: NodeID, to endpoints: [SocketAddress], at now: Instant) -> Bool {
         guard let index = endLookup(of: id, at: now) else { return false }
         let others = entries.indices.filter { $0 != index }
         let taken = others.filter { entries[$0].keepsAddresses(at: now) }
             .flatMap { entries[$0].endpoints }
-        let own = endpoints.map(\.unmapped).filter { !taken.contains($0) }
+        let own = endpoints.filter { !taken.contains($0) }
         guard !own.isEmpty else { return false }
         for other in others { entries[other].endpoints.removeAll(where: own.contains) }
         defer { entries[index].endpoints = own }

@@ -95,9 +95,9 @@ struct DropSummary: Hashable, Sendable {
         var count: UInt64
     }
 
-    mutating func note(_ reason: DropReason, from source: Endpoint, at now: Instant) {
+    mutating func note(_ reason: DropReason, from source: SocketAddress, at now: Instant) {
         deadline = deadline ?? now + Self.interval
-        let host = source.unmapped.hostText
+        let host = source.hostText
         if let index = groups.firstIndex(where: { $0.source == host && $0.reason == reason }) {
             groups[index].count += 1
         } else if groups.count < Self.capacity {

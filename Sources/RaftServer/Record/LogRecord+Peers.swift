@@ -16,7 +16,7 @@ extension LogRecord {
     }
 
     static func nameResolved(
-        _ peer: NodeID, _ address: String, _ endpoints: [Endpoint]
+        _ peer: NodeID, _ address: String, _ endpoints: [SocketAddress]
     ) -> LogRecord {
         let hosts = endpoints.map(\.hostText).joined(separator: ", ")
         return LogRecord(
@@ -27,7 +27,7 @@ extension LogRecord {
 
     /// A peer sends from another port than its configured one.
     static func portChanged(
-        of peer: NodeID, _ settings: ServerSettings, to source: Endpoint, _ hasKeys: Bool
+        of peer: NodeID, _ settings: ServerSettings, to source: SocketAddress, _ hasKeys: Bool
     ) -> LogRecord {
         let port = settings.address(of: peer)?.split(separator: ":").last ?? "its own"
         let remedy =
@@ -36,7 +36,7 @@ extension LogRecord {
             : "so it is not believed. If its container was replaced, run this on its machine: "
                 + "conntrack -D -p udp --dport \(port)"
         return LogRecord(
-            .warning, "portChanged", [.other(peer), .text("source", "\(source.unmapped)")],
+            .warning, "portChanged", [.other(peer), .text("source", "\(source)")],
             "peer \(peer) speaks from port \(source.port), not \(port): a router (NAT, a published "
                 + "container port) has changed it; \(remedy)")
     }

@@ -66,7 +66,7 @@ extension LogRecord {
     }
 
     /// The machine has another address.
-    package static func addressChanged(to endpoints: [Endpoint]) -> LogRecord {
+    package static func addressChanged(to endpoints: [SocketAddress]) -> LogRecord {
         let places = endpoints.map(\.description).joined(separator: " and ")
         return LogRecord(
             .warning, "addressChanged", [.text("address", places)],
@@ -74,7 +74,7 @@ extension LogRecord {
     }
 
     /// The machine no longer has the address where the peer listens.
-    package static func addressLost(_ endpoint: Endpoint) -> LogRecord {
+    package static func addressLost(_ endpoint: SocketAddress) -> LogRecord {
         LogRecord(
             .error, "addressLost", [.text("address", "\(endpoint)")],
             "this machine no longer has the address \(endpoint.hostText), so no other peer can reach "

@@ -82,7 +82,7 @@ extension RaftServer {
         }
         // A signature leaves less room for the reply.
         let room = datagram.bytes.count - (asker == nil ? 0 : Authenticator.signatureBytes)
-        guard let reply = reply(to: query, sequence, from: datagram.source, proof, room, &turn)
+        guard let reply = reply(to: query, sequence, isLocal: datagram.isLocal, proof, room, &turn)
         else { throw .shortQuery }
         return asker.flatMap { trust.authenticator?.sign(reply: reply, to: $0) } ?? reply
     }

@@ -161,7 +161,7 @@ extension RaftServer {
 
     /// Queues a datagram: a request to a peer leaves at once, everything else after the save.
     mutating func post(
-        _ bytes: [UInt8], to endpoint: Endpoint, carrying envelope: Envelope? = nil,
+        _ bytes: [UInt8], to endpoint: SocketAddress, carrying envelope: Envelope? = nil,
         _ turn: inout Turn
     ) {
         let datagram = OutgoingDatagram(bytes: bytes, destination: endpoint, envelope: envelope)
@@ -174,7 +174,7 @@ extension RaftServer {
     }
 
     /// Notes that a host refused a datagram: a hint about the peer with this exact address.
-    mutating func noteRefusal(by endpoint: Endpoint, _ turn: inout Turn) {
+    mutating func noteRefusal(by endpoint: SocketAddress, _ turn: inout Turn) {
         counters.unsent[.refused, default: 0] += 1
         guard let peer = peers.peer(at: endpoint) else { return }
         peers.noteRefusal(by: peer, at: turn.now)

@@ -7,11 +7,11 @@ extension RaftServer {
     ///
     /// It is never longer than the query, so that nobody can use a peer to amplify traffic.
     mutating func reply(
-        to query: Query, _ sequence: UInt64, from client: Endpoint, _ proof: Proof,
+        to query: Query, _ sequence: UInt64, isLocal: Bool, _ proof: Proof,
         _ bytes: Int, _ turn: inout Turn
     ) -> [UInt8]? {
         // Without keys, that includes every user of this machine: a datagram does not name its user.
-        let isAllowed = proof.freshClient != nil || client.isLoopback
+        let isAllowed = proof.freshClient != nil || isLocal
         return switch query {
         case .state, .lease: encodeState(query == .lease, sequence, bytes, at: turn.now)
         case .transfer(let target):

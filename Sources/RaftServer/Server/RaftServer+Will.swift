@@ -17,7 +17,7 @@ struct WillRecord: Hashable, Sendable {
         var successors: [NodeID] = []
         var freeFrom = Instant.zero
         var roundTrip = Duration.zero
-        var addresses: [Endpoint?] = []
+        var addresses: [SocketAddress?] = []
         var signatures: [PeerTrust.Basis?] = []
     }
 

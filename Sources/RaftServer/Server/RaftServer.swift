@@ -47,7 +47,7 @@ package struct RaftServer: Hashable, Sendable {
     package init(
         _ settings: ServerSettings, restoring durable: DurableState, log: Log = Log(),
         snapshot: Snapshot? = nil, machine: (any StateMachine)? = nil,
-        reaching family: Endpoint.Family = .ipv4, at now: Instant,
+        reaching family: SocketAddress.Family = .ipv4, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) {
         self.settings = settings

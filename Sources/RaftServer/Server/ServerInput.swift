@@ -1,3 +1,4 @@
+@_exported public import Address
 package import Authentication
 package import Raft
 package import RaftGuard
@@ -10,7 +11,7 @@ package enum ServerInput: Hashable, Sendable {
     case datagram(ArrivedDatagram)
 
     /// A host refused a datagram, because no process listens there: a hint, not a proof.
-    case refused(by: Endpoint)
+    case refused(by: SocketAddress)
 
     /// A datagram could not be sent, or came back for another reason.
     case undelivered(SendFailure)
@@ -55,14 +56,14 @@ package enum ServerInput: Hashable, Sendable {
     case keysRefused(String)
 
     /// A name was looked up; the peer has these addresses, or the name has none, for this reason.
-    case resolved(NodeID, [Endpoint])
+    case resolved(NodeID, [SocketAddress])
     case lookupFailed(NodeID, String)
 }
 
 /// The facts about a start, for the log.
 package struct Startup: Hashable, Sendable {
-    package var endpoint: Endpoint
-    package var otherEndpoints: [Endpoint]
+    package var endpoint: SocketAddress
+    package var otherEndpoints: [SocketAddress]
 
     /// Repairs in the data directory, and probable mistakes in the settings, as sentences.
     package var repairs: [String]
@@ -75,7 +76,8 @@ package struct Startup: Hashable, Sendable {
     package var cleanupProblem: String?
 
     package init(
-        at endpoint: Endpoint, and otherEndpoints: [Endpoint] = [], repairs: [String] = [],
+        at endpoint: SocketAddress, and otherEndpoints: [SocketAddress] = [],
+        repairs: [String] = [],
         warnings: [String] = [], commandProblem: String? = nil, cleanupProblem: String? = nil
     ) {
         self.endpoint = endpoint
@@ -103,13 +105,23 @@ package struct ConfigurationChange: Hashable, Sendable {
 package struct ArrivedDatagram: Hashable, Sendable {
     package let bytes: [UInt8]
 
-    /// The source as the socket saw it, perhaps as ``Endpoint/mapped(ipv4:port:)``.
-    package let source: Endpoint
+    package let source: SocketAddress
 
     /// Whether the datagram was longer than the bytes that were read.
     package let isTruncated: Bool
 
-    package init(_ bytes: [UInt8], from source: Endpoint, isTruncated: Bool = false) {
+    /// Whether only a process on this machine can have sent it.
+    ///
+    /// The kernel drops datagrams from outside that claim a loopback address. But `::ffff:127.0.0.1` is an
+    /// ordinary address in an IPv6 packet, and not every kernel drops it.
+    package let isLocal: Bool
+
+    /// A datagram that has arrived at a socket of this family; by default, that of its source.
+    package init(
+        _ bytes: [UInt8], from source: SocketAddress, at family: SocketAddress.Family? = nil,
+        isTruncated: Bool = false
+    ) {
+        isLocal = source.isLoopback && source.family == family ?? source.family
         self.bytes = bytes
         self.source = source
         self.isTruncated = isTruncated

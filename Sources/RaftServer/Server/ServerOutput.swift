@@ -84,7 +84,7 @@ package struct ServerActions: Hashable, Sendable {
 
 package struct OutgoingDatagram: Hashable, Sendable {
     package let bytes: [UInt8]
-    package let destination: Endpoint
+    package let destination: SocketAddress
 
     /// The message in the datagram, if it goes to a peer.
     package let envelope: Envelope?

@@ -11,12 +11,12 @@ package struct ServerSettings: Hashable, Sendable {
         package let address: String
 
         /// The endpoint of that address; `nil` if it is a name that must be looked up.
-        package let endpoint: Endpoint?
+        package let endpoint: SocketAddress?
 
         package let priority: Int
 
         package init(
-            id: NodeID, address: String, endpoint: Endpoint?,
+            id: NodeID, address: String, endpoint: SocketAddress?,
             priority: Int = Membership.defaultPriority
         ) {
             self.id = id

@@ -21,7 +21,7 @@ extension RaftServer {
         let client = Correspondent(
             endpoint: datagram.source, sequence: sequence, asker: asker,
             room: datagram.bytes.count - (asker == nil ? 0 : Authenticator.signatureBytes))
-        guard asker != nil || isPeersMachine(datagram.source) else {
+        guard asker != nil || isFromPeersMachine(datagram) else {
             return reply(.forbidden, to: client, &turn)
         }
         strangers.giveBack()
@@ -34,10 +34,10 @@ extension RaftServer {
     }
 
     /// Whether a datagram comes from a peer's host, where a program can speak for the peer.
-    private func isPeersMachine(_ source: Endpoint) -> Bool {
-        let host = source.unmapped.host
-        return source.isLoopback || peers.hasHost(host)
-            || settings.peers.contains { $0.endpoint?.unmapped.host == host }
+    private func isFromPeersMachine(_ datagram: ArrivedDatagram) -> Bool {
+        let host = datagram.source.host
+        return datagram.isLocal || peers.hasHost(host)
+            || settings.peers.contains { $0.endpoint?.host == host }
     }
 
     private mutating func ask(_ question: StoreQuestion, _ ticket: UInt64, _ turn: inout Turn) {

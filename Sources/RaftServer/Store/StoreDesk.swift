@@ -4,7 +4,7 @@ internal import RaftStore
 internal import RaftWire
 
 struct Correspondent: Hashable, Sendable {
-    let endpoint: Endpoint
+    let endpoint: SocketAddress
     let sequence: UInt64
 
     /// The client that signed the query, to which the reply is bound; `nil` without a signature.

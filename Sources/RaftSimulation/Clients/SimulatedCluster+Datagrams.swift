@@ -95,7 +95,7 @@ extension SimulatedCluster {
     private mutating func deliver(_ bytes: [UInt8], from client: Int, to index: Int) {
         switch peers[index].process {
         case .running:
-            let source = Endpoint(
+            let source = SocketAddress(
                 SimulatedAddresses.local.host, port: UInt16(Self.firstPort + client))
             take(.datagram(ArrivedDatagram(bytes, from: source)), at: index)
         case .paused, .leaving:

@@ -9,7 +9,7 @@ extension SimulatedCluster {
     /// A client asks a peer something; one with the key signs, and once more if the peer wants to
     /// know that the query is a new one.
     mutating func ask(
-        _ query: Query, at index: Int, from client: Endpoint = SimulatedAddresses.local
+        _ query: Query, at index: Int, from client: SocketAddress = SimulatedAddresses.local
     ) {
         let plain = Wire.bytes(of: query)
         guard settings.hasKeys, client == SimulatedAddresses.local else {

@@ -7,7 +7,7 @@ struct SimulatedAddresses: Sendable {
     private static let port: UInt16 = 7_001
 
     /// The peers' addresses now, by their indices.
-    private(set) var endpoints: [Endpoint]
+    private(set) var endpoints: [SocketAddress]
 
     /// Whether the peers are configured by names, which have to be looked up.
     let areNames: Bool
@@ -15,21 +15,21 @@ struct SimulatedAddresses: Sendable {
     private var moves: UInt32 = 0
 
     /// A process on the peer's own machine that is no peer.
-    static let local = Endpoint(.ipv4(0x7F00_0001), port: 40_000)
+    static let local = SocketAddress(.ipv4(0x7F00_0001), port: 40_000)
 
     init(peers: Int, areNames: Bool) {
         endpoints = (0..<peers).map { Self.endpoint(UInt32($0) + 1) }
         self.areNames = areNames
     }
 
-    private static func endpoint(_ host: UInt32) -> Endpoint {
-        Endpoint(.ipv4(network | host), port: port)
+    private static func endpoint(_ host: UInt32) -> SocketAddress {
+        SocketAddress(.ipv4(network | host), port: port)
     }
 
-    subscript(index: Int) -> Endpoint { endpoints[index] }
+    subscript(index: Int) -> SocketAddress { endpoints[index] }
 
     /// The peer that is there now, if one is.
-    func peer(at endpoint: Endpoint) -> Int? { endpoints.firstIndex(of: endpoint) }
+    func peer(at endpoint: SocketAddress) -> Int? { endpoints.firstIndex(of: endpoint) }
 
     /// The peer whose address is written like that, if one is.
     func peer(at text: [UInt8]) -> Int? {

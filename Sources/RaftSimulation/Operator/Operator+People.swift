@@ -41,7 +41,7 @@ extension Operator {
         guard cluster.peers[victim].process == .running else { return false }
         let queries = [Query.state, .lease, .history(after: 0), .metrics(after: 0)]
         let query = queries[cluster.chance.faults.below(queries.count)]
-        let client = Endpoint(
+        let client = SocketAddress(
             .ipv4(0xC0A8_0000 | UInt32(cluster.chance.faults.below(256))), port: 40_000)
         cluster.ask(query, at: victim, from: client)
         return true
@@ -142,7 +142,7 @@ extension Operator {
             to: cluster.peers[victim].node.id, sequence: 1,
             message: messages[cluster.chance.faults.below(messages.count)])
         let bytes = Wire.bytes(of: envelope, from: NodeID(at: other))
-        let stranger = Endpoint(
+        let stranger = SocketAddress(
             .ipv4(0xC0A8_0100 | UInt32(cluster.chance.faults.below(256))), port: 7_001)
         switch cluster.chance.faults.below(4) {
         case 0: return ArrivedDatagram(bytes, from: stranger)

@@ -19,7 +19,7 @@ package struct SocketAddress: Hashable, Sendable {
 
         /// 128 bits, the first byte of the address highest, and the interface that a link-local
         /// address belongs to.
-        case ipv6(high: UInt64, low: UInt64, scope: UInt32)
+        case ipv6(high: UInt64, low: UInt64, scope: UInt32 = 0)
 
         /// The IPv4 address if this is a mapped one (`::ffff:a.b.c.d`); otherwise the host itself.
         var normalised: Host {
@@ -103,5 +103,44 @@ package struct SocketAddress: Hashable, Sendable {
         case .ipv4: SocketAddress(.ipv4(0), port: port)
         case .ipv6: SocketAddress(.ipv6(high: 0, low: 0, scope: 0), port: port)
         }
+    }
+}
+
+extension SocketAddress: CustomStringConvertible {
+    /// `HOST:PORT`; an IPv6 address is in brackets and as short as RFC 5952 demands.
+    package var description: String {
+        switch host {
+        case .ipv4: "\(hostText):\(port)"
+        case .ipv6: "[\(hostText)]:\(port)"
+        }
+    }
+
+    /// The host alone, without brackets.
+    package var hostText: String {
+        switch host {
+        case .ipv4(let bits):
+            stride(from: 24, through: 0, by: -8).map { "\(bits >> $0 & 255)" }
+                .joined(separator: ".")
+        case .ipv6(let high, let low, let scope):
+            Self.text([high, low].flatMap(Self.groups)) + (scope == 0 ? "" : "%\(scope)")
+        }
+    }
+
+    private static func groups(_ bits: UInt64) -> [UInt64] {
+        stride(from: 48, through: 0, by: -16).map { bits >> UInt64($0) & 0xFFFF }
+    }
+
+    /// The groups, without the first of the longest runs of zeros.
+    private static func text(_ groups: [UInt64]) -> String {
+        func words(_ groups: some Sequence<UInt64>) -> String {
+            groups.map { String($0, radix: 16) }.joined(separator: ":")
+        }
+        var gap = 0..<0
+        for start in groups.indices {
+            let length = groups[start...].prefix { $0 == 0 }.count
+            if length > max(1, gap.count) { gap = start..<start + length }
+        }
+        guard !gap.isEmpty else { return words(groups) }
+        return words(groups[..<gap.lowerBound]) + "::" + words(groups[gap.upperBound...])
     }
 }
