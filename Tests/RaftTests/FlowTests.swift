@@ -37,6 +37,19 @@ struct FlowTests {
         #expect(sent(acknowledge(3, to: &leader)) == [])
     }
 
+    @Test("a reply after the end of a transfer leaves stepping down to the clock")
+    func replyAfterTransfer() {
+        var leader = leader()
+        for _ in 1...2 { leader.step(.proposed(command: [1])) }
+        leader.step(.transferRequested(to: 1))
+        leader.now = leader.now + .milliseconds(300)
+        // Otherwise these entries would leave from a peer that no longer leads.
+        #expect(sent(acknowledge(1, to: &leader)) == [[2]])
+        #expect(leader.node.isLeader)
+        leader.wait(.zero)
+        #expect(!leader.node.isLeader)
+    }
+
     @Test("a full datagram is sent at once, with at most 64 in flight")
     func window() {
         var leader = leader()

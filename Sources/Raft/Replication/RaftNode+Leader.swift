@@ -80,9 +80,8 @@ extension RaftNode {
         watchDistance(since: before, &step)
         advanceCommit(&step)
         replicate(to: peer, &step)
-        if leader.transfer?.target == peer, leader.transfer?.isTold == false {
-            continueTransfer(&step)
-        }
+        guard let transfer = leader.transfer, step.now < transfer.limit else { return }
+        if transfer.target == peer, !transfer.isTold { continueTransfer(&step) }
     }
 
     /// "If there exists an N such that N > commitIndex, a majority of matchIndex[i] ≥ N, and
