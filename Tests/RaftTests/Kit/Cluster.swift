@@ -30,8 +30,7 @@ struct Link: Hashable {
 ///
 /// All randomness comes from the seed. Within an instant, messages are handled before timers, as a
 /// server drains its socket first. This cluster depends only on the algorithm and builds in
-/// seconds. Only here does a peer keep running while its disk is busy; the simulator runs whole
-/// servers, which wait.
+/// seconds.
 struct Cluster {
     let membership: Membership
     let timing: Timing
