@@ -61,13 +61,12 @@ struct RotationTests {
     }
 
     @Test("removing a stolen key restores a session whose counters an attacker used up")
-    func exhausted() {
+    func exhausted() throws {
         var (one, two) = (Peer(1, keys: KeyRing(of: 1, 2)), Peer(2, keys: KeyRing(of: 1, 2)))
         meet(&one, &two)
         // The thief signs the highest counter in peer 1's name.
         let bytes = one.sign(1, to: two)
-        guard let seen = Signature(endOf: bytes)?.claims else { return }
-        var claims = seen
+        var claims = try #require(Signature(endOf: bytes)?.claims)
         claims.counter = Session.firstCounterAhead - 1
         let direction = Direction(cluster: "demo", sender: .peer(1), receiver: .peer(2))
         let forged = Signature.append(

@@ -1,17 +1,30 @@
+import Foundation
 import POSIX
 import Raft
 import RaftClient
 import RaftTesting
 import RaftWire
+import Synchronization
 import Testing
 
 extension RealProcesses {
     /// Situations in which no service runs, or two do, and which `raftctl state` must not hide.
     @Suite("Diagnostics for the operator")
     struct DrillTests {
+        /// Runs `raftctl` on another thread, because the proxy forwards only while this one waits.
         private func raftctl(_ cluster: Cluster, _ arguments: String...) throws -> ProgramRun {
-            try ProgramRun(
-                EndToEndTests.raftctl, arguments + ["--config", cluster.configurationPath])
+            let arguments = arguments + ["--config", cluster.configurationPath]
+            guard cluster.proxy != nil else {
+                return try ProgramRun(EndToEndTests.raftctl, arguments)
+            }
+            let outcome = Mutex<Result<ProgramRun, any Error>?>(nil)
+            Thread.detachNewThread {
+                let run = Result { try ProgramRun(EndToEndTests.raftctl, arguments) }
+                outcome.withLock { $0 = run }
+            }
+            return try cluster.wait(for: "raftctl", upTo: .seconds(20)) { _ in
+                outcome.withLock { $0 }
+            }.get()
         }
 
         /// The peer that gets another file, its side of the partition, and the other side.
@@ -108,21 +121,26 @@ extension RealProcesses {
             #expect(line.text("command") == command[0])
             #expect(line.number("status") == (event == "commandEnded" ? 3 : nil))
             try cluster.watch(for: .milliseconds(800)) { _ in }
-            let state = try raftctl(cluster, "state", "--json")
             let said = try Regex(#""state":"\#(name)".*"nextTry":\d+"#)
-            #expect(state.output.contains(said), "\(state.output)")
+            // The command is retried periodically, and runs for a moment each time.
+            func isSeen(_ look: () throws -> Bool) rethrows -> Bool {
+                try (1...5).contains { _ in try look() }
+            }
+            #expect(try isSeen { try raftctl(cluster, "state", "--json").output.contains(said) })
             #expect(try raftctl(cluster, "state").output.contains("COMMAND"))
             let here = ["leader", "--here", "\(leadership.leader)"]
             #expect(try raftctl(cluster, here[0], here[1], here[2]).exit == .status(0))
-            #expect(try raftctl(cluster, here[0], here[1], here[2], "--running").exit == .status(1))
-            // The command is retried periodically, and runs for a moment each time.
-            try cluster.wait(for: "the metric of the command", upTo: .seconds(5)) { _ in
-                let metrics = try raftctl(cluster, "metrics").output.split(separator: "\n")
-                return metrics.contains {
+            #expect(
+                try isSeen {
+                    try raftctl(cluster, here[0], here[1], here[2], "--running").exit == .status(1)
+                })
+            let hasMetric = try isSeen {
+                try raftctl(cluster, "metrics").output.split(separator: "\n").contains {
                     $0.hasPrefix("raft_command_state{") && $0.contains(#"state="\#(name)""#)
                         && $0.hasSuffix(" 1")
-                } ? true : nil
+                }
             }
+            #expect(hasMetric)
             guard name == "cannot-start" else { return }
             for id in cluster.ids {
                 let warnings = cluster[id].logged("commandMissing")

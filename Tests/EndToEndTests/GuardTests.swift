@@ -86,6 +86,7 @@ extension RealProcesses {
             try stage.wait(for: "the end") {
                 $0.reports.contains { if case .ended = $0 { true } else { false } }
             }
+            #expect(stage.directory.read("asked") == "yes\n")
             expectGone(processes)
         }
 

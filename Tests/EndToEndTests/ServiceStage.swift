@@ -82,6 +82,7 @@ final class ServiceStage {
         cluster = try Cluster(plan)
         try cluster.directory.write(command, to: "command.sh")
         try cluster.startAll()
+        try cluster.waitUntilAllMayVote()
     }
 
     /// All starts of the command so far, in order.

@@ -13,7 +13,7 @@ extension RealProcesses {
             cursor=$(curl -s -f --unix-socket "$RAFT_SOCKET" $url || echo 0)
             echo "$RAFT_TERM $cursor" >>starts
             while curl -s -f --unix-socket "$RAFT_SOCKET" $url -X PUT --data-binary $((cursor + 1))
-            do cursor=$((cursor + 1)); echo "$cursor" >>acknowledged; done
+            do cursor=$((cursor + 1)); echo "$cursor" >>acknowledged-$RAFT_TERM; done
             sleep 100
 
             """
@@ -27,12 +27,17 @@ extension RealProcesses {
         func cursor() throws {
             let stage = try ServiceStage(peers: 3, command: Self.counter)
             let directory = stage.cluster.directory
+            func acknowledged(in term: Int) -> Int {
+                Self.numbers(directory.read("acknowledged-\(term)")).last?.first ?? 0
+            }
             for round in 1...3 {
-                let starts = try stage.cluster.wait(for: "ten more numbers", upTo: .seconds(20)) {
+                let starts: [[Int]] = try stage.cluster.wait(
+                    for: "ten more numbers", upTo: .seconds(20)
+                ) {
                     _ in
                     let starts = Self.numbers(directory.read("starts"))
-                    let last = Self.numbers(directory.read("acknowledged")).last?.first ?? 0
-                    return starts.count == round && last >= starts[round - 1][1] + 10 ? starts : nil
+                    guard starts.count == round, let start = starts.last else { return nil }
+                    return acknowledged(in: start[0]) >= start[1] + 10 ? starts : nil
                 }
                 let leadership = try stage.cluster.waitForLeader()
                 #expect(UInt64(starts[round - 1][0]) == leadership.term.number)
@@ -40,7 +45,7 @@ extension RealProcesses {
                 _ = try stage.cluster.wait(for: "another run", upTo: .seconds(10)) { _ in
                     Self.numbers(directory.read("starts")).count > round ? true : nil
                 }
-                let last = Self.numbers(directory.read("acknowledged")).last?.first ?? 0
+                let last = acknowledged(in: starts[round - 1][0])
                 let found = Self.numbers(directory.read("starts"))[round][1]
                 // The last write may have succeeded although its acknowledgement was lost.
                 #expect((last...last + 1).contains(found))

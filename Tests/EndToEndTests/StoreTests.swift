@@ -157,6 +157,7 @@ extension RealProcesses {
             plan.arguments = ["--", "/bin/sh", "-c", script, raftctl]
             let cluster = try Cluster(plan)
             try cluster.startAll()
+            try cluster.waitUntilAllMayVote()
             let first = try cluster.waitForLeader()
             let end = "the store has no key \"gone\"\n1\n"
             try cluster.wait(for: "the first run", upTo: .seconds(20)) { _ in

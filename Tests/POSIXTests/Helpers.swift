@@ -15,6 +15,16 @@ func waitUntilAlone(_ end: borrowing FileDescriptor) throws {
     _ = try Poll.wait(for: [end.rawValue], until: patience())
 }
 
+/// Whether this succeeds as soon as no child of another test holds a copy of a closed socket.
+func onceClosed(_ attempt: () throws -> Bool) rethrows -> Bool {
+    let end = patience()
+    while MonotonicClock.now < end {
+        if try attempt() { return true }
+        Poll.pause(microseconds: 1_000)
+    }
+    return false
+}
+
 /// Reads a pipe until EOF.
 func readToEnd(_ reader: borrowing FileDescriptor) throws -> String {
     var bytes: [UInt8] = []

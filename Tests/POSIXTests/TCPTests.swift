@@ -90,8 +90,7 @@ struct TCPTests {
             return listener.localAddress
         }
         let address = try closeConnection()
-        let listener = try TCPListener(boundTo: address)
-        #expect(listener.localAddress == address)
+        #expect(onceClosed { (try? TCPListener(boundTo: address).localAddress) == address })
     }
 
     @Test("writing stalls while the other end does not read, and resumes when it does")

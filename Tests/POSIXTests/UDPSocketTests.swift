@@ -181,8 +181,11 @@ struct UDPSocketTests {
             #expect(error?.number == .addressInUse)
             #expect(ofOne.localAddress == address)
         }
-        #expect(one.send([5], to: address) == .sent)
-        #expect(try first.receive(maximumBytes: 9)?.bytes == [5])
+        let isHeard = try onceClosed {
+            _ = one.send([5], to: address)
+            return try first.receive(maximumBytes: 9)?.bytes == [5]
+        }
+        #expect(isHeard)
         let error = #expect(throws: SystemError.self) { _ = try UDPSocket(boundTo: address) }
         #expect(error?.number == .addressInUse)
     }

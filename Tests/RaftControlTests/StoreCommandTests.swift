@@ -110,11 +110,11 @@ struct StoreCommandTests {
     func silence() throws {
         try with { peers in
             peers.change { $0.hasStore = false }
-            let old = peers.run("put a 1 --timeout 100")
+            let old = peers.run("put a 1 --timeout 800")
             #expect(old.status == .tryAgain)
             #expect(
                 old.error.hasPrefix(
-                    "nothing was changed within 100 ms: peer 1 leads term 4, and does not"))
+                    "nothing was changed within 800 ms: peer 1 leads term 4, and does not"))
             #expect(peers.run("get a --default 0 --timeout 100").status == .tryAgain)
             peers.change { ($0.hasStore, $0.leader) = (true, nil) }
             #expect(

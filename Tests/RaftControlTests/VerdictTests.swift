@@ -176,7 +176,7 @@ struct VerdictTests {
                     PeerView(peer: $0, status: $1)
                 })
             #expect(!view.isHealthy)
-            let isAboutPeers = words.contains("nobody leads")
+            let isAboutPeers = words.hasSuffix("there is no leader")
             guard leader == nil || isAboutPeers else { continue }
             #expect(view.verdict.hasPrefix("no agreed leader: " + words), "\(view.verdict)")
         }

@@ -89,10 +89,10 @@ struct DaemonTests {
             let directory = try DaemonDirectory()
             let configuration = try DaemonDirectory.configuration(port: 7_001)
             let options = DaemonOptions(directory: directory.path)
-            var holder = try ChildProcess(.shell("exec flock \(directory.path) sleep 0.2"))
-            while try LocalFiles().openDirectory(directory.path).lock() {
-                Poll.pause(microseconds: 1_000)
-            }
+            let notes = try DaemonDirectory()
+            let script = "echo >\(notes.file("locked")); sleep 0.2"
+            var holder = try ChildProcess(.shell("exec flock \(directory.path) -c '\(script)'"))
+            while notes.read("locked").isEmpty { Poll.pause(microseconds: 1_000) }
             _ = try Daemon(NodeID(1), of: configuration, options)
             #expect(try holder.wait() == .status(0))
         }

@@ -73,6 +73,7 @@ final class PeerSocketsTests {
         let states = try Poll.wait(
             for: sockets.descriptors, until: MonotonicClock.now + 5_000_000)
         #expect(states.map(\.isEmpty) == [true, false])
+        try waitForSockets(2, at: address.port)
         _ = other.send([3], to: address)
         let ports = try sources(&sockets, atMost: 2)
         #expect(Set(ports) == [other.localAddress.port, stranger.localAddress.port])
@@ -109,7 +110,7 @@ final class PeerSocketsTests {
         _ = sockets.send(datagram(to: other.localAddress))
         let without = sockets.descriptors.count
         #expect(without == 1)
-        try waitUntilOneSocket(at: address.port)
+        try waitForSockets(1, at: address.port)
         // The peer's datagrams still arrive.
         _ = other.send([3], to: address)
         let ports = try sources(&sockets, atMost: 1)
@@ -120,17 +121,19 @@ final class PeerSocketsTests {
         #expect(again == 2)
     }
 
-    /// Waits until a port has one socket.
+    /// Waits until a port has this many sockets.
     ///
     /// A child that another test is starting holds a copy of the closed socket until it execs.
     /// Meanwhile, datagrams still go to that socket.
-    private func waitUntilOneSocket(at port: UInt16) throws {
+    private func waitForSockets(_ count: Int, at port: UInt16) throws {
         let digits = String(port, radix: 16, uppercase: true)
         let mark = ":" + String(repeating: "0", count: 4 - digits.count) + digits
         for _ in 1...500 {
             let table = try WholeFile.read("/proc/net/udp", atMost: 1 << 20)
             let lines = String(decoding: table, as: UTF8.self).split(separator: "\n")
-            if lines.count(where: { $0.split(separator: " ")[1].hasSuffix(mark) }) == 1 { return }
+            if lines.count(where: { $0.split(separator: " ")[1].hasSuffix(mark) }) == count {
+                return
+            }
             try pause(milliseconds: 10)
         }
         Issue.record("the closed socket at port \(port) is still there")

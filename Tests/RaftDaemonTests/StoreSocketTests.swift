@@ -81,6 +81,8 @@ struct StoreSocketTests {
         socket?.end(at: .now)
         socket = nil
         #expect(try Self.status(client) == "HTTP/1.1 504 Gateway Timeout")
+        // A child that another test is starting may hold the connection for a moment.
+        _ = try Poll.wait(for: [client.rawValue], until: MonotonicClock.now + 20_000_000)
         #expect(try client.read(maximumBytes: 1) == .ended)
         #expect(throws: SystemError.self) { _ = try FileDescriptor(connectedTo: path) }
     }

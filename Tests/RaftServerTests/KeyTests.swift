@@ -81,7 +81,9 @@ struct KeyTests {
         var keyed = KeyedRig()
         keyed.rig.now = keyed.rig.server.node.deadline
         keyed.rig.take(.tick)
-        for datagram in keyed.rig.actions.datagrams where datagram.destination == Rig.endpoint(2) {
+        let sent = keyed.rig.actions.datagrams.filter { $0.destination == Rig.endpoint(2) }
+        #expect(!sent.isEmpty)
+        for datagram in sent {
             let opening = keyed.others[2]?.receive(
                 datagram.bytes, from: 1, at: .zero, using: &keyed.rig.generator)
             #expect(opening?.verdict == .challenged)

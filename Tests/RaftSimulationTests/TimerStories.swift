@@ -33,6 +33,7 @@ struct TimerStories {
         var cluster = ScriptedCluster(timeouts: [300, 300, 300], isProbing: false)
         cluster.run(for: .milliseconds(90))
         cluster.transfer(from: 1, to: 2)
+        cluster.next(.heartbeat, from: 2, to: 3, .isLost)
         cluster.run(for: .milliseconds(3))
         cluster.powerOff(1)
         cluster.powerOff(2)
@@ -50,9 +51,7 @@ struct TimerStories {
                 143 peer 2 leads term 2 with 2 of 3 votes, because the leader handed over
                 143 peer 1 * loses its power
                 143 peer 2 * loses its power
-                144 peer 3 follows peer 2, the leader of term 2, elected because the leader handed \
-                over
-                444 peer 3 asks if it could win term 3, because no leader was heard for an election \
+                442 peer 3 asks if it could win term 3, because no leader was heard for an election \
                 timeout
                 """)
     }

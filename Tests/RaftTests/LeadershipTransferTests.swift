@@ -172,7 +172,8 @@ struct LeadershipTransferTests {
             observations += outcome.observations
         }
         #expect(node.now - began == .milliseconds(300))
-        #expect(observations.first == .transferStarted(to: 1, 5), "each is told of once")
+        #expect((30...62).contains(told), "each successor gets at most one order in 10 ms")
+        #expect(observations.first == .transferStarted(to: 1, 5), "each is logged once")
         guard case .leadershipLost(5, .transferFailed) = observations.last else {
             Issue.record("\(observations)")
             return

@@ -65,6 +65,7 @@ struct VotingRightsTests {
     func missingPeer() {
         var peer = Scenario.recovering()
         peer.receive(.told(0, isEmpty: true), from: 2)
+        let start = peer.now
         var asked = 0
         while true {
             let outcome = peer.waitForDeadline()
@@ -73,7 +74,7 @@ struct VotingRightsTests {
             asked += 1
         }
         #expect(asked > 3)
-        #expect(peer.now - .zero >= .milliseconds(300))
+        #expect(peer.now - start >= .milliseconds(300))
     }
 
     @Test("a peer stops bootstrapping once another peer reports saved state")

@@ -19,8 +19,8 @@ private struct FuzzingClient {
         "GET /store/none HTTP/1.1\r\nHost: raft\r\n\r\n",
         "GET /store/z?after=0&wait=0.1 HTTP/1.1\r\nHost: raft\r\n\r\n",
         "GET /store?prefix=%61&values=1 HTTP/1.1\r\nHost: raft\r\n\r\n",
-        "POST /store HTTP/1.1\r\nHost: raft\r\nContent-Length: 66\r\n\r\n"
-            + #"{"if":[{"key":"a","revision":0}],"do":[{"put":"a","value64":"/w"}]}"#,
+        "POST /store HTTP/1.1\r\nHost: raft\r\nContent-Length: 69\r\n\r\n"
+            + #"{"if":[{"key":"a","revision":0}],"do":[{"put":"a","value64":"/w=="}]}"#,
     ]
 
     private static let words = [

@@ -6,7 +6,8 @@ func lines(ofPython script: String) throws -> [String]? {
     let reader = pipe.takeReader()
     var child = try python(script, writingTo: pipe.takeWriter())
     let output = try everything(from: reader)
-    guard try child.wait() == .status(0) else { return nil }
+    // After a failure of the script itself, the caller finds lines missing.
+    guard try child.wait() != .status(127) else { return nil }
     return output.text.split(separator: "\n").map(String.init)
 }
 
@@ -14,7 +15,7 @@ func lines(ofPython script: String) throws -> [String]? {
 private func python(
     _ script: String, writingTo writer: consuming FileDescriptor
 ) throws -> ChildProcess {
-    let command = #"command -v python3 >/dev/null && exec python3 -c "$0""#
+    let command = #"exec python3 -c "$0""#
     return try ChildProcess(
         Launch("sh", ["-c", command, script], standardOutput: writer.rawValue))
 }
