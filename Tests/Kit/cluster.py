@@ -1,10 +1,11 @@
-"""Three real raftd and the programs beside them, on free ports of this machine, for tests in Python."""
+"""Real raftd and the programs beside them, on loopback or in network namespaces, for tests in Python."""
 
 import http.client
 import json
 import os
 import socket
 import subprocess
+import tempfile
 import time
 
 SILENT = {"stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
@@ -40,26 +41,49 @@ def wait(act, words, seconds=30, pause=0.01):
     raise AssertionError(f"not within {seconds} s: {words}")
 
 
-class Cluster:
-    """Three peers, each with its command if there is one, and a `raftctl serve` for each."""
+def free_addresses(ids):
+    """A free loopback address for each of these peers."""
+    return {id: f"127.0.0.1:{port}" for id, port in zip(ids, free_ports(len(ids), socket.SOCK_DGRAM))}
 
-    def __init__(self, directory, raftd, raftctl, name, command=lambda id: []):
-        self.directory, self.command = directory, command
+
+class Cluster:
+    """Peers that run during a `with` block. If there is a `network`, peer N runs on its host N.
+
+    Each raftd gets the `flags`, and cluster.json gets the `settings`. The default directory is temporary.
+    """
+
+    def __init__(self, raftd, raftctl, name, flags=(), *, directory=None, network=None, addresses=None,
+                 **settings):
         self.raftd, self.raftctl = os.path.abspath(raftd), os.path.abspath(raftctl)
-        self.write("cluster.json", json.dumps({"cluster": name, "peers": [
-            {"id": id, "address": f"127.0.0.1:{port}"}
-            for id, port in zip(IDS, free_ports(3, socket.SOCK_DGRAM))]}))
-        self.ports = dict(zip(IDS, free_ports(3)))
-        self.peers, self.servers, self.others = {}, {}, []
-        for id in IDS:
-            self.start_peer(id)
-            self.start_server(id)
+        self.name, self.flags, self.network, self.settings = name, flags, network, settings
+        self.temporary = None if directory else tempfile.TemporaryDirectory()
+        self.directory = directory or self.temporary.name
+        self.addresses = addresses or free_addresses(IDS)
+        self.peers, self.others = {}, []
 
     def __enter__(self):
+        try:
+            self.launch()
+        except BaseException:
+            self.__exit__()
+            raise
         return self
 
     def __exit__(self, *_):
-        processes = [*self.others, *self.servers.values(), *self.peers.values()]
+        self.close()
+        if self.temporary:
+            self.temporary.cleanup()
+
+    def launch(self):
+        """Starts the programs with which the test begins."""
+        for id in IDS:
+            self.configure(id)
+        for id in IDS:
+            self.start_peer(id)
+
+    def close(self):
+        """Ends all programs, and fails if one of them has to be killed."""
+        processes, killed = [*self.others, *self.peers.values()], []
         for process in processes:
             process.terminate()
         for process in processes:
@@ -68,40 +92,107 @@ class Cluster:
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()
+                killed.append(process.args)
+        check(not killed, f"still running 30 s after SIGTERM: {killed}")
 
-    def write(self, name, text):
-        with open(os.path.join(self.directory, name), "w", encoding="utf-8") as file:
+    def path(self, name):
+        return os.path.join(self.directory, name)
+
+    def read(self, name):
+        with open(self.path(name), encoding="utf-8") as file:
+            return file.read()
+
+    def write(self, name, text, mode=0o644):
+        """Writes a file in place, so a program that has mounted it sees the new text."""
+        os.makedirs(os.path.dirname(self.path(name)), exist_ok=True)
+        with open(self.path(name), "w", encoding="utf-8") as file:
+            os.chmod(file.name, mode)
             file.write(text)
 
-    def start(self, *arguments):
+    def home(self, id):
+        """The directory in which a machine's programs run and find cluster.json; `None` if they need --config."""
+        return None
+
+    def configure(self, id, ids=IDS, **settings):
+        """Writes a machine's cluster.json with these peers."""
+        self.write(os.path.join(self.home(id) or "", "cluster.json"), json.dumps(
+            {"cluster": self.name, **self.settings, **settings, "peers": [self.entry(one) for one in ids]}))
+
+    def entry(self, id):
+        """A peer's entry in cluster.json."""
+        return {"id": id, "address": self.addresses[id]}
+
+    def prefix(self, id):
+        """The words that run a program on a peer's machine."""
+        return self.network.prefix(id) if self.network else []
+
+    def config_flags(self, id):
+        return [] if self.home(id) else ["--config", self.path("cluster.json")]
+
+    def start(self, *arguments, **settings):
         """Starts a program that ends with the cluster."""
-        process = subprocess.Popen(arguments, cwd=self.directory, **SILENT)
-        self.others.append(process)
-        return process
+        self.others.append(subprocess.Popen(arguments, cwd=self.directory, **SILENT | settings))
+        return self.others[-1]
 
-    def start_peer(self, id):
-        command = self.command(id)
-        self.peers[id] = subprocess.Popen(
-            [self.raftd, "--config", "cluster.json", "--id", str(id), "--data-dir", f"data-{id}",
-             *(["--", *command] if command else [])], cwd=self.directory, **SILENT)
+    def start_peer(self, id, *flags):
+        """Starts a peer. All peers append their standard output to the file "output"."""
+        data = f"data-{id}" if self.home(id) else self.path(f"data-{id}")
+        with open(self.path("output"), "ab") as output, open(self.path(f"log-{id}"), "ab") as log:
+            self.peers[id] = subprocess.Popen(
+                [*self.prefix(id), self.raftd, *self.config_flags(id), "--id", str(id), "--data-dir", data,
+                 *flags, *self.flags], cwd=self.home(id), stdin=subprocess.DEVNULL, stdout=output, stderr=log)
 
-    def start_server(self, id):
-        self.servers[id] = subprocess.Popen(
-            [self.raftctl, "serve", "--json", "--config", "cluster.json", "--here", str(id),
-             "--listen", f"127.0.0.1:{self.ports[id]}"], cwd=self.directory,
-            **SILENT | {"stdout": subprocess.PIPE})
-        check(json.loads(self.servers[id].stdout.readline()) ==
-              {"url": f"http://127.0.0.1:{self.ports[id]}/"}, "the server says where it serves")
+    def log(self, id):
+        return self.read(f"log-{id}")
 
-    def control(self, *arguments):
-        """Runs `raftctl`, and returns its output."""
-        return subprocess.run([self.raftctl, *arguments], cwd=self.directory, check=True,
-                              stdout=subprocess.PIPE, text=True).stdout
+    def stop(self, id):
+        """Ends a peer with SIGTERM, and checks its exit status."""
+        self.peers[id].terminate()
+        check(self.peers[id].wait(20) == 0, f"peer {id} stops")
 
     def kill(self, id):
         """Ends a peer with kill -9."""
         self.peers[id].kill()
         self.peers[id].wait()
+
+    def attempt(self, id, *arguments, **settings):
+        """Runs `raftctl` on a peer's machine, and returns its status and its output."""
+        done = subprocess.run([*self.prefix(id), self.raftctl, *arguments, *self.config_flags(id)],
+                              cwd=self.home(id), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              text=True, timeout=60, **settings)
+        return done.returncode, done.stdout
+
+    def control(self, *arguments, on=1):
+        """Runs `raftctl`, which must succeed, and returns its output."""
+        return self.attempt(on, *arguments, check=True)[1]
+
+
+class ServedCluster(Cluster):
+    """Three peers, each with its command if there is one, and a `raftctl serve` for each."""
+
+    def __init__(self, directory, raftd, raftctl, name, command=lambda id: []):
+        super().__init__(raftd, raftctl, name, directory=directory)
+        self.command, self.ports, self.servers = command, dict(zip(IDS, free_ports(3))), {}
+
+    def home(self, id):
+        return self.directory
+
+    def launch(self):
+        self.configure(1)
+        for id in IDS:
+            self.start_peer(id)
+            self.start_server(id)
+
+    def start_peer(self, id):
+        command = self.command(id)
+        super().start_peer(id, "--config", "cluster.json", *(["--", *command] if command else []))
+
+    def start_server(self, id):
+        self.servers[id] = self.start(
+            self.raftctl, "serve", "--json", "--config", "cluster.json", "--here", str(id),
+            "--listen", f"127.0.0.1:{self.ports[id]}", stdout=subprocess.PIPE)
+        check(json.loads(self.servers[id].stdout.readline()) ==
+              {"url": f"http://127.0.0.1:{self.ports[id]}/"}, "the server says where it serves")
 
     def get(self, id, path, method="GET"):
         """The response of the server beside a peer, and its body."""

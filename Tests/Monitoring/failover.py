@@ -23,7 +23,7 @@ from run import HAPROXY_FRAME, example, has
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
 
-from cluster import Cluster, check, free_ports, get, wait
+from cluster import ServedCluster, check, free_ports, get, wait
 
 SERVICE = """\
 import http.server, os, sys
@@ -158,8 +158,8 @@ def main():
     with tempfile.TemporaryDirectory() as directory:
         with open(os.path.join(directory, "service.py"), "w", encoding="utf-8") as file:
             file.write(SERVICE)
-        with Cluster(directory, raftd, raftctl, "haproxy-test",
-                     lambda id: [sys.executable, "service.py", str(services[id])]) as cluster:
+        with ServedCluster(directory, raftd, raftctl, "haproxy-test",
+                           lambda id: [sys.executable, "service.py", str(services[id])]) as cluster:
             cluster.write("haproxy.cfg", configuration(front, services, cluster.ports))
             haproxy = HAProxy(directory)
             cluster.others.append(haproxy.process)

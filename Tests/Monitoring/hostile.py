@@ -19,7 +19,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
 
-from cluster import Cluster, check, wait
+from cluster import ServedCluster, check, wait
 
 REQUESTS, CONNECTIONS, STREAMS, SEED = 10_000, 1_000, 300, 42
 
@@ -290,7 +290,7 @@ def main():
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, min(hard, 2_048)), hard))
     with tempfile.TemporaryDirectory() as directory:
-        with Cluster(directory, *sys.argv[1:3], "hostile-test") as cluster:
+        with ServedCluster(directory, *sys.argv[1:3], "hostile-test") as cluster:
             server = cluster.wait_for_leader()
             before = terms(cluster)
             process = cluster.servers[server]

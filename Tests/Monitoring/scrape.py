@@ -18,7 +18,7 @@ from run import ALERTS, DASHBOARD, example, has
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
 
-from cluster import IDS, Cluster, check, free_ports, get, wait
+from cluster import IDS, ServedCluster, check, free_ports, get, wait
 
 # Metrics that exist only while something is wrong, or after a while.
 MAY_BE_EMPTY = ("raft_datagrams_dropped_total", "raft_flush_seconds_total", "raft_commit_seconds_total")
@@ -103,7 +103,7 @@ def main():
     if not (has("prometheus") and has("promtool")):
         return 0
     with tempfile.TemporaryDirectory() as directory:
-        with Cluster(directory, *sys.argv[1:3], "scrape-test", lambda id: ["sleep", "1000"]) as cluster:
+        with ServedCluster(directory, *sys.argv[1:3], "scrape-test", lambda id: ["sleep", "1000"]) as cluster:
             cluster.wait_for_leader()
             for arguments in (["metrics"], ["metrics", "--here", "1"]):
                 subprocess.run(["promtool", "check", "metrics"], check=True, text=True,

@@ -16,7 +16,7 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
 
-from cluster import IDS, Cluster, check, free_ports, wait
+from cluster import IDS, ServedCluster, check, free_ports, wait
 
 MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../Sources/raftd/Manual.docc")
 
@@ -51,11 +51,7 @@ def write_scripts(directory):
 
 
 def lines(cluster, name):
-    path = os.path.join(cluster.directory, name)
-    if not os.path.exists(path):
-        return []
-    with open(path, encoding="utf-8") as file:
-        return file.read().splitlines()
+    return cluster.read(name).splitlines() if os.path.exists(cluster.path(name)) else []
 
 
 def type_in(cluster, block, **environment):
@@ -109,9 +105,8 @@ def lose_a_majority(cluster):
     left = cluster.wait_for_leader()
     for id in set(IDS) - {left}:
         cluster.kill(id)
-        shutil.rmtree(os.path.join(cluster.directory, f"data-{id}"))
-    cluster.peers[left].terminate()
-    cluster.peers[left].wait(30)
+        shutil.rmtree(cluster.path(f"data-{id}"))
+    cluster.stop(left)
     last = int(lines(cluster, "items")[-1].split()[-1])
     section = "Save the store of a peer that is left"
     port = str(free_ports(1, socket.SOCK_DGRAM)[0])
@@ -122,9 +117,8 @@ def lose_a_majority(cluster):
     block = block.replace("vouch 1", f"vouch {left}")
     subprocess.run(["bash", "-emc", block], cwd=cluster.directory, check=True, timeout=60,
                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    shutil.rmtree(os.path.join(cluster.directory, f"data-{left}"))
-    with open(os.path.join(cluster.directory, "cluster.json"), encoding="utf-8") as file:
-        cluster.write("cluster.json", json.dumps(json.load(file) | {"cluster": "store-test-2"}))
+    shutil.rmtree(cluster.path(f"data-{left}"))
+    cluster.configure(left, cluster="store-test-2")
     command, cluster.command = cluster.command, lambda id: []
     for id in IDS:
         cluster.start_peer(id)
@@ -144,7 +138,7 @@ def main():
     os.environ["PATH"] = os.path.dirname(raftctl) + ":" + os.environ["PATH"]
     with tempfile.TemporaryDirectory() as directory:
         write_scripts(directory)
-        with Cluster(directory, raftd, raftctl, "store-test", lambda id: ["sh", "-c", COMMAND]) as cluster:
+        with ServedCluster(directory, raftd, raftctl, "store-test", lambda id: ["sh", "-c", COMMAND]) as cluster:
             cluster.wait_for_leader()
             can_be_typed(cluster)
             count_together(cluster)

@@ -21,7 +21,7 @@ from browser import Browser, find_browser
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
 
 import scripted
-from cluster import IDS, Cluster, check, wait
+from cluster import IDS, ServedCluster, check, wait
 
 
 def answers_every_path(cluster):
@@ -48,7 +48,7 @@ def main():
         print("skipped: there is no Chromium here")
         return 0
     with tempfile.TemporaryDirectory() as directory:
-        with Cluster(directory, raftd, raftctl, "page-test", lambda _: ["sleep", "1000"]) as cluster:
+        with ServedCluster(directory, raftd, raftctl, "page-test", lambda _: ["sleep", "1000"]) as cluster:
             first = cluster.wait_for_leader()
             answers_every_path(cluster)
             print("every path is answered")
