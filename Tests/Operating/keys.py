@@ -8,44 +8,31 @@ usage: keys.py RAFTD RAFTCTL
 import os
 import re
 import signal
-import subprocess
 import sys
-import tempfile
 
 from peers import Machines
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
 
-from cluster import check, wait
-
-IDS = [1, 2, 3]
+from cluster import IDS, check, wait
 
 
 class SignedMachines(Machines):
     """Machines with a key file each."""
 
-    def new_key(self):
-        return subprocess.run([self.raftctl, "keygen"], check=True, stdout=subprocess.PIPE,
-                              text=True).stdout
-
     def put_keys(self, id, *keys):
-        path = self.path(str(id), "cluster.key")
-        with open(path, "w", encoding="ascii") as file:
-            os.chmod(path, 0o600)
-            file.write("".join(keys))
+        self.write(f"{id}/cluster.key", "".join(keys), 0o600)
 
     def reload(self, id, *keys):
         self.put_keys(id, *keys)
-        self.running[id].send_signal(signal.SIGHUP)
+        self.peers[id].send_signal(signal.SIGHUP)
 
-    def configure(self, **settings):
+    def reconfigure(self, **settings):
         """Writes another cluster.json on every machine, and restarts the peers one at a time, the leader
         last."""
         leader = self.settle(IDS)
         for id in [one for one in IDS if one != leader] + [leader]:
-            self.write(id, IDS, **settings)
-            self.stop(id)
-            self.start(id)
+            self.restart(id, IDS, **settings)
             self.settle(IDS)
 
     def keys(self):
@@ -53,27 +40,25 @@ class SignedMachines(Machines):
         return {peer.get("key") for peer in self.state(1)}
 
     def unauthenticated(self, id):
-        text = subprocess.run([self.raftctl, "metrics", "--here", str(id)],
-                              cwd=self.path(str(id)), check=True, stdout=subprocess.PIPE,
-                              text=True).stdout
+        text = self.control("metrics", "--here", str(id), on=id)
         return int(re.search(r'reason="unauthenticated"} (\d+)', text)[1])
 
 
 def is_switched_on(machines):
-    key = machines.new_key()
+    key = machines.control("keygen")
     check(machines.keys() == {None}, "nobody signs")
     for id in IDS:
         machines.put_keys(id, key)
-    machines.configure(keyFile="cluster.key", unsigned="accepted")
+    machines.reconfigure(keyFile="cluster.key", unsigned="accepted")
     check(len(machines.keys()) == 1 and None not in machines.keys(), "all sign")
-    machines.configure(keyFile="cluster.key")
+    machines.reconfigure(keyFile="cluster.key")
     return key
 
 
 def rotates(machines, old):
     """Adds a key, makes it the first, and removes the old one, each with a reload: leader and term must
     not change."""
-    new = machines.new_key()
+    new = machines.control("keygen")
     (leader, term), (signer,) = (machines.settle(IDS), machines.terms[-1]), machines.keys()
     for keys in ((old, new), (new, old), (new,)):
         for id in IDS:
@@ -85,7 +70,7 @@ def rotates(machines, old):
 
 
 def notices_who_was_forgotten(machines, old):
-    new = machines.new_key()
+    new = machines.control("keygen")
     leader = machines.settle(IDS)
     forgotten = leader % 3 + 1
     others = [id for id in IDS if id != forgotten]
@@ -100,20 +85,13 @@ def notices_who_was_forgotten(machines, old):
 
 
 def main():
-    with tempfile.TemporaryDirectory() as directory:
-        machines = SignedMachines(directory, *sys.argv[1:3])
-        try:
-            for id in IDS:
-                machines.write(id, IDS)
-                machines.start(id)
-            key = is_switched_on(machines)
-            print("keys: switched on in a running cluster")
-            key = rotates(machines, key)
-            print("keys: rotated; the leader and the term have stayed")
-            notices_who_was_forgotten(machines, key)
-            print("keys: a peer that was forgotten is noticed, and comes back")
-        finally:
-            machines.close()
+    with SignedMachines(*sys.argv[1:3]) as machines:
+        key = is_switched_on(machines)
+        print("keys: switched on in a running cluster")
+        key = rotates(machines, key)
+        print("keys: rotated; the leader and the term have stayed")
+        notices_who_was_forgotten(machines, key)
+        print("keys: a peer that was forgotten is noticed, and comes back")
     return 0
 
 

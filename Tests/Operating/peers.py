@@ -11,16 +11,12 @@ file.
 import json
 import os
 import signal
-import subprocess
 import sys
-import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
 
-from cluster import SILENT, check, free_ports, wait
-
-import socket
+from cluster import Cluster, check, free_addresses, wait
 
 # Under nohup the peers would ignore SIGHUP too, and would not reload their files.
 signal.signal(signal.SIGHUP, signal.SIG_DFL)
@@ -36,50 +32,35 @@ while sleep 0.01; do :; done
 """
 
 
-class Machines:
+class Machines(Cluster):
     """Five machines, each with its own cluster.json; a peer runs on those that are in use."""
 
-    def __init__(self, directory, raftd, raftctl):
-        self.directory = directory
-        self.raftd, self.raftctl = os.path.abspath(raftd), os.path.abspath(raftctl)
-        self.ports = dict(zip(range(1, 6), free_ports(5, socket.SOCK_DGRAM)))
-        self.running = {}
+    def __init__(self, raftd, raftctl, **settings):
+        super().__init__(raftd, raftctl, "operating-test", addresses=free_addresses(range(1, 6)), **settings)
+        self.flags = ["--", "bash", "-c", COMMAND, "bash", self.path("log")]
         self.terms = [0]
 
-    def path(self, *names):
-        return os.path.join(self.directory, *names)
+    def home(self, id):
+        return self.path(str(id))
 
-    def write(self, id, ids, priorities=None, **settings):
-        """Writes a cluster.json with these peers on a machine."""
-        def peer(one):
-            address = f"127.0.0.1:{self.ports[one]}"
-            priority = (priorities or {}).get(one)
-            return {"id": one, "address": address} | (
-                {} if priority is None else {"priority": priority})
-        os.makedirs(self.path(str(id)), exist_ok=True)
-        with open(self.path(str(id), "cluster.json"), "w", encoding="utf-8") as file:
-            json.dump({"cluster": "operating-test", **settings,
-                       "peers": [peer(one) for one in ids]}, file)
+    def close(self):
+        """Kills the peers, because a leader that gets SIGTERM waits for a successor."""
+        for id in self.peers:
+            self.kill(id)
+        super().close()
 
-    def start(self, id):
-        self.running[id] = subprocess.Popen(
-            [self.raftd, "--id", str(id), "--data-dir", "data", "--", "bash", "-c", COMMAND,
-             "bash", self.path("log")], cwd=self.path(str(id)), **SILENT)
-
-    def stop(self, id):
-        process = self.running.pop(id)
-        process.send_signal(signal.SIGTERM)
-        check(process.wait(20) == 0, f"peer {id} stops")
+    def restart(self, id, ids, **settings):
+        """Restarts a peer with another cluster.json."""
+        self.configure(id, ids, **settings)
+        self.stop(id)
+        self.start_peer(id)
 
     def state(self, id):
         """The output of `raftctl state --json` on a machine."""
-        return json.loads(subprocess.run(
-            [self.raftctl, "state", "--json"], cwd=self.path(str(id)), check=False,
-            stdout=subprocess.PIPE, text=True).stdout)
+        return json.loads(self.attempt(id, "state", "--json")[1])
 
     def verdict(self, id):
-        return subprocess.run([self.raftctl, "state"], cwd=self.path(str(id)), check=False,
-                              stdout=subprocess.PIPE, text=True).stdout.splitlines()[-1]
+        return self.attempt(id, "state")[1].splitlines()[-1]
 
     def leader(self, ids):
         """The leader, if all of these peers follow it and may vote, and its command runs."""
@@ -110,27 +91,19 @@ class Machines:
         gone = [id for id in before if id not in after]
         for id in gone:
             if id == leader:
-                subprocess.run([self.raftctl, "transfer"], cwd=self.path(str(id)), check=True,
-                               **SILENT)
+                self.control("transfer", on=id)
                 leader = self.settle(before)
             self.stop(id)
         stay = [id for id in before if id in after and id != leader]
         for id in [*stay, leader]:
-            self.write(id, after)
-            self.stop(id)
-            self.start(id)
+            self.restart(id, after)
         began = time.monotonic()
         for id in after:
             if id not in before:
-                self.write(id, after)
-                self.start(id)
+                self.configure(id, after)
+                self.start_peer(id)
         self.settle(after)
         return time.monotonic() - began
-
-    def close(self):
-        for process in self.running.values():
-            process.kill()
-            process.wait()
 
 
 def never_two(path):
@@ -147,22 +120,15 @@ def never_two(path):
 
 
 def main():
-    with tempfile.TemporaryDirectory() as directory:
-        machines = Machines(directory, *sys.argv[1:3])
-        try:
-            for id in (1, 2, 3):
-                machines.write(id, [1, 2, 3])
-                machines.start(id)
-            sets = [[1, 2, 3], [1, 2, 3, 4], [1, 2, 3, 4, 5], [2, 3, 4, 5], [3, 4, 5]]
-            for before, after in zip(sets, sets[1:]):
-                span = machines.change(before, after)
-                print(f"{before} to {after}: the command runs {span * 1000:.0f} ms after the "
-                      f"last restart, in term {machines.terms[-1]}")
-            moves(machines, [3, 4, 5], 4)
-            names_who_was_forgotten(machines)
-            never_two(machines.path("log"))
-        finally:
-            machines.close()
+    with Machines(*sys.argv[1:3]) as machines:
+        sets = [[1, 2, 3], [1, 2, 3, 4], [1, 2, 3, 4, 5], [2, 3, 4, 5], [3, 4, 5]]
+        for before, after in zip(sets, sets[1:]):
+            span = machines.change(before, after)
+            print(f"{before} to {after}: the command runs {span * 1000:.0f} ms after the "
+                  f"last restart, in term {machines.terms[-1]}")
+        moves(machines, [3, 4, 5], 4)
+        names_who_was_forgotten(machines)
+        never_two(machines.path("log"))
     return 0
 
 
@@ -170,18 +136,15 @@ def moves(machines, ids, moved):
     """Gives a peer another address; it keeps its id and its data."""
     leader = machines.settle(ids)
     if leader == moved:
-        subprocess.run([machines.raftctl, "transfer"], cwd=machines.path(str(moved)), check=True,
-                       **SILENT)
+        machines.control("transfer", on=moved)
         leader = machines.settle(ids)
     machines.stop(moved)
-    machines.ports[moved], = free_ports(1, socket.SOCK_DGRAM)
-    machines.write(moved, ids)
+    machines.addresses |= free_addresses([moved])
+    machines.configure(moved, ids)
     for id in [one for one in ids if one not in (moved, leader)] + [leader]:
-        machines.write(id, ids)
-        machines.stop(id)
-        machines.start(id)
+        machines.restart(id, ids)
         machines.leader_of(id)
-    machines.start(moved)
+    machines.start_peer(moved)
     machines.settle(ids)
     print(f"peer {moved} has another address, in term {machines.terms[-1]}")
 
@@ -189,8 +152,8 @@ def moves(machines, ids, moved):
 def names_who_was_forgotten(machines):
     """A machine that comes back with an old file must not cause an election, and must be named."""
     machines.stop(5)
-    machines.write(5, [1, 2, 3, 4, 5])
-    machines.start(5)
+    machines.configure(5, [1, 2, 3, 4, 5])
+    machines.start_peer(5)
     wait(lambda: "peer 5 has other ids" in machines.verdict(3), "the verdict names peer 5")
     state = machines.state(3)
     check(len({peer.get("leader") for peer in state if peer["id"] != 5}) == 1, f"{state}")

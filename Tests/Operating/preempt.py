@@ -7,17 +7,14 @@ usage: preempt.py RAFTD RAFTCTL
 """
 
 import os
-import subprocess
 import sys
-import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
 
-from cluster import SILENT, check, wait
+from cluster import IDS, check, wait
 from peers import Machines
 
-IDS = [1, 2, 3]
 FAVOURITE = 3
 # How long the favourite has to be up, in seconds.
 DELAY = 30
@@ -29,12 +26,8 @@ PATIENCE = {"electionTimeoutMilliseconds": [2000, 4000], "probing": False}
 class Preference(Machines):
     """Three peers, one of which has a higher priority."""
 
-    def __init__(self, directory, raftd, raftctl, is_preempting):
-        os.makedirs(directory)
-        super().__init__(directory, raftd, raftctl)
-        for id in IDS:
-            self.write(id, IDS, {FAVOURITE: 5}, preempt=is_preempting, **PATIENCE)
-            self.start(id)
+    def entry(self, id):
+        return super().entry(id) | ({"priority": 5} if id == FAVOURITE else {})
 
     def leads(self):
         return self.settle(IDS) == FAVOURITE
@@ -44,38 +37,28 @@ class Preference(Machines):
         leader = self.settle(IDS)
         if leader != FAVOURITE:
             # The other two started before it, so one of them may have been elected.
-            subprocess.run([self.raftctl, "transfer", "--to", str(FAVOURITE)], check=True,
-                           cwd=self.path(str(leader)), **SILENT)
+            self.control("transfer", "--to", str(FAVOURITE), on=leader)
         wait(self.leads, "the peer of the highest priority leads")
-        self.running[FAVOURITE].kill()
-        self.running.pop(FAVOURITE).wait()
+        self.kill(FAVOURITE)
         others = [id for id in IDS if id != FAVOURITE]
         wait(lambda: self.leader_of(others[0]) in others, "another one leads")
         back = time.monotonic()
-        self.start(FAVOURITE)
+        self.start_peer(FAVOURITE)
         check(not self.leads(), "who comes back does not lead at once")
         return back
 
 
 def main():
-    with tempfile.TemporaryDirectory() as directory:
-        clusters = []
-        try:
-            for name in ("with", "without"):
-                clusters.append(
-                    Preference(os.path.join(directory, name), *sys.argv[1:3], name == "with"))
-            preempting, staying = clusters
-            back = preempting.die_and_come_back()
-            staying.die_and_come_back()
-            wait(preempting.leads, "it is handed back", seconds=3 * DELAY, pause=0.2)
-            span = time.monotonic() - back
-            check(span >= DELAY, f"it has been up for {span:.1f} s only")
-            check(not staying.leads(), "without preempt it is not handed back")
-            print(f"with preempt the leadership is handed back {span:.1f} s after the peer has come back; "
-                  "without, it stays")
-        finally:
-            for cluster in clusters:
-                cluster.close()
+    with (Preference(*sys.argv[1:3], preempt=True, **PATIENCE) as preempting,
+          Preference(*sys.argv[1:3], preempt=False, **PATIENCE) as staying):
+        back = preempting.die_and_come_back()
+        staying.die_and_come_back()
+        wait(preempting.leads, "it is handed back", seconds=3 * DELAY, pause=0.2)
+        span = time.monotonic() - back
+        check(span >= DELAY, f"it has been up for {span:.1f} s only")
+        check(not staying.leads(), "without preempt it is not handed back")
+        print(f"with preempt the leadership is handed back {span:.1f} s after the peer has come back; "
+              "without, it stays")
     return 0
 
 
