@@ -11,7 +11,6 @@ Skipped, with a message, if there are no network namespaces, or no arping.
 
 import ctypes
 import fcntl
-import json
 import os
 import re
 import shutil
@@ -23,14 +22,13 @@ import tempfile
 import threading
 import time
 
-from network import INSIDE, Network, Peers, run_inside, why_not
+from network import INSIDE, Network, run_inside, why_not
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
 
-from cluster import SILENT, check, wait
+from cluster import IDS, Cluster, check, wait
 
 TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
 ARTICLE = os.path.join(TOP, "Sources/raftd/Manual.docc/Clients.md")
-IDS = [1, 2, 3]
 CLIENT = 50
 ADDRESS, PORT = "10.77.0.99", 7777
 SIOCGIFCONF = 0x8912
@@ -140,30 +138,6 @@ class Service:
         return wait(self.ask, "an answer")
 
 
-class Cluster(Peers):
-    """A peer on each host, which runs the article's scripts."""
-
-    def __init__(self, network, directory, raftd, recipe):
-        self.network, self.directory, self.raftd, self.recipe = network, directory, raftd, recipe
-        super().__init__()
-        with open(self.path("cluster.json"), "w", encoding="utf-8") as file:
-            json.dump({"cluster": "address", "peers": [
-                {"id": id, "address": f"10.77.0.{id}:7001"} for id in IDS]}, file)
-        for id in IDS:
-            self.start(id)
-
-    def path(self, name):
-        return os.path.join(self.directory, name)
-
-    def start(self, id):
-        with open(self.path(f"{id}.log"), "ab") as log:
-            self.running[id] = self.network.start(
-                id, [self.raftd, "--config", self.path("cluster.json"), "--id", str(id),
-                     "--data-dir", self.path(f"data-{id}"), "--cleanup", self.recipe.cleanup,
-                     "--check-command", self.recipe.check, "--check-grace", "0",
-                     "--", self.recipe.path], **SILENT | {"stderr": log})
-
-
 def only_holder(watch):
     """Waits until exactly one host has the address, and returns that host."""
     def holder():
@@ -186,9 +160,9 @@ def fails_over(watch, service, strike, words):
     return old
 
 
-def is_not_found_unannounced(watch, service, cluster):
+def is_not_found_unannounced(watch, service, cluster, recipe):
     """Without the gratuitous ARP, the client keeps asking the old host. So the test can fail."""
-    cluster.recipe.write(re.sub("(?m)^arping .*\n", "", cluster.recipe.script))
+    recipe.write(re.sub("(?m)^arping .*\n", "", recipe.script))
     old = only_holder(watch)
     check(service.learn() == old, "the client reaches the address")
     cluster.kill(old)
@@ -196,8 +170,8 @@ def is_not_found_unannounced(watch, service, cluster):
     end = time.monotonic() + 1
     while time.monotonic() < end:
         check(service.ask() is None, f"host {new} is found, though nobody has announced it")
-    cluster.recipe.write(cluster.recipe.script)
-    cluster.start(old)
+    recipe.write(recipe.script)
+    cluster.start_peer(old)
     print("unannounced, the address is not found within a second")
 
 
@@ -210,30 +184,33 @@ def comes_back(watch):
     print("after it was removed, the address came back")
 
 
-def inside(raftd):
+def inside(raftd, raftctl):
     network = Network()
     for host in [*IDS, CLIENT]:
         network.add(host)
     with tempfile.TemporaryDirectory() as directory:
         recipe = Recipe(directory)
         watch, service = Watch(network), Service(network)
-        cluster = Cluster(network, directory, os.path.abspath(raftd), recipe)
+        flags = ["--cleanup", recipe.cleanup, "--check-command", recipe.check, "--check-grace", "0",
+                 "--", recipe.path]
+        cluster = Cluster(raftd, raftctl, "address", flags, directory=directory, network=network,
+                          addresses={id: f"10.77.0.{id}:7001" for id in IDS})
         try:
+            cluster.launch()
             for _ in range(3):
                 old = fails_over(watch, service, cluster.kill, "kill -9")
-                cluster.start(old)
+                cluster.start_peer(old)
                 old = fails_over(watch, service, network.cut, "the cable is pulled")
                 network.mend(old)
                 time.sleep(1)
-            is_not_found_unannounced(watch, service, cluster)
+            is_not_found_unannounced(watch, service, cluster, recipe)
             comes_back(watch)
             cluster.close()
             wait(lambda: not watch.holders, "the address is on no host")
         except AssertionError as error:
             print(f"address: {error}; it is on {watch.holders}")
             for id in IDS:
-                with open(cluster.path(f"{id}.log"), encoding="utf-8") as log:
-                    print(f"the last lines of peer {id}:\n{log.read()[-1500:]}")
+                print(f"the last lines of peer {id}:\n{cluster.log(id)[-1500:]}")
             return 1
         finally:
             cluster.close()
@@ -244,7 +221,7 @@ def inside(raftd):
 
 def main():
     if INSIDE in sys.argv:
-        return inside(sys.argv[1])
+        return inside(*sys.argv[1:3])
     reason = why_not() or (None if shutil.which("arping") else "there is no arping here")
     if reason:
         print(f"skipped: {reason}")

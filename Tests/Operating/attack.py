@@ -22,12 +22,11 @@ import threading
 import time
 
 from attacker import PORT, Attacker, forgeries, reflected
-from network import INSIDE, Network, Peers, run_inside, why_not
+from network import INSIDE, Network, run_inside, why_not
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
 
-from cluster import SILENT, check, wait
+from cluster import IDS, Cluster, check, wait
 
-IDS = [1, 2, 3]
 WAYS = list(itertools.permutations(IDS, 2))
 OBSERVER, ATTACKER = 50, 66
 
@@ -40,52 +39,27 @@ while sleep 0.05; do :; done
 """
 
 
-class Hosts(Peers):
+class Hosts(Cluster):
     """A cluster with a peer on each of three hosts, and an observer on a fourth."""
 
-    def __init__(self, network, directory, raftd, name, key=None, prefix="10.77.0."):
-        self.network, self.directory, self.raftd, self.name = network, directory, raftd, name
-        self.addresses = {id: f"{prefix}{id}" for id in IDS}
-        family = socket.AF_INET6 if ":" in prefix else socket.AF_INET
+    def __init__(self, network, directory, programs, name, key=None, prefix="10.77.0."):
+        self.ips = {id: f"{prefix}{id}" for id in IDS}
+        family, form = (socket.AF_INET6, "[{}]:{}") if ":" in prefix else (socket.AF_INET, "{}:{}")
+        super().__init__(*programs, name, directory=os.path.join(directory, name), network=network,
+                         addresses={id: form.format(ip, PORT) for id, ip in self.ips.items()})
+        self.flags = ["--", "bash", "-c", COMMAND, "bash", self.path("command")]
         self.observer = network.socket(OBSERVER, family, socket.SOCK_DGRAM)
-        super().__init__()
         self.sequence = 0
-        os.makedirs(self.path())
-        self.commands = open(self.path("commands"), "ab+")
-        settings = {"cluster": name, "peers": [
-            {"id": id, "address": self.place(id)} for id in IDS]}
         if key:
-            settings["keyFile"] = "cluster.key"
-            with open(self.path("cluster.key"), "w", encoding="ascii") as file:
-                os.chmod(file.name, 0o600)
-                file.write(key)
-        with open(self.path("cluster.json"), "w", encoding="utf-8") as file:
-            json.dump(settings, file)
-        for id in IDS:
-            self.start(id)
-
-    def path(self, *names):
-        return os.path.join(self.directory, self.name, *names)
-
-    def place(self, id):
-        address = self.addresses[id]
-        return f"[{address}]:{PORT}" if ":" in address else f"{address}:{PORT}"
-
-    def start(self, id):
-        with open(self.path(f"{id}.log"), "ab") as log:
-            self.running[id] = self.network.start(
-                id, [self.raftd, "--config", self.path("cluster.json"), "--id", str(id),
-                     "--data-dir", self.path(f"data-{id}"), "--", "bash", "-c", COMMAND, "bash",
-                     self.path("command")],
-                **SILENT | {"stdout": self.commands, "stderr": log})
+            self.settings["keyFile"] = "cluster.key"
+            self.write("cluster.key", key, 0o600)
 
     def close(self):
         super().close()
         self.observer.close()
 
     def said_by_commands(self):
-        self.commands.seek(0)
-        return self.commands.read().decode().splitlines()
+        return self.read("output").splitlines()
 
     def ask(self, ids=IDS, seconds=0.05):
         """The state that each of these peers reports, by its id."""
@@ -93,7 +67,7 @@ class Hosts(Peers):
         question = json.dumps({"v": 1, "cluster": self.name, "seq": self.sequence,
                                "rpc": "GetState", "args": {}}).encode().ljust(512)
         for id in ids:
-            self.observer.sendto(question, (self.addresses[id], PORT))
+            self.observer.sendto(question, (self.ips[id], PORT))
         end, found = time.monotonic() + seconds, {}
         while len(found) < len(ids) and time.monotonic() < end:
             self.observer.settimeout(max(0.001, end - time.monotonic()))
@@ -229,7 +203,7 @@ def survives_floods(hosts, attacker, seconds):
     """Sends floods in each peer's name to each other peer, which may only cost processor time."""
     def memory():
         sizes = []
-        for process in hosts.running.values():
+        for process in hosts.peers.values():
             with open(f"/proc/{process.pid}/statm", encoding="ascii") as file:
                 sizes.append(int(file.read().split()[1]) * os.sysconf("SC_PAGE_SIZE") // 1024)
         return max(sizes)
@@ -253,10 +227,9 @@ def survives_floods(hosts, attacker, seconds):
         check(memory() < before + 4096, "a flood fills the memory")
 
 
-def with_keys(network, directory, raftd, key, is_long):
-    hosts = Hosts(network, directory, raftd, "signed", key)
-    attacker = Attacker(network, ATTACKER, "signed", hosts.addresses)
-    try:
+def with_keys(network, directory, programs, key, is_long):
+    with Hosts(network, directory, programs, "signed", key) as hosts:
+        attacker = Attacker(network, ATTACKER, "signed", hosts.ips)
         is_not_forged(hosts, attacker)
         is_not_replayed(hosts, attacker, "at once")
         survives_refusals(hosts, attacker, 3)
@@ -271,31 +244,28 @@ def with_keys(network, directory, raftd, key, is_long):
         attacker.play(list(attacker.tape))
         check(wait(lambda: hosts.leadership(others), "the next leader")[1] == term + 1,
               f"term {term} before, and then {hosts.ask(others)}")
-        hosts.start(dead)
+        hosts.start_peer(dead)
         is_not_replayed(hosts, attacker, "after the leader had died")
         for id in IDS:
             hosts.kill(id)
         player = threading.Thread(target=attacker.play, args=(list(attacker.tape),))
         player.start()
         for id in IDS:
-            hosts.start(id)
+            hosts.start_peer(id)
         player.join()
         check(hosts.settle()[1] < term + 10, f"terms have run away: {hosts.ask()}")
         is_not_replayed(hosts, attacker, "after all were restarted")
-    finally:
-        hosts.close()
     terms = hosts.said_by_commands()
     check(terms and all(one.isdecimal() for one in terms)
           and terms == sorted(terms, key=int), f"the commands: {terms}")
     print("the guarded command never ran twice at a time, and its terms only went up")
 
 
-def without_keys(network, directory, raftd, is_long):
+def without_keys(network, directory, programs, is_long):
     """The same forgeries without keys, to show that they work there."""
-    hosts = Hosts(network, directory, raftd, "unsigned")
-    attacker = Attacker(network, ATTACKER, "unsigned", hosts.addresses)
     effective = []
-    try:
+    with Hosts(network, directory, programs, "unsigned") as hosts:
+        attacker = Attacker(network, ATTACKER, "unsigned", hosts.ips)
         if is_long:
             leader, term = hosts.settle()
             span = failover_under(hosts, forge_heartbeats, attacker, leader, term, 4)
@@ -322,25 +292,22 @@ def without_keys(network, directory, raftd, is_long):
             if max(one["term"] for one in after.values()) > 2 ** 52:
                 print("without keys: now nobody leads, for good")
                 break
-    finally:
         for id in IDS:
             hosts.kill(id)
-        hosts.close()
     if "two at a time" in hosts.said_by_commands():
         print("without keys: two commands ran at a time")
     for name in ("an order to take over", "a heartbeat of the next term"):
         check(name in effective, f"{name} has no effect: the attacker is not heard")
 
 
-def steers_from_elsewhere(network, directory, raftd):
+def steers_from_elsewhere(network, directory, programs):
     """Sends Transfer requests from another host, with a loopback address or the peer's own as their
     source."""
-    hosts = Hosts(network, directory, raftd, "six", prefix="fd77::")
-    attacker = Attacker(network, ATTACKER, "six", hosts.addresses)
-    try:
+    with Hosts(network, directory, programs, "six", prefix="fd77::") as hosts:
+        attacker = Attacker(network, ATTACKER, "six", hosts.ips)
         leadership = hosts.settle()
         leader = leadership[0]
-        for source in (hosts.addresses[leader], "::ffff:127.0.0.1", "::1", "fd77::42"):
+        for source in (hosts.ips[leader], "::ffff:127.0.0.1", "::1", "fd77::42"):
             for port in (PORT, 40_000):
                 question = json.dumps({"v": 1, "cluster": "six", "seq": 1, "rpc": "Transfer",
                                        "args": {}}).encode().ljust(512)
@@ -349,13 +316,10 @@ def steers_from_elsewhere(network, directory, raftd):
             time.sleep(0.1)
             hosts.expect(leadership, f"a Transfer from {source}")
         print("no Transfer over IPv6 is obeyed from another host")
-    finally:
-        hosts.close()
 
 
 def main():
-    arguments = [one for one in sys.argv[1:] if not one.startswith("--")]
-    raftd, raftctl = map(os.path.abspath, arguments)
+    programs = [os.path.abspath(one) for one in sys.argv[1:] if not one.startswith("--")]
     reason = why_not()
     if reason:
         print(f"skipped: {reason}")
@@ -363,14 +327,14 @@ def main():
     if INSIDE not in sys.argv:
         return run_inside()
     is_long = "--long" in sys.argv
-    key = subprocess.run([raftctl, "keygen"], check=True, stdout=subprocess.PIPE, text=True).stdout
+    key = subprocess.run([programs[1], "keygen"], check=True, stdout=subprocess.PIPE, text=True).stdout
     network = Network()
     for host in [*IDS, OBSERVER, ATTACKER]:
         network.add(host)
     with tempfile.TemporaryDirectory(dir="/run") as directory:
-        with_keys(network, directory, raftd, key, is_long)
-        steers_from_elsewhere(network, directory, raftd)
-        without_keys(network, directory, raftd, is_long)
+        with_keys(network, directory, programs, key, is_long)
+        steers_from_elsewhere(network, directory, programs)
+        without_keys(network, directory, programs, is_long)
     return 0
 
 

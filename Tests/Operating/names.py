@@ -10,17 +10,15 @@ usage: names.py RAFTD RAFTCTL
 Skipped, with a message, if there are no network namespaces.
 """
 
-import json
 import os
 import subprocess
 import sys
-import tempfile
 import time
 
-from network import INSIDE, Network, Peers, command, run_inside, why_not
+from network import INSIDE, Network, command, run_inside, why_not
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
 
-from cluster import IDS, SILENT, check, wait
+from cluster import IDS, Cluster, check, wait
 
 PORT = 7001
 # Runs a program with the machine's own /etc/hosts, resolver and name.
@@ -36,66 +34,28 @@ def hosts(own, others="10.77.0.{}"):
             for id in IDS}
 
 
-class Machines(Peers):
+class Machines(Cluster):
     """A peer on each machine, which knows the other peers by name."""
 
     def __init__(self, network, programs, hosts, *flags, address="db{}"):
-        super().__init__()
-        self.network, self.programs, self.flags = network, programs, flags
-        self.directory = tempfile.TemporaryDirectory()
+        super().__init__(*programs, "names", flags, network=network,
+                         addresses={id: f"{address.format(id)}:{PORT}" for id in IDS})
         self.write("resolv.conf", "nameserver 10.77.0.99\noptions timeout:5\n")
-        self.write("cluster.json", json.dumps({"cluster": "names", "peers": [
-            {"id": id, "address": f"{address.format(id)}:{PORT}"} for id in IDS]}))
         for id in IDS:
             self.write(f"hosts-{id}", hosts[id])
-            self.start(id)
 
-    def __enter__(self):
-        return self
+    def prefix(self, id):
+        return [*super().prefix(id), "unshare", "--uts", "sh", "-c", START, "sh", self.path(f"hosts-{id}"),
+                self.path("resolv.conf"), f"db{id}"]
 
-    def __exit__(self, *_):
-        self.close()
-        self.directory.cleanup()
-
-    def path(self, name):
-        return os.path.join(self.directory.name, name)
-
-    def write(self, name, text):
-        """Writes a file; a program that has mounted it sees the new text."""
-        with open(self.path(name), "w", encoding="utf-8") as file:
-            file.write(text)
-
-    def log(self, id):
-        with open(self.path(f"log-{id}"), encoding="utf-8") as file:
-            return file.read()
-
-    def words(self, id, *words):
-        return ["unshare", "--uts", "sh", "-c", START, "sh", self.path(f"hosts-{id}"),
-                self.path("resolv.conf"), f"db{id}", *words]
-
-    def start(self, id):
-        with open(self.path(f"log-{id}"), "ab") as log:
-            self.running[id] = self.network.start(
-                id, self.words(id, self.programs[0], "--config", self.path("cluster.json"), "--id",
-                               str(id), "--data-dir", self.path(f"data-{id}"), *self.flags),
-                **SILENT | {"stderr": log})
-
-    def run(self, id, program, *arguments):
-        """Runs a program on a machine, and returns its status and its output."""
-        process = self.network.start(
-            id, self.words(id, self.programs[program], *arguments, "--config",
-                           self.path("cluster.json")),
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        output = process.communicate(timeout=60)[0]
-        return process.returncode, output
-
-    def control(self, id, *arguments):
-        return self.run(id, 1, *arguments)
+    def attempt(self, id, *arguments, **settings):
+        """The output includes the error messages."""
+        return super().attempt(id, *arguments, stderr=subprocess.STDOUT, **settings)
 
     def leader(self, words):
         """Waits until all peers agree on a leader, and returns it."""
         def agreed():
-            status, output = self.control(1, "state")
+            status, output = self.attempt(1, "state")
             return status == 0 and "3 of 3 peers agree" in output and output
         found = wait(agreed, f"{words}: a leader\n" + "".join(map(self.log, IDS)), 15, 0.1)
         return int(found.split(" leads term")[0].rsplit(" ", 1)[1])
@@ -105,12 +65,12 @@ def finds_itself(machines, words):
     """The programs must find the leader on its own machine, and on no other."""
     leader = machines.leader(words)
     for id in IDS:
-        status, output = machines.control(id, "leader", "--here")
+        status, output = machines.attempt(id, "leader", "--here")
         check(status == (0 if id == leader else 1) and not output,
               f"{words}: leader --here on machine {id}, where {leader} leads: {status} {output}")
-    status, output = machines.control(leader, "metrics", "--here")
+    status, output = machines.attempt(leader, "metrics", "--here")
     check(status == 0 and "raft_peer_reachable" in output, f"{words}: metrics --here: {output}")
-    status, output = machines.control(leader, "transfer")
+    status, output = machines.attempt(leader, "transfer")
     check(status == 0, f"{words}: transfer: {output}")
     print(f"{words}: the peers meet, and the leader is found on its machine")
 
@@ -136,11 +96,11 @@ def survives_silent_name_server(machines):
     """A machine needs the name server even for its own name, and the name server is silent."""
     leader = machines.leader("a silent name server")
     machines.write(f"hosts-{leader}", "127.0.0.1 localhost\n")
-    status, output = machines.control(leader, "leader", "--here")
+    status, output = machines.attempt(leader, "leader", "--here")
     check(status == 0, f"a job is skipped on the leader: {output}")
-    status, output = machines.control(leader, "metrics", "--here")
+    status, output = machines.attempt(leader, "metrics", "--here")
     check(status == 0, f"a liveness probe fails: {output}")
-    output = machines.control(leader, "state")[1]
+    output = machines.attempt(leader, "state")[1]
     check("was not resolved within 0.5 s" in output, f"the reason is told: {output}")
     print("a silent name server: the leader is found on its machine")
 
@@ -151,17 +111,16 @@ def tells_refusals(machines):
     stopped = leader % 3 + 1
     machines.kill(stopped)
     time.sleep(2)
-    outputs = [machines.control(leader, "state")[1] for _ in range(10)]
+    outputs = [machines.attempt(leader, "state")[1] for _ in range(10)]
     told = sum("connection refused" in output for output in outputs)
     check(told == 10, f"told in {told} of 10 calls: {outputs}")
     print("a peer that is stopped: every call says so")
 
 
-def inside(raftd, raftctl):
+def inside(*programs):
     network = Network()
     for id in IDS:
         network.add(id)
-    programs = (os.path.abspath(raftd), os.path.abspath(raftctl))
     usual = hosts("10.77.0.{}")
     with Machines(network, programs, hosts("127.0.1.1")) as machines:
         finds_itself(machines, "the own name is 127.0.1.1")

@@ -63,9 +63,10 @@ class Network:
     def link_address(host):
         return bytes([2, 0, 0, 0, 0, host])
 
-    def start(self, host, words, **settings):
-        """Starts a program on a host."""
-        return subprocess.Popen(["ip", "netns", "exec", f"host{host}", *words], **settings)
+    @staticmethod
+    def prefix(host):
+        """The words that run a program on a host."""
+        return ["ip", "netns", "exec", f"host{host}"]
 
     def socket(self, host, *arguments):
         """Opens a socket of a host in this process."""
@@ -91,20 +92,3 @@ class Network:
         command("ip", "link", "set", f"host{host}", "up")
         for name in self.hosts:
             command("ip", "-netns", name, "neighbour", "flush", "dev", "eth0")
-
-
-class Peers:
-    """The `raftd` processes of the hosts, by the ids of their peers."""
-
-    def __init__(self):
-        self.running = {}
-
-    def kill(self, id):
-        self.running[id].kill()
-        self.running[id].wait()
-
-    def close(self):
-        for process in self.running.values():
-            process.terminate()
-        for process in self.running.values():
-            process.wait(30)
