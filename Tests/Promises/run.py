@@ -18,6 +18,10 @@ import sys
 import tempfile
 import time
 
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
+
+from cluster import Cluster, check
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 
 # The exit status for an invalid command line. It is no promise: a later release may understand the
@@ -85,51 +89,39 @@ MESSAGES = [
 ]
 
 
-def check(condition, text):
-    if not condition:
-        raise AssertionError(text)
-
-
-class Stage:
+class Stage(Cluster):
     """A real peer with id 1, in its own folder; the test plays the `others`."""
 
     def __init__(self, programs, data=None, others=0):
-        self.programs, self.dir = programs, tempfile.mkdtemp(prefix="raft-promises-")
         self.sockets = [socket.socket(socket.AF_INET, socket.SOCK_DGRAM) for _ in range(others + 1)]
         for one in self.sockets:
             one.bind(("127.0.0.1", 0))
             one.settimeout(10)
         self.ports = [one.getsockname()[1] for one in self.sockets]
-        self.config, self.data = f"{self.dir}/cluster.json", f"{self.dir}/data"
-        peers = [{"id": id, "address": f"127.0.0.1:{port}"} for id, port in enumerate(self.ports, 1)]
-        with open(self.config, "w", encoding="utf-8") as file:
-            json.dump({"cluster": "demo", "peers": peers}, file)
+        super().__init__(f"{programs}/raftd", f"{programs}/raftctl", "demo",
+                         addresses={id: f"127.0.0.1:{port}" for id, port in enumerate(self.ports, 1)})
+        self.programs, self.config, self.data = programs, self.path("cluster.json"), self.path("data-1")
         if data:
             shutil.copytree(data, self.data)
             os.chmod(self.data, 0o700)
 
-    def __enter__(self):
+    def launch(self):
+        self.configure(1, self.addresses)
         self.sockets[0].close()
-        self.log = open(f"{self.dir}/log", "w+", encoding="utf-8")
-        self.peer = subprocess.Popen(
-            [f"{self.programs}/raftd", "--config", self.config, "--id", "1", "--data-dir", self.data],
-            stderr=self.log)
-        return self
+        self.start_peer(1)
 
-    def __exit__(self, *_):
-        self.peer.terminate()
-        self.peer.wait(30)
-        for one in [self.log, *self.sockets]:
+    def close(self):
+        super().close()
+        for one in self.sockets:
             one.close()
-        shutil.rmtree(self.dir)
 
     def run(self, line):
         """Runs a command line, and returns its exit status and its output."""
-        words = line.format(dir=self.dir, config=self.config).split(" ")
+        words = line.format(dir=self.directory, config=self.config).split(" ")
         if words[0] == "raftctl" and not {"--config", "help", "--version", "completions"} & set(words):
             words += ["--config", self.config]
         done = subprocess.run([f"{self.programs}/{words[0]}", *words[1:]], capture_output=True, text=True,
-                              timeout=120, cwd=self.dir, check=False)
+                              timeout=120, cwd=self.directory, check=False)
         return done.returncode, done.stdout
 
     def wait_until_it_leads(self):
@@ -241,16 +233,13 @@ def compiles_its_program(programs, name):
 
 def fill_store(stage):
     """Writes until the peer has taken a snapshot, and then a little more."""
-    def put(key, value, *flags):
-        subprocess.run([f"{stage.programs}/raftctl", "put", key, value, *flags, "--config", stage.config], check=True)
-
-    put("a", "1")
-    put("job/last slot", "2026-12-22 π")
+    stage.control("put", "a", "1")
+    stage.control("put", "job/last slot", "2026-12-22 π")
     while "snapshot" not in json.loads(stage.run("raftctl state --json")[1])[0]:
-        put("big", "z" * 20_000)
+        stage.control("put", "big", "z" * 20_000)
     stage.run("raftctl delete big")
-    put("c", "", "--create")
-    put("c", "3")
+    stage.control("put", "c", "", "--create")
+    stage.control("put", "c", "3")
 
 
 def record(name, programs):
@@ -267,8 +256,7 @@ def record(name, programs):
         }
         fill_store(stage)
         found["store"] = stage.run("raftctl export")[1].splitlines()
-        stage.peer.terminate()
-        stage.peer.wait(30)
+        stage.stop(1)
         shutil.copytree(stage.data, f"{folder}/data", dirs_exist_ok=True)
     with Stage(programs, f"{folder}/data", others=2) as stage:
         found["datagrams"] = conversation(stage)
