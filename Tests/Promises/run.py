@@ -132,6 +132,9 @@ class Stage(Cluster):
         request = {"v": 1, "cluster": "demo", "seq": 1_000 + number, "rpc": rpc, "args": args}
         if "term" in args:
             request.update({"from": 2, "to": 1})
+        if rpc == "Probe":
+            # The reply omits "rememberedMilliseconds" until the peer has known the term for 1 ms.
+            time.sleep(0.002)
         for _ in range(20):
             self.sockets[1].sendto(json.dumps(request).encode().ljust(1_200), ("127.0.0.1", self.ports[0]))
             end = time.monotonic() + 0.5
