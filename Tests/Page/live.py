@@ -64,7 +64,7 @@ def shows_what_peers_tell(browser, leader):
     browser.wait("JSON.stringify(player.recording.lives.map((life) => Boolean(life.at(-1).after.lease)))"
                  f" === JSON.stringify({holders})")
     browser.wait(f"player.recording.lives.filter((life) => life.at(-1).after.vote === {leader}).length >= 2")
-    browser.wait(f"document.querySelector('[data-peer=\"{leader}\"]').innerText.includes('held')")
+    browser.wait(f"document.querySelector('[data-peer=\"{leader}\"]')?.innerText.includes('held')")
     timers = browser.wait("""(() => {
         const { recording } = player;
         const seen = recording.timers.map((timers) => timers.filter((one) => one.timer !== null
