@@ -15,6 +15,9 @@ extension RealProcesses {
             try cluster.waitForLeader()
             let file = cluster.directory.read("cluster-1.json")
             for id in returning {
+                try cluster.wait(for: "peer \(id) to save its members", upTo: .seconds(10)) { _ in
+                    cluster.directory.read("data-\(id)/peers").isEmpty ? nil : true
+                }
                 try cluster[id].kill()
                 try cluster.directory.write(file.ofFirstThreePeers, to: "cluster-\(id).json")
             }

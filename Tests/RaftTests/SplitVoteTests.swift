@@ -33,6 +33,25 @@ struct SplitVoteTests {
         #expect(follower.waitForDeadline().observations == [.preVoteStarted(6, .timeout)])
     }
 
+    @Test("the first peer in the order yields only to a newer log", arguments: [false, true])
+    func newerLog(isNewer: Bool) {
+        var first = Scenario.asking(log: Log(terms: [1]))
+        let last = LogPosition(term: 1, index: isNewer ? 2 : 1)
+        first.receive(.preVote(6, for: 2, log: last), from: 2)
+        #expect((first.node.role.follower?.preVote == nil) == isNewer)
+    }
+
+    @Test("a candidate with an older log does not cut the random pause after a lost election")
+    func pauseStays() {
+        var loser = Scenario.standing(log: Log(terms: [1]), timing: Timing())
+        let asked = loser.now
+        loser.now = asked + .milliseconds(250)
+        for peer: NodeID in [1, 2] { loser.receive(.voted(false, 5), from: peer, asked: asked) }
+        let end = loser.node.deadline
+        loser.receive(.preVote(6, for: 2), from: 2)
+        #expect(loser.node.deadline == end)
+    }
+
     @Test("a peer can yield again after it hears a leader")
     func yieldsAnew() {
         var follower = Scenario.following(1)

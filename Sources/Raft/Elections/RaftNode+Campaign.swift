@@ -54,17 +54,20 @@ extension RaftNode {
 
     /// Lets a candidate go first if this peer is about to stand for election, too.
     ///
-    /// If two requests for pre-votes cross, the peer that is later in the order withdraws its own.
-    /// It tries again if there is no new leader after two round trips, or after an election
-    /// timeout. It then yields to nobody until there is a new leader or a new term.
-    mutating func yield(to candidate: NodeID, _ step: inout Step) {
+    /// If two requests for pre-votes cross, the peer with the older log withdraws its own, or
+    /// else the one that is later in the order. It tries again if there is no new leader after two
+    /// round trips, or after an election timeout. It then yields to nobody until there is a new
+    /// leader or a new term.
+    mutating func yield(to request: RequestVote, _ step: inout Step) {
         guard let follower = role.follower, follower.yieldedUntil == nil else { return }
         let span = (follower.roundTrip ?? .zero) * 2 + Timing.stagger * 2
         let until = step.now + min(span, timing.electionTimeout.upperBound)
         guard follower.preVote != nil || follower.standsAt < until else { return }
         let lost = lostLeader(of: follower)
         let isFirst =
-            membership.rank(of: id, after: lost) < membership.rank(of: candidate, after: lost)
+            request.lastLog == log.last
+            && membership.rank(of: id, after: lost)
+                < membership.rank(of: request.candidate, after: lost)
         guard follower.preVote == nil || !isFirst else { return }
         role.follower?.yieldedUntil = until
         role.follower?.turn = max(until, follower.turn ?? until)

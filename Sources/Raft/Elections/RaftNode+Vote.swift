@@ -37,7 +37,7 @@ extension RaftNode {
             step.observe(.preVoteRefused(peer, request.term, refusal))
             respond(to: refusal, of: request, &step)
         } else {
-            yield(to: peer, &step)
+            yield(to: request, &step)
         }
         let reply = RequestVote.Reply(
             term: durable.term, isGranted: refusal == nil, isPreVote: true, isLeader: isLeader)
@@ -57,7 +57,8 @@ extension RaftNode {
             !isLeaderAlive(at: step.now), let follower = role.follower, follower.preVote == nil
         else { return }
         role.follower?.isNeeded = true
-        guard mayVoteForItself else { return }
+        // After a lost election the random pause stays: a fixed turn would repeat a split vote.
+        guard mayVoteForItself, failedElections == 0 || follower.turn == nil else { return }
         let turn = turn(after: request.candidate, &step)
         role.follower?.turn = min(follower.turn ?? turn, turn)
     }
