@@ -19,6 +19,18 @@ struct ResendingTests {
         }
     }
 
+    @Test("a heartbeat and a resent request never carry different entries at the same instant")
+    func sameInstant() {
+        // A follower of an earlier version names only the instant of the request that it answers.
+        var leader = Scenario.leading()
+        leader.receive(.appended(true, 5), from: 1)
+        for _ in 1...2 { leader.step(.proposed(command: [1])) }
+        let sent = leader.wait(.milliseconds(110)).messages(to: 1).map { message in
+            if case .appendEntries(let request) = message { request.entries.count } else { 0 }
+        }
+        #expect(sent == [2])
+    }
+
     @Test("a vote counts whether it answers the original request or a retry")
     func answers() {
         var node = Scenario.standing(peers: [0, 1, 2, 3, 4])

@@ -58,10 +58,11 @@ extension RaftNode {
         if let due = leader.failureDetector.deadline, step.now >= due { probeFollowers(&step) }
         if let transfer = leader.transfer, step.now >= transfer.deadline { continueTransfer(&step) }
         guard isLeader else { return }
+        // Going back comes first. Otherwise a heartbeat and a longer request would have one sequence
+        // number, and an earlier version's reply to the heartbeat would count for both.
+        let unanswered = leader.followers.filter { $0.resendAt.map { $0 <= step.now } ?? false }
+        for follower in unanswered { role.leader?[follower.peer]?.goBack() }
         sendHeartbeats(&step)
-        for follower in leader.followers where follower.resendAt.map({ $0 <= step.now }) ?? false {
-            role.leader?[follower.peer]?.goBack()
-            replicate(to: follower.peer, &step)
-        }
+        for follower in unanswered { replicate(to: follower.peer, &step) }
     }
 }
