@@ -9,8 +9,8 @@ struct StoreConversation: Sendable {
     /// How a conversation ended.
     enum End: Hashable {
         case answer([UInt8])
-        /// The peer cannot answer; if `isCertain`, the question had no effect.
-        case declined(isCertain: Bool)
+        /// The peer cannot answer.
+        case declined
         /// The peer rejects the request, for this reason.
         case refused(StoreReply)
     }
@@ -117,7 +117,7 @@ struct StoreConversation: Sendable {
             progressAt = now
             underWay.remove(at: place)
             // All pieces have arrived, but some are missing: the peer has evicted them meanwhile.
-            if underWay.isEmpty, unsent == parts.count { end = .declined(isCertain: false) }
+            if underWay.isEmpty, unsent == parts.count { end = .declined }
         case .pending: pendingAt = now
         case .notLeader, .busy, .unknownQuestion, .undecided, .forbidden, .noStore:
             decline(place, report, now)
@@ -141,12 +141,7 @@ struct StoreConversation: Sendable {
     /// Goes on with the search for a leader, or ends if only one peer is asked.
     private mutating func decline(_ place: Int, _ report: StoreReply?, _ now: Instant) {
         let index = underWay[place]
-        guard isSearching, answer == nil else {
-            // If a datagram was sent twice, the peer may have accepted the other copy.
-            let isOnly = parts.allSatisfy { $0.attempt <= 1 }
-            end = .declined(isCertain: isOnly && report != .undecided && report != .unknownQuestion)
-            return
-        }
+        guard isSearching, answer == nil else { return end = .declined }
         parts[index].refusal = report
         parts[index].attempt = 1
         parts[index].next = now + Self.pause

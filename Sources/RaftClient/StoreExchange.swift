@@ -123,19 +123,16 @@ package struct StoreExchange: Sendable {
         case .answer(let bytes): take(StoreAnswer(bytes) ?? .notUnderstood)
         case .refused(let report):
             end = isUndecided ? .noAnswer(isUndecided: true) : .refused(report)
-        case .declined(let isCertain): noteSilence(isCertain)
-        case nil: noteSilence(!conversation.isAsked)
+        case .declined, nil:
+            leader = nil
+            // Even a refusal proves nothing: the network may deliver a copy when that peer leads.
+            if question.isChange, conversation.isAsked { isUndecided = true }
         }
         guard end == nil else { return }
         guard now < limit else { return end = .noAnswer(isUndecided: isUndecided) }
         silenceEnd = leader == nil ? limit : min(limit, now + silence)
         (question, conversation) = Self.conversation(
             about: goal, request, leader, peers, using: &generator)
-    }
-
-    private mutating func noteSilence(_ isCertain: Bool) {
-        leader = nil
-        if question.isChange, !isCertain { isUndecided = true }
     }
 
     private mutating func take(_ answer: StoreAnswer) {

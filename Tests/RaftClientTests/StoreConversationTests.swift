@@ -62,11 +62,11 @@ struct StoreConversationTests {
         #expect(conversation.end.map { $0 == .answer(answer) } == true)
     }
 
-    @Test("a request certainly had no effect only if the peer says so and it was sent just once")
+    @Test("a conversation with one peer ends when that peer declines")
     mutating func declined() {
-        for (report, attempts, isCertain) in [
-            (StoreReply.notLeader(nil), 1, true), (.busy, 1, true), (.notLeader(nil), 2, false),
-            (.undecided, 1, false), (.unknownQuestion, 1, false),
+        for (report, attempts) in [
+            (StoreReply.notLeader(nil), 1), (.busy, 1), (.notLeader(nil), 2), (.undecided, 1),
+            (.unknownQuestion, 1),
         ] {
             var conversation = conversation(10, to: [0])
             #expect(!conversation.isAsked)
@@ -76,7 +76,7 @@ struct StoreConversationTests {
             conversation.handle(reply(.pending, to: request), at: instant(60))
             #expect(conversation.end == nil)
             conversation.handle(reply(report, to: request), at: instant(60))
-            #expect(conversation.end == .declined(isCertain: isCertain))
+            #expect(conversation.end == .declined)
         }
     }
 

@@ -47,6 +47,20 @@ struct StoreExchangeTests {
         #expect(exchange.leader == 1)
     }
 
+    @Test(
+        "a refused change stays undecided, because a copy may arrive later",
+        arguments: [StoreReply.busy, .notLeader(nil)])
+    mutating func lateCopy(refusal: StoreReply) throws {
+        var exchange = try change()
+        let search = exchange.requests(at: instant(0))
+        exchange.handle(answer(.position(LogIndex(8)), to: search[1]), at: instant(1))
+        let request = exchange.requests(at: instant(1))[0]
+        exchange.handle(
+            .reply(.store(refusal), from: 1, sequence: request.sequence), at: instant(2))
+        #expect(exchange.requests(at: instant(2_100)).isEmpty)
+        #expect(exchange.end == .noAnswer(isUndecided: true))
+    }
+
     @Test("if the leader dies, the same request goes to the next one, and may stay undecided")
     mutating func secondLeader() throws {
         var exchange = try change()
