@@ -165,6 +165,7 @@ extension Operator {
         case .dead:
             cluster.crash(index, .process)
             cluster.peers[index].incarnation += 1
+            cluster.peers[index].awaitsGuard = false
         case .deaf, .mute:
             for other in cluster.peers.indices where other != index {
                 let isDeaf = outside == .deaf
