@@ -1,5 +1,3 @@
-import Glibc
-
 /// An address of IPv4 or IPv6 with a port.
 ///
 /// A socket that serves both versions reports an IPv4 address as `::ffff:127.0.0.1`. It is stored
