@@ -1,19 +1,18 @@
 internal import Raft
 internal import RaftServer
 
-/// What peers believe of what they hear: only what another peer with the same configuration has said
-/// to them.
+/// Checks that a peer accepts only messages sent to it by a peer with the same configuration.
 ///
-/// Where there are keys, only to this life of theirs, once, and not after the other's next life was
-/// heard.
+/// With keys, a message must also be meant for the receiver's current life. It is accepted at most
+/// once, and never after a message from a later life of the sender.
 struct BeliefChecker: Sendable {
     private let settings: Settings
     private var believed: Set<UInt64> = []
 
-    /// The latest life of each peer that each other one has believed.
+    /// By receiver and sender, the sender's latest life from which a message was accepted.
     private var lives: [[Int]]
 
-    /// The lives of each peer in which it had a configuration of its own.
+    /// The lives in which each peer had a stale configuration.
     private var staleLives: [Set<Int>]
 
     init(_ settings: Settings) {
@@ -22,7 +21,7 @@ struct BeliefChecker: Sendable {
         lives = Array(repeating: Array(repeating: 0, count: settings.peers), count: settings.peers)
     }
 
-    /// Holds what a datagram brought about against what its sender put into it.
+    /// Checks the steps that a datagram caused against the message that was sent.
     mutating func note(_ steps: [NodeStep], of index: Int, in life: Int, from flight: Flight)
         -> [String]
     {
@@ -66,7 +65,7 @@ struct BeliefChecker: Sendable {
         return broken
     }
 
-    /// A peer starts: it remembers nobody.
+    /// Records the start of a peer, which has forgotten the other peers' lives.
     mutating func noteStart(of index: Int, in life: Int, isStale: Bool) {
         if isStale { staleLives[index].insert(life) }
         lives[index] = Array(repeating: 0, count: lives.count)

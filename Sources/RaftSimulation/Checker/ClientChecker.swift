@@ -1,7 +1,7 @@
 internal import Raft
 internal import RaftServer
 
-/// The state machine of the simulated clusters: after how many commands it is, and a digest of all of them.
+/// A simple state machine that keeps the last command's index and a digest of all commands.
 struct Ledger: StateMachine {
     /// The index of the last command.
     private(set) var last: UInt64 = 0
@@ -34,19 +34,21 @@ struct Ledger: StateMachine {
     }
 }
 
-/// What clients know: nobody forgets a change that was acknowledged, or reads something older than what
-/// anybody has read before; and each command is applied once, with the same result everywhere.
+/// Checks the guarantees that clients rely on.
+///
+/// No acknowledged change is lost, and no read returns older state than an earlier read. Each
+/// command is applied once, with the same result everywhere.
 struct ClientChecker: Sendable {
     /// The state after each command.
     private var states: [LogIndex: [UInt8]] = [:]
 
-    /// Where each command stands, by its first bytes, which are a number of its own.
+    /// The log index of each command, keyed by its first bytes, which are unique.
     private var places: [[UInt8]: LogIndex] = [:]
 
     /// The last command that any client knows to be applied.
     private var known: UInt64 = 0
 
-    /// The same when each client asked that waits for an answer.
+    /// For each pending read, the value of `known` when it began.
     private var questions: [UInt64: UInt64] = [:]
 
     /// How many different commands were applied.
@@ -55,7 +57,7 @@ struct ClientChecker: Sendable {
     /// A client asks to read.
     mutating func noteQuestion(_ ticket: UInt64) { questions[ticket] = known }
 
-    /// Holds what a peer applies and answers against what was applied and answered before.
+    /// Checks a peer's applied commands and answers against earlier ones.
     mutating func note(_ actions: ServerActions, by machine: Ledger) -> [String] {
         var broken: [String] = []
         for command in actions.applied {

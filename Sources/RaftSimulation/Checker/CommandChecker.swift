@@ -1,32 +1,33 @@
 internal import Raft
 internal import RaftGuard
 
-/// What is seen of the guarded commands: never two at once, and each is gone before the lease ends that
-/// it runs under, in the time of its own machine, by which that lease is measured.
+/// Checks that guarded commands never overlap, and that each ends before its lease expires.
+///
+/// A lease is measured by the clock of the command's own machine.
 struct CommandChecker: Sendable {
-    /// When the lease ends under which each peer's command runs, if it may still run.
+    /// When the lease of each peer's command expires; `nil` if the command cannot be running.
     private var leaseEnds: [Instant?]
 
-    /// Until when each peer has promised its command the lease.
+    /// The lease expiry that each peer has promised its command.
     private var promised: [Instant]
 
-    /// The latest term that a command was given, and by whom: the fencing token.
+    /// The latest fencing token given to a command, and the peer that gave it.
     private var token: (term: Term, peer: Int)?
 
     /// Since when each peer has known that its command ended by itself.
     private var ownEnds: [Instant?]
 
-    /// Who has asked its command to end.
+    /// Whether each peer has asked its command to stop.
     private var isStopped: [Bool]
 
-    /// Whether there is a clean-up, and after whose last command it has not run yet.
+    /// Whether a clean-up is configured; `isUncleaned` marks the peers on which it is still due.
     private let hasCleanup: Bool
     private var isUncleaned: [Bool]
 
     /// How many commands have had to end because their lease was not renewed in time.
     private(set) var lateRenewals = 0
 
-    /// So long a command that ended by itself is not started again, at least.
+    /// The minimum delay before restarting a command that exited by itself.
     private static let leastPause = Duration.milliseconds(100)
 
     init(peers: Int, hasCleanup: Bool = false) {
@@ -38,7 +39,7 @@ struct CommandChecker: Sendable {
         leaseEnds = Array(repeating: nil, count: peers)
     }
 
-    /// Holds an order against the lease of the peer that gives it; what is wrong, if anything is.
+    /// Checks an order against the lease of the peer that gives it, and returns any violations.
     mutating func note(
         _ order: GuardOrder, of node: RaftNode, _ index: Int, at now: Instant
     ) -> [String] {
@@ -60,7 +61,7 @@ struct CommandChecker: Sendable {
             return []
         case .will, .quit: return []
         }
-        // What the disk has held up until the lease was over promises nothing any more.
+        // An order that the disk delayed past the end of its lease promises nothing.
         guard until > now else { return [] }
         guard let lease = node.lease(at: now), now + lease >= until else {
             return ["it promises its command a longer lease than it has"]
@@ -70,7 +71,7 @@ struct CommandChecker: Sendable {
 
     /// A peer hears from its guard.
     ///
-    /// - Returns: whether its command has ended though it did not ask it to.
+    /// - Returns: Whether the command ended without the peer asking it to.
     mutating func note(_ report: GuardReport, of index: Int, at now: Instant) -> Bool {
         guard case .ended(_, let end) = report else { return false }
         if end.reason == .lease { lateRenewals += 1 }
@@ -117,7 +118,7 @@ struct CommandChecker: Sendable {
         return ["its command outlives its lease by \((now - end).microseconds) µs"]
     }
 
-    /// A leader orders another peer to take over: its command has ended by then.
+    /// Checks that a leader's command has ended when the leader orders another peer to take over.
     func noteTransfer(_ index: Int) -> [String] {
         leaseEnds[index] != nil ? ["it hands over while its command runs"] : []
     }

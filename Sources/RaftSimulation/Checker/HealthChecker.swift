@@ -1,14 +1,14 @@
 internal import Raft
 internal import RaftGuard
 
-/// What is seen of the checks of the commands' health, each by the clock of its own machine: a
-/// command ends for its check if it has failed so often in a row as was configured, at once, and
-/// for nothing less.
+/// Verifies that health checks stop a command exactly when the failure limit is reached.
+///
+/// Only consecutive failures count. Times are measured by each machine's own clock.
 struct HealthChecker: Sendable {
     private let plan: CheckPlan?
     private var runs: [Run?]
 
-    /// Whose command has failed so often that its check may end it.
+    /// Whether each peer's command has reached the failure limit.
     private var areFailed: [Bool]
 
     /// A command that nobody has asked to end.
@@ -18,14 +18,14 @@ struct HealthChecker: Sendable {
         var check: Check?
     }
 
-    /// A check that runs.
+    /// A running health check.
     private struct Check {
         let since: Instant
         var isKilled = false
         var isExcused = false
     }
 
-    /// What a guard that runs may be late.
+    /// How late a running guard is allowed to be.
     private static let patience = Duration.milliseconds(100)
 
     init(peers: Int, _ plan: CheckPlan?) {
@@ -34,10 +34,10 @@ struct HealthChecker: Sendable {
         areFailed = Array(repeating: false, count: peers)
     }
 
-    /// A guard stands still.
+    /// Waives the running check's timeout, because the guard is paused.
     mutating func excuse(_ index: Int) { runs[index]?.check?.isExcused = true }
 
-    /// Holds what a guard does against what it has seen of the checks.
+    /// Checks a guard's actions against the health check results that it has seen.
     mutating func note(
         _ input: GuardInput, _ actions: [GuardAction], of index: Int, at now: Instant
     ) -> [String] {

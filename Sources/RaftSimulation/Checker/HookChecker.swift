@@ -1,8 +1,9 @@
 internal import Raft
 internal import RaftServer
 
-/// What the commands for changes of leader are told: one at a time, each change in its order, and of
-/// those that come while one runs the first and the newest.
+/// Checks that hooks run one at a time and report leader changes in order.
+///
+/// Of the changes that occur while a hook runs, the first and the newest are reported.
 struct HookChecker: Sendable {
     private let isOn: Bool
     private var peers: [Peer]
@@ -21,15 +22,17 @@ struct HookChecker: Sendable {
         var isTelling = false
         var runsSince: Instant?
         var isExcused = false
-        /// Whether it was told that the peer stops: that took the place of a change, and which ones
-        /// are told after it cannot be seen from here.
+        /// Whether the hook was notified that the peer is stopping.
+        ///
+        /// That notice replaces a change, so the checker cannot predict the later notices.
         var isToldOfStop = false
-        /// How often the process was asked to stop, or stopped by itself: the second time nothing
-        /// needs to be told.
+        /// How often the process was asked to stop, or stopped by itself.
+        ///
+        /// After the second time, it does not have to report changes.
         var stops = 0
     }
 
-    /// So long a hook may run, and what a peer that runs may be late.
+    /// The time limit of a hook, plus slack for a running peer.
     private static let limit = Duration.milliseconds(10_200)
 
     init(peers: Int, isOn: Bool) {
@@ -37,15 +40,15 @@ struct HookChecker: Sendable {
         self.peers = Array(repeating: Peer(), count: peers)
     }
 
-    /// A process starts: there is nothing to tell.
+    /// Resets a peer when its process starts.
     mutating func noteStart(of index: Int) { peers[index] = Peer() }
 
-    /// A process stands still.
+    /// Waives the hook's time limit, because the process is stalled.
     mutating func excuse(_ index: Int) { peers[index].isExcused = true }
 
-    /// Notes what a step has to tell, and compares it with the hook that the step orders.
+    /// Records a step's leader changes, and compares them with the hook that the step orders.
     ///
-    /// The peer chooses what to tell in this step, even if the hook has to wait for the disk.
+    /// The peer chooses the notice in this step, even if the hook has to wait for the disk.
     mutating func note(
         _ input: ServerInput, _ steps: [NodeStep], _ actions: ServerActions, _ node: RaftNode,
         _ index: Int
@@ -98,7 +101,7 @@ struct HookChecker: Sendable {
         return ["its hook runs for \((now - since).milliseconds) ms"]
     }
 
-    /// After each step, a hook tells what there is to tell.
+    /// Checks after each step that a hook is under way if a change is pending.
     private mutating func findUntold(_ actions: ServerActions, of index: Int) -> [String] {
         if actions.notifications.contains(.stopping) {
             peers[index].stops = max(peers[index].stops, 1)

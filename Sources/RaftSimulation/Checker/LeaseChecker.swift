@@ -1,12 +1,12 @@
 internal import Raft
 
-/// What is seen of the leases, in true time: no two of them ever overlap.
+/// Checks that no two leases overlap in true time.
 ///
-/// Nodes are asked for theirs, and their clocks are taken to be as slow as they may be. A lease that was
-/// told counts until the end that was told, even if the peer dies or loses its leadership before; only a
-/// leadership transfer gives one up.
+/// The checker asks each node for its lease and assumes the slowest permitted clock. A lease counts
+/// until its reported end, even if the peer dies or steps down earlier. Only a leadership transfer
+/// gives a lease up.
 struct LeaseChecker: Sendable {
-    /// When the last lease of each peer ends or ended: the latest end that it was ever told.
+    /// The latest lease end that each peer has reported.
     private(set) var ends: [TrueTime]
 
     /// When each peer was last seen without a lease; `nil` while it has one.
@@ -15,7 +15,7 @@ struct LeaseChecker: Sendable {
     /// The term of the latest lease of each peer.
     private var terms: [Term]
 
-    /// Until when somebody may rely on the lease of each peer that it has learnt of.
+    /// Until when a client may rely on a lease that each peer has reported to it.
     private var toldUntil: [TrueTime]
 
     init(peers: Int) {
@@ -25,7 +25,7 @@ struct LeaseChecker: Sendable {
         toldUntil = Array(repeating: .zero, count: peers)
     }
 
-    /// Looks at one peer's lease; what is wrong with it, if anything is.
+    /// Checks one peer's lease, and returns any violations.
     mutating func note(_ index: Int, _ peers: [SimulatedPeer], at now: TrueTime) -> [String] {
         guard peers[index].node.isLeader, peers[index].isUp, peers[index].process != .leaving,
             let left = peers[index].node.lease(at: peers[index].clock.instant(at: now))
@@ -43,10 +43,10 @@ struct LeaseChecker: Sendable {
     /// Notes that a peer has a lease.
     ///
     /// - Parameters:
-    ///   - holder: Whose it is.
+    ///   - holder: The peer that holds the lease.
     ///   - start: When it began, or when it was first seen.
     ///   - end: When it ends at the latest.
-    /// - Returns: What is wrong with it, if anything is.
+    /// - Returns: Any violations.
     mutating func note(_ holder: Int, from start: TrueTime, until end: TrueTime) -> [String] {
         ends[holder] = max(ends[holder], end)
         return ends.indices.filter { $0 != holder && ends[$0] > start }.prefix(1).map { other in
@@ -62,7 +62,7 @@ struct LeaseChecker: Sendable {
     /// A peer that does not lead has no lease.
     mutating func noteFollower(_ index: Int, at now: TrueTime) { lastWithout[index] = now }
 
-    /// Whether a peer has, for all that is known, a lease that has not run out.
+    /// Whether a peer has an unexpired lease, as far as the checker knows.
     func isRunning(for index: Int, at now: TrueTime) -> Bool {
         lastWithout[index] == nil && now < ends[index]
     }
@@ -71,7 +71,7 @@ struct LeaseChecker: Sendable {
         span.microseconds * 1_000_000 / (1_000_000 - SimulatedClock.greatestDrift) + 1
     }
 
-    /// When a lease began that was not there at one moment and is there at a later one.
+    /// Finds the start of a lease by bisecting between a time without it and a time with it.
     private func firstMoment(
         after without: TrueTime, until with: TrueTime, of index: Int, _ peers: [SimulatedPeer]
     ) -> TrueTime {
@@ -87,12 +87,12 @@ struct LeaseChecker: Sendable {
         return with
     }
 
-    /// Somebody is told that a peer has a lease for so long.
+    /// Records that a peer has reported a lease of this length to a client.
     mutating func noteTold(_ lease: Duration, of index: Int, at now: TrueTime) {
         toldUntil[index] = max(toldUntil[index], now + longest(lease))
     }
 
-    /// A peer is dead and its command has ended: nobody relies on its lease but those who were told.
+    /// Ends the lease of a dead peer whose command has ended, once no client can rely on it.
     mutating func noteWill(of index: Int, in term: Term, at now: TrueTime) {
         guard term == terms[index] else { return }
         noteEnd(of: index, at: max(now, toldUntil[index]))

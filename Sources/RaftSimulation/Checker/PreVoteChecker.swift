@@ -1,14 +1,14 @@
 internal import Raft
 
-/// What is seen of the pre-votes: an election begins with those of a majority for its very term
-/// (dissertation §9.6).
+/// Checks that an election starts only with a majority of pre-votes for its term (dissertation
+/// §9.6).
 struct PreVoteChecker: Sendable {
     private let quorum: Int
 
     /// By candidate and voter, the highest term for which a pre-vote was granted.
     private var granted: [NodeID: [NodeID: Term]] = [:]
 
-    /// The pre-vote that each peer was asked for last: its candidate, and the term.
+    /// The last pre-vote request that each peer received.
     private var asked: [(candidate: NodeID, term: Term)?]
 
     init(peers: Int) {
@@ -16,7 +16,7 @@ struct PreVoteChecker: Sendable {
         asked = Array(repeating: nil, count: peers)
     }
 
-    /// Remembers for what a pre-vote is asked, and looks whether an election may begin.
+    /// Records a pre-vote request, or checks that an election is allowed to start.
     mutating func note(
         _ event: Event, of index: Int, from old: RaftNode, to new: RaftNode
     ) -> [String] {
@@ -36,7 +36,7 @@ struct PreVoteChecker: Sendable {
         }
     }
 
-    /// A voter grants a pre-vote: the one that it was asked for last.
+    /// Records that a voter grants the last pre-vote request that it received.
     mutating func noteGrant(of voter: NodeID, _ index: Int, to candidate: NodeID) {
         guard let asked = asked[index], asked.candidate == candidate else { return }
         note(voter, grants: candidate, in: asked.term)
@@ -48,7 +48,7 @@ struct PreVoteChecker: Sendable {
         granted[candidate, default: [:]][voter] = max(term, before)
     }
 
-    /// Notes that an election begins that no leader asked for; what is wrong with it, if anything is.
+    /// Checks an election that no leader asked for, and returns any violations.
     func noteElection(
         of candidate: NodeID, in term: Term, _ membership: Membership
     ) -> [String] {

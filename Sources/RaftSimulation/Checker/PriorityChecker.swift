@@ -1,19 +1,21 @@
 internal import Raft
 internal import RaftServer
 
-/// What is seen of who is to lead: a witness or a drained peer leads only if it may have entries that others
-/// lack, and then has no lease; and a leader gives way only to a peer of higher priority, when it has led for
-/// as long as that one must have been heard.
+/// Checks that leadership respects priorities, witnesses and drained peers.
+///
+/// A witness or a drained peer leads only if it might have entries that others lack, and then has
+/// no lease. A leader yields only to a peer of higher priority, and only after leading long enough
+/// to observe that peer.
 struct PriorityChecker: Sendable {
     private let priorities: [Int]
 
     /// The latest leadership of each peer, and since when it has lasted by that peer's clock.
     private var leaderships: [(term: Term, since: Instant, isReluctant: Bool)?]
 
-    /// Whether each peer is drained: as its disk says at its start, and then as it was told last.
+    /// Whether each peer is drained: read from its disk at start, then updated by each request.
     private var isDrained: [Bool]
 
-    /// How long a leader looks at the other one, at least.
+    /// The minimum time that a leader observes a peer before yielding to it.
     private static let patience = Duration.seconds(30)
 
     init(_ priorities: [Int]) {
@@ -22,7 +24,7 @@ struct PriorityChecker: Sendable {
         isDrained = priorities.map { _ in false }
     }
 
-    /// Whether a leader says that it gives way to a peer of higher priority.
+    /// Whether a log record says that the leader yields to a peer of higher priority.
     static func isGivingWay(_ record: LogRecord) -> Bool {
         record.event == "givesWay"
             && record.fields.contains { $0.name == "reason" && $0.value == .text("priority") }
@@ -49,7 +51,7 @@ struct PriorityChecker: Sendable {
         return ["it has a lease, and was elected as a witness or a drained peer"]
     }
 
-    /// Holds a line of a server's log against what is known of the priorities.
+    /// Checks a server's log record against the priorities.
     func note(_ record: LogRecord, of index: Int, at now: Instant) -> [String] {
         guard Self.isGivingWay(record) else { return [] }
         let isHigher = record.fields.contains { field in

@@ -3,25 +3,23 @@ internal import RaftServer
 internal import RaftStore
 internal import SafetyChecker
 
-/// What clients did with the store: each key behaves as if there were one copy of it, and no change takes
-/// effect after the leadership that it belongs to.
+/// Checks that each key is linearizable, and that no change takes effect after its term.
 struct StoreChecker: Sendable {
-    /// What became of an operation.
     enum Outcome: Hashable {
         /// The client has read this.
         case found(SimulatedClient.Known)
-        /// The change took effect; this is its revision, if the client was told.
+        /// The change took effect; this is its revision, if the client received it.
         case done(LogIndex?)
         /// The change was refused because the key has this revision; zero means that it is missing.
         case conflict(LogIndex)
-        /// Certainly nothing was done.
+        /// The operation definitely had no effect.
         case refused
         case unknown
     }
 
     private var histories: [StoreKey: [KeyOperation]] = [:]
 
-    /// The changes that were refused: only later it may be known what was there.
+    /// The rejected changes, kept because the conflicting value might only become known later.
     private var conflicts:
         [(operation: SimulatedClient.Operation, found: LogIndex, end: TrueTime)] =
             []
@@ -32,9 +30,9 @@ struct StoreChecker: Sendable {
     /// The store after each request.
     private var contents: [LogIndex: [StoreKey: Store.Entry]] = [:]
 
-    /// Notes what a client was told.
+    /// Records the outcome that a client saw.
     ///
-    /// - Returns: what is wrong with it, if anything is.
+    /// - Returns: Any violations.
     mutating func note(
         _ outcome: Outcome, of operation: SimulatedClient.Operation, at now: TrueTime
     ) -> [String] {
@@ -63,7 +61,7 @@ struct StoreChecker: Sendable {
         return other == value ? [] : ["revision \(revision) is that of two values"]
     }
 
-    /// Holds what a peer has applied against what others have, and against the terms of the requests.
+    /// Checks a peer's applied commands against the other peers and the requests' terms.
     mutating func note(_ applied: [AppliedCommand], by store: Store) -> [String] {
         var broken: [String] = []
         for command in applied {
@@ -81,7 +79,7 @@ struct StoreChecker: Sendable {
         return broken
     }
 
-    /// What no order of the operations explains, for each key.
+    /// A violation for each key whose history is not linearizable.
     func contradictions() -> [String] {
         var histories = histories
         for (operation, found, end) in conflicts {

@@ -4,21 +4,19 @@ internal import RaftStore
 
 /// A program that uses the store: one operation after the other, each on one of a few keys.
 ///
-/// Some are the service of a leadership and write through its socket; others use `raftctl` from outside.
+/// Some clients are a leader's service and write through its socket; others use `raftctl`.
 struct SimulatedClient: Sendable {
-    /// What is done to a key.
     enum Change: Hashable {
         case none
         case put([UInt8])
         case delete
     }
 
-    /// One operation.
     struct Operation: Hashable {
         let key: StoreKey
         let change: Change
 
-        /// What must be there for the change to take effect; `nil` if anything will do.
+        /// The state that the key must have for the change to take effect; `nil` if unconditional.
         let expected: Known?
 
         /// When the client asked.
@@ -46,13 +44,13 @@ struct SimulatedClient: Sendable {
     /// Where it runs, if it is a service that was started.
     var home: Home?
 
-    /// What it is waiting for.
+    /// The pending operation.
     var operation: Operation?
 
     /// The connection to the socket on which it waits.
     var connection: Int?
 
-    /// The conversation with the peers in which it waits, and what signs its requests.
+    /// The pending exchange with the peers; `requests` signs its requests.
     var exchange: StoreExchange?
     var requests: SignedRequests?
     var wakeTime = TrueTime.never
@@ -62,12 +60,12 @@ struct SimulatedClient: Sendable {
 
     private var known: [StoreKey: Known] = [:]
 
-    /// All keys that clients use: few, so that they get in each other's way.
+    /// The keys that clients use: only a few, to cause contention.
     static let keys = ["a", "b/1", "cursor"].compactMap { StoreKey($0) }
 
     init(isService: Bool) { self.isService = isService }
 
-    /// Draws what to do next; a value that is put has this number, and nobody else puts it.
+    /// Picks the next operation at random; `number` makes the written value unique.
     func next(_ number: Int, using chance: inout SeededGenerator) -> Operation {
         let key = Self.keys[chance.below(Self.keys.count)]
         let known = known[key]
@@ -88,6 +86,6 @@ struct SimulatedClient: Sendable {
         return Array("\(number)".utf8) + repeatElement(UInt8(ascii: "."), count: rest)
     }
 
-    /// Remembers what is there, for later comparisons.
+    /// Remembers a key's state for later conditional changes.
     mutating func note(_ known: Known, of key: StoreKey) { self.known[key] = known }
 }

@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftStore
 internal import StoreHTTP
 
-// What the programs do that use the store, whatever happens to the cluster meanwhile.
+// The store's clients, which keep running whatever happens to the cluster.
 extension SimulatedCluster {
     /// Starts the programs that use the store: every other one is a service.
     mutating func startClients() {
@@ -10,7 +10,7 @@ extension SimulatedCluster {
         for client in clients.indices { planOperation(of: client) }
     }
 
-    /// Plans the next operation; now and then a program stands still for seconds before that.
+    /// Schedules the next operation, occasionally after a stall of several seconds.
     private mutating func planOperation(of client: Int) {
         let isFrozen = chance.clients.below(64) == 0
         let pause = chance.clients.longTailed(
@@ -18,7 +18,7 @@ extension SimulatedCluster {
         queue.plan({ $0.beginOperation(of: client) }, at: now + pause)
     }
 
-    /// Does the next thing, until the cluster is healed.
+    /// Starts the next operation, unless the cluster is healed.
     private mutating func beginOperation(of client: Int) {
         guard isFaulty else { return }
         let operation = clients[client].next(statistics[.operations], using: &chance.clients)
@@ -50,7 +50,7 @@ extension SimulatedCluster {
         return homes.isEmpty ? nil : homes[chance.clients.below(homes.count)]
     }
 
-    /// A client learns what became of its operation, or that it will never know.
+    /// Completes a client's operation with this outcome, which can be `unknown`.
     mutating func end(_ outcome: StoreChecker.Outcome, of client: Int) {
         guard let operation = clients[client].operation else { return }
         (clients[client].operation, clients[client].connection) = (nil, nil)

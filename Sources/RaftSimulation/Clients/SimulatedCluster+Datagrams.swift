@@ -4,12 +4,12 @@ internal import RaftServer
 internal import RaftStore
 internal import RaftWire
 
-// The entrance for everybody else: `raftctl`, which asks peers until one of them leads.
+// Store access through `raftctl`, which tries peers until it finds the leader.
 extension SimulatedCluster {
     /// How long `raftctl` waits for an answer.
     private static let patience = Duration.seconds(2)
 
-    /// The ports of the clients: each has one on its machine.
+    /// The first client port; each client has its own.
     private static let firstPort = 50_000
 
     /// Begins to ask the peers, perhaps the wrong one first.
@@ -91,7 +91,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// A peer that stands still reads its socket later; if there is none, the client hears that.
+    /// Delivers a request: later if the peer is paused, and refused if its process is down.
     private mutating func deliver(_ bytes: [UInt8], from client: Int, to index: Int) {
         switch peers[index].process {
         case .running:
@@ -107,9 +107,9 @@ extension SimulatedCluster {
         }
     }
 
-    /// Takes a reply to a client of the store.
+    /// Routes a reply to a store client.
     ///
-    /// - Returns: whether it is one.
+    /// - Returns: Whether the datagram is addressed to a store client.
     mutating func reply(_ datagram: OutgoingDatagram, from index: Int) -> Bool {
         let client = Int(datagram.destination.port) - Self.firstPort
         guard datagram.destination.isLoopback, clients.indices.contains(client) else {
@@ -135,12 +135,12 @@ extension SimulatedCluster {
 }
 
 extension Instant {
-    /// What the clock of a client shows.
+    /// Converts true time to a client's clock.
     fileprivate init(_ time: TrueTime) { self.init(microseconds: UInt64(time.microseconds)) }
 }
 
 extension SimulatedClient.Operation {
-    /// What `raftctl` is asked for.
+    /// The operation as a `raftctl` request.
     fileprivate func goal(in term: Term?) -> StoreExchange.Goal {
         let conditions = expected.map { [StoreCondition(key, .revision($0.revision))] } ?? []
         return switch change {

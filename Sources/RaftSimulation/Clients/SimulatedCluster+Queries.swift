@@ -4,10 +4,9 @@ internal import RaftGuard
 internal import RaftServer
 internal import RaftWire
 
-// What clients, and operators with `raftctl`, ask of a peer.
+// Requests that clients and operators send to a peer.
 extension SimulatedCluster {
-    /// A client asks a peer something; one with the key signs, and once more if the peer wants to
-    /// know that the query is a new one.
+    /// Sends a query to a peer; a client with the key signs it, and retries once if challenged.
     mutating func ask(
         _ query: Query, at index: Int, from client: SocketAddress = SimulatedAddresses.local
     ) {
@@ -28,7 +27,7 @@ extension SimulatedCluster {
         take(.datagram(ArrivedDatagram(session.sign(roomy), from: client)), at: index)
     }
 
-    /// An operator says of a peer that has just started for the first time that it has never run.
+    /// Sometimes vouches that a peer starting for the first time has never run before.
     mutating func vouch(for index: Int) {
         let strength = settings.mix[.vouch]
         guard strength > 0, chance.faults.below(FaultMix.greatestStrength) < strength,
@@ -49,10 +48,10 @@ extension SimulatedCluster {
         take(commands.removeFirst(), and: commands, at: index)
     }
 
-    /// The number of the last proposal: clients of the store have others.
+    /// The last proposal's ticket, distinct from the tickets of store clients.
     var ticket: UInt64 { numbers.proposals | 1 << 62 }
 
-    /// Most commands are short; some are of any length, and some as long as they may be.
+    /// Returns padding for a command: usually none, sometimes of random or maximum length.
     private mutating func randomPadding() -> [UInt8] {
         let longest = settings.longestCommand - 4
         guard longest > 0, chance.faults.below(4) == 0 else { return [] }

@@ -4,11 +4,11 @@ internal import RaftServer
 internal import RaftStore
 internal import StoreHTTP
 
-// The entrance for the service: HTTP on a socket that belongs to one leadership, as the daemon has it.
+// Store access for the service: HTTP on a socket tied to one leadership, as in the daemon.
 extension SimulatedCluster {
     /// Sends an operation to the socket of a leadership.
     ///
-    /// - Returns: whether there still is one.
+    /// - Returns: Whether the socket still exists.
     mutating func connect(_ client: Int, to home: SimulatedClient.Home) -> Bool {
         guard peers[home.peer].storeService?.term == home.term,
             let operation = clients[client].operation
@@ -25,7 +25,7 @@ extension SimulatedCluster {
         return true
     }
 
-    /// A peer that stands still reads its socket later, even if the client is gone by then.
+    /// Delivers a request; a paused peer reads it later, even if the client has gone by then.
     private mutating func deliver(
         _ request: [UInt8], on connection: Int, of client: Int, to home: SimulatedClient.Home
     ) {
@@ -44,7 +44,7 @@ extension SimulatedCluster {
         for input in peers[index].storeService?.takeRequests(at: time) ?? []
         where peers[index].process == .running { take(input, at: index) }
         sendResponses(at: index)
-        // What has no answer by then gets one.
+        // Time out requests that are still unanswered by then.
         plan(inLifeOf: index, at: now + 10_200_000) { cluster in
             let time = cluster.span(index)
             cluster.peers[index].storeService?.advance(to: time)
@@ -52,10 +52,10 @@ extension SimulatedCluster {
         }
     }
 
-    /// What a peer's clock shows, as the service takes it.
+    /// A peer's clock reading, in the form that the service expects.
     private func span(_ index: Int) -> Duration { clock(index) - .zero }
 
-    /// A client stops to wait for the answer on a connection.
+    /// Makes a client stop waiting for the response on a connection.
     private mutating func hangUp(_ client: Int, _ connection: Int) {
         if clients[client].connection == connection { end(.unknown, of: client) }
     }
@@ -74,7 +74,7 @@ extension SimulatedCluster {
         peers[index].storeService = node.isLeader ? StoreService(in: node.durable.term) : nil
     }
 
-    /// Clients read what they are sent, and close their connections.
+    /// Delivers responses to the clients, which then close their connections.
     private mutating func sendResponses(at index: Int) {
         let time = span(index)
         for number in look(at: index, { $0.storeService?.server.numbers }) ?? [] {
@@ -99,7 +99,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// The process is gone, and with it all connections.
+    /// Drops all connections of a process that has ended.
     mutating func closeSocket(of index: Int) {
         peers[index].storeService = nil
         for client in clients.indices
@@ -128,7 +128,7 @@ extension SimulatedClient.Operation {
         return Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8) + content
     }
 
-    /// What a response means for this operation; `nil` if it means nothing.
+    /// Parses the response to this operation; `nil` if it is not recognized.
     fileprivate func outcome(of response: [UInt8]) -> StoreChecker.Outcome? {
         let end = response.indices.first { response[$0...].starts(with: Array("\r\n\r\n".utf8)) }
         guard let end else { return nil }

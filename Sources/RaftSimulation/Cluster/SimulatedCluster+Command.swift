@@ -45,9 +45,9 @@ extension SimulatedCluster {
         return command
     }
 
-    /// Two of three main processes have started another one, and do not wait for it.
+    /// Gives two out of three main processes a child that they do not wait for.
     ///
-    /// No chance is drawn for that: all histories without such ends stay what they are.
+    /// This draws no random number, so histories without such exits are unaffected.
     private func newRest(beside terminationDelay: Int64?) -> SimulatedCommand.Rest? {
         switch numbers.commands % 3 {
         case 0: nil
@@ -61,7 +61,7 @@ extension SimulatedCluster {
         queue.plan({ $0.endCommand(index, run, isKilled: isKilled) }, at: now + span)
     }
 
-    /// Sends the stop signal: to the main process, and to what it has started unless that has to wait.
+    /// Sends the stop signal to the main process and, unless `isMainAlone`, to its descendants.
     mutating func terminateCommand(of index: Int, isMainAlone: Bool) {
         guard let command = peers[index].command else { return }
         if let delay = command.terminationDelay, !command.isMainGone {
@@ -73,7 +73,10 @@ extension SimulatedCluster {
         }
     }
 
-    /// The first time, a guard may miss what has left the command's group: a search would take too long.
+    /// Kills the processes that the guard finds.
+    ///
+    /// The first attempt can miss processes that left the command's group, because a search would
+    /// take too long.
     mutating func killWhatIsFound(of index: Int) {
         guard let command = peers[index].command, command.rest != nil, !command.wasKilled,
             command.run.isMultiple(of: 2)
@@ -94,7 +97,9 @@ extension SimulatedCluster {
         planCommandEnd(of: index, after: command.death, isKilled: true)
     }
 
-    /// A command ends, as a whole if it was killed; once all is healed none does so by itself.
+    /// Ends a command, including its descendants if it was killed.
+    ///
+    /// Once the cluster is healed, no command exits by itself.
     mutating func endCommand(_ index: Int, _ run: Int, isKilled: Bool) {
         guard let command = peers[index].command, command.run == run, isKilled || isFaulty else {
             return
@@ -105,7 +110,7 @@ extension SimulatedCluster {
         if command.isMainGone { finishCommand(of: index) }
     }
 
-    /// The main process ends, which its guard hears; what it has started may go on.
+    /// Ends the main process and notifies the guard; descendants can keep running.
     private mutating func endMain(_ index: Int, _ run: Int) {
         guard let command = peers[index].command, command.run == run, !command.isMainGone else {
             return
@@ -118,7 +123,7 @@ extension SimulatedCluster {
         if command.rest == nil { finishCommand(of: index) }
     }
 
-    /// What the main process had started ends.
+    /// Ends the descendants of the main process.
     private mutating func endRest(_ index: Int, _ run: Int) {
         guard let command = peers[index].command, command.run == run else { return }
         peers[index].command?.rest = nil
@@ -130,7 +135,7 @@ extension SimulatedCluster {
         tellIfAllGone(index)
     }
 
-    /// Nothing is left of a command.
+    /// Removes a command whose processes have all ended.
     mutating func removeCommand(of index: Int) {
         guard peers[index].command != nil else { return }
         peers[index].command = nil
@@ -138,7 +143,7 @@ extension SimulatedCluster {
         checker.noteCommandEnd(of: index, peers, at: now)
     }
 
-    /// A command that nobody can end, for its guard and the peer stand still, is nobody's fault.
+    /// Excuses a command that cannot be stopped because neither its guard nor its peer is running.
     mutating func excuseCommand(of index: Int) {
         let peer = peers[index]
         guard peer.command != nil, peer.process != .running, peer.process != .leaving,

@@ -4,10 +4,9 @@ internal import SafetyChecker
 
 // The disk and the files of each machine.
 extension SimulatedCluster {
-    /// Whether this disk may be replaced now: more is not promised to be survived.
+    /// Whether the cluster is guaranteed to survive replacing this disk now.
     ///
-    /// All peers have been started before, and no other disk is empty or has not yet got everything
-    /// back.
+    /// All peers must have started before, and no other disk may be empty or still recovering.
     func mayReplaceDisk(of victim: Int) -> Bool {
         guard checker.elections.leaderCount > 0, peers.count > 1 else { return false }
         return peers.indices.allSatisfy { $0 == victim || peers[$0].disk.hasRecovered }
@@ -22,20 +21,20 @@ extension SimulatedCluster {
         trace.add(.wiped, by: index, at: now)
     }
 
-    /// The peers that a peer is told of.
+    /// The peers listed in a peer's configuration.
     func configuredPeers(of stale: StaleConfiguration?) -> [ServerSettings.Peer] {
         let all = network.addresses.configured(settings)
         guard case .peers(let indices)? = stale else { return all }
         return indices.map { all[$0] }
     }
 
-    /// The timing that a peer is told.
+    /// The timing in a peer's configuration.
     func configuredTiming(of index: Int, _ stale: StaleConfiguration?) -> Timing {
         guard case .timing(let timing)? = stale else { return settings.timing(of: index) }
         return timing
     }
 
-    /// A peer reads its files: whatever is in them, an order of the operator's.
+    /// Reloads a peer's files at the operator's request, with a random result.
     mutating func readFiles(_ index: Int) {
         take(configurationAsRead(), at: index)
         guard settings.hasKeys, peers[index].process == .running else { return }
@@ -56,7 +55,7 @@ extension SimulatedCluster {
     }
 }
 
-/// A `cluster.json` that one machine has and the others have not: safety rests on what differs.
+/// A `cluster.json` that differs from the other machines' in a way that affects safety.
 enum StaleConfiguration: Hashable, Sendable {
     /// It names only these peers, by their indices, as before the cluster grew.
     case peers([Int])

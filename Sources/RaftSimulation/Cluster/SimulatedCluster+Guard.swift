@@ -4,10 +4,10 @@ internal import RaftServer
 
 // The guard's side: a process of its own, which outlives the peer's for a moment.
 extension SimulatedCluster {
-    /// What every guard looks after.
+    /// The plan that all guards use.
     var guardPlan: GuardPlan { settings.command?.plan ?? GuardPlan() }
 
-    /// What one process writes, another one can read so much later, in microseconds.
+    /// A random delay between one process writing and another reading, in microseconds.
     private mutating func channelDelay() -> Int64 {
         chance.processes.longTailed(from: 10, doublings: 5)
     }
@@ -41,7 +41,7 @@ extension SimulatedCluster {
     private mutating func wakeGuard(_ index: Int, _ life: Int) {
         guard isAwake(index, life) else { return }
         while isAwake(index, life), let input = peers[index].guardian?.inbox.next(at: now) {
-            // What was started meanwhile is a descendant, too.
+            // A process started in the meantime is also a descendant.
             if input == .descendantsGone, hasDescendants(index) { continue }
             handle(input, byGuardOf: index)
         }
@@ -50,7 +50,7 @@ extension SimulatedCluster {
         planWake(ofGuardOf: index, life)
     }
 
-    /// Plans the next look at the clock, unless that is planned already.
+    /// Schedules the guard's next wake-up, unless it is already scheduled.
     private mutating func planWake(ofGuardOf index: Int, _ life: Int) {
         guard isAwake(index, life), let guardian = peers[index].guardian,
             let deadline = guardian.subject.deadline
@@ -65,7 +65,7 @@ extension SimulatedCluster {
         peers[index].guardian?.life == life && peers[index].guardian?.isStopped == false
     }
 
-    /// Lets a guard decide, and does it; what comes of that it is told before anything else.
+    /// Passes an input to a guard, executes its actions, and feeds their results back at once.
     private mutating func handle(_ input: GuardInput, byGuardOf index: Int) {
         var inputs = [input]
         while !inputs.isEmpty {
@@ -113,7 +113,7 @@ extension SimulatedCluster {
                 envelope: envelope), ofLife: guardian.peerLife)
     }
 
-    /// The guard's process has ended: what waits for that continues.
+    /// Handles a guard's exit: notifies its peer, or starts a peer that was waiting for the exit.
     private mutating func noteGuardEnd(of index: Int) {
         peers[index].guardian = nil
         if peers[index].isUp { say(.guardLost, to: index) }

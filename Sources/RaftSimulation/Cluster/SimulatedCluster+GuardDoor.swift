@@ -2,9 +2,9 @@ internal import Raft
 internal import RaftGuard
 internal import RaftServer
 
-// The peer's side of its guard, as the daemon has it.
+// The peer's side of the connection to its guard, as in the daemon.
 extension SimulatedCluster {
-    /// Gives the server's orders.
+    /// Passes the server's orders to the guard.
     mutating func give(_ orders: [GuardOrder], at index: Int) {
         for order in orders {
             let node = peers[index].node
@@ -13,7 +13,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// Reads what the guard has said, and that it is gone.
+    /// Reads the guard's reports and the notice of its exit.
     mutating func readGuardEvents(_ index: Int) {
         while peers[index].process == .running || peers[index].process == .leaving,
             let event = peers[index].door.events.next(at: now)
@@ -22,7 +22,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// Lets the supervisor decide, and does it; the server learns what came of it after that.
+    /// Passes an input to the supervisor, executes its actions, and then notifies the server.
     mutating func supervise(_ input: GuardSupervisor.Input, at index: Int) {
         guard settings.hasGuards else { return }
         var news: [ServerInput] = []
@@ -49,7 +49,7 @@ extension SimulatedCluster {
         tell(news, to: index)
     }
 
-    /// A process that is to end tells nobody any more.
+    /// Passes the news to the server, unless the process is exiting.
     private mutating func tell(_ news: [ServerInput], to index: Int) {
         for input in news where peers[index].process == .running {
             if case .guardReport(let report) = input { expectConsequence(of: report, at: index) }
@@ -66,14 +66,14 @@ extension SimulatedCluster {
         return []
     }
 
-    /// Ends a guard that is gone or stands still; what it has started comes to the peer's process.
+    /// Removes a dead or stalled guard; the peer's process inherits its children.
     private mutating func endGuard(of index: Int) {
         peers[index].guardian = nil
         peers[index].door.events = SimulatedChannel()
         killCommand(of: index)
     }
 
-    /// A command that has ended by itself, or that its check has ended, may take its peer with it.
+    /// Expects the peer to exit, if its policy says so, when a command exits or fails its checks.
     private mutating func expectConsequence(of report: GuardReport, at index: Int) {
         guard checker.commands.note(report, of: index, at: clock(index)) else { return }
         if case .ended(_, let end) = report, end.reason == .check {
@@ -83,7 +83,7 @@ extension SimulatedCluster {
         expectExit(of: index, after: Self.hookTime(settings), peers[index].hindrances)
     }
 
-    /// One that starts another process in that instant is missed, at first.
+    /// Kills the command; the first attempt misses a command that is forking at that instant.
     private mutating func tryToKillCommand(of index: Int) {
         if let command = peers[index].command, !command.wasMissed,
             now.microseconds.isMultiple(of: 4)
@@ -94,7 +94,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// The process is to end: it tells the guard to quit, and waits for that, but not for ever.
+    /// Begins the process's exit: tells the guard to quit, and waits for it with a timeout.
     mutating func leave(_ index: Int) {
         peers[index].process = .leaving
         guard settings.hasGuards else { return finishLeaving(index) }

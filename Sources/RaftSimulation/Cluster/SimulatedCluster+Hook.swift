@@ -1,7 +1,7 @@
 internal import Raft
 internal import RaftServer
 
-// The command for changes of leader: a process that the peer starts.
+// The hook: a process that the peer starts when the leader changes.
 extension SimulatedCluster {
     mutating func perform(_ action: HookAction, at index: Int) {
         switch action {
@@ -10,7 +10,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// One that waits for a disk is gone much later.
+    /// Kills a hook; one that is blocked on a disk exits much later.
     private mutating func killHook(of index: Int) {
         guard isFaulty, settings.mix[.hook] > 0, chance.processes.below(8) == 0 else {
             return planHookEnd(of: index, after: chance.processes.number(in: 10...1_000))
@@ -48,7 +48,7 @@ extension SimulatedCluster {
         plan(inLifeOf: index, at: now + span) { $0.endHook(index, run) }
     }
 
-    /// The process has ended; a peer that stands still notices later.
+    /// Ends a hook's process; a paused peer notices later.
     private mutating func endHook(_ index: Int, _ run: Int) {
         guard peers[index].hook == run else { return }
         guard peers[index].process == .running else {

@@ -3,7 +3,7 @@ internal import RaftServer
 internal import RaftWire
 
 extension SimulatedCluster {
-    /// Puts a datagram on its way, or loses it; what is for no peer leaves the simulation.
+    /// Sends or loses a datagram; one that is not addressed to a peer bypasses the peer network.
     mutating func send(_ datagram: OutgoingDatagram, from index: Int) {
         statistics[.datagrams] += 1
         if settings.datagramCost > 0 { occupy(index) }
@@ -12,8 +12,9 @@ extension SimulatedCluster {
             return
         }
         if let envelope = datagram.envelope, min(index, receiver) < settings.oldPeers {
-            // An old follower is silent until its disk is done, and an old leader tries again with its next
-            // heartbeat. Today's node in their place would answer each "not yet" at once, without end.
+            // An old follower is silent until its write completes, and an old leader retries with
+            // its next heartbeat. The current node that stands in for them would answer each "not
+            // yet" at once, in an endless loop.
             if envelope.message.awaitsDisk, index < settings.oldPeers || chance.faults.below(2) == 0
             {
                 return
@@ -39,22 +40,22 @@ extension SimulatedCluster {
                 envelope: envelope))
     }
 
-    /// The message in a datagram that a peer sends once more, for the other one did not know it.
+    /// The message in a datagram that is resent because the receiver did not recognize the sender.
     private func repeated(_ bytes: [UInt8]) -> Envelope? {
         settings.hasKeys ? Wire.envelope(in: bytes) : nil
     }
 
-    /// A client gets a reply: it may rely on a lease that it is told of.
+    /// Records a reply to a client, which may rely on any lease in it.
     private mutating func noteReply(_ bytes: [UInt8], from index: Int) {
         lastReply = bytes
         guard let lease = Wire.lease(in: bytes) else { return }
         checker.leases.noteTold(lease, of: index, at: now)
     }
 
-    /// What the network makes of it.
+    /// The bytes that the network delivers for a datagram.
     ///
-    /// Peers that wait for different times do not believe each other. In a story they may: what
-    /// they say arrives as that of an earlier version, which does not say for how long it waits.
+    /// Peers with different timings reject each other. Scripts need such peers, so their messages
+    /// are encoded in the old format, which omits the timing.
     private func bytes(of datagram: OutgoingDatagram, from index: Int) -> [UInt8] {
         guard !settings.timings.isEmpty, let envelope = datagram.envelope else {
             return datagram.bytes
@@ -62,7 +63,7 @@ extension SimulatedCluster {
         return Wire.bytes(of: envelope, from: peers[index].node.id)
     }
 
-    /// Sends a datagram, of this life of its sender or of an earlier one.
+    /// Sends a datagram from the sender's current life or from an earlier one.
     mutating func launch(_ flight: Flight, ofLife life: Int? = nil) {
         var flight = flight
         numbers.datagrams += 1
@@ -89,7 +90,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// The same for a datagram that is recorded, or that a story may want to change.
+    /// Sends a datagram that is recorded or subject to a script's rules.
     private mutating func launchWatched(
         _ flight: Flight, _ fate: SimulatedNetwork.Fate
     ) {
@@ -113,7 +114,7 @@ extension SimulatedCluster {
         queue.plan({ $0.reach(flight) }, at: time)
     }
 
-    /// A datagram has reached its host, which takes its time for each, one after the other.
+    /// Queues a datagram at its host, which processes datagrams one at a time.
     private mutating func reach(_ flight: Flight) {
         guard settings.datagramCost > 0 else { return arrive(flight) }
         occupy(flight.receiver)
@@ -125,7 +126,7 @@ extension SimulatedCluster {
         peers[index].busyUntil = max(now, peers[index].busyUntil) + settings.datagramCost
     }
 
-    /// A peer has just started: answers that an earlier life of it asked for may arrive now.
+    /// Sometimes delivers replies meant for an earlier life of a peer that has just started.
     mutating func deliverStaleReplies(to receiver: Int) {
         guard isFaulty, settings.mix[.staleReply] > 0, chance.faults.below(2) == 0 else { return }
         for flight in network.archive.replies(for: receiver, first: chance.faults.below(2) == 0)
@@ -147,13 +148,13 @@ extension SimulatedCluster {
         }
     }
 
-    /// The process that it was for takes it in.
+    /// Passes a datagram to the receiving process.
     mutating func read(_ flight: Flight) {
         trace.recorder?.noteReading(of: flight.datagram)
         take(flight.input, at: flight.receiver, from: flight)
     }
 
-    /// Nobody listens there: the host says so, if that news gets through.
+    /// Sends a refusal from a host on which no process listens; the refusal can be lost.
     private mutating func refuse(_ flight: Flight) {
         guard case .datagram = flight.input, flight.sender >= 0 else { return }
         let fate = network.fate(
@@ -169,16 +170,16 @@ extension SimulatedCluster {
             at: time)
     }
 
-    /// Looks up where a peer is.
+    /// Starts resolving a peer's name.
     mutating func startLookup(of other: Int, at index: Int) {
         let span = chance.processes.longTailed(from: 100, doublings: isFaulty ? 12 : 1)
         plan(inLifeOf: index, at: now + span) { $0.finishLookup(of: other, at: index) }
     }
 
-    /// Whether a peer's host is down: its name has no address then.
+    /// Whether a peer's host is down, in which case its name does not resolve.
     func isHostGone(_ index: Int) -> Bool { peers[index].process == .down(isHostUp: false) }
 
-    /// A name was looked up, or could not be; a process that stands still has to ask again.
+    /// Completes or fails a name lookup; a paused process has to retry.
     private mutating func finishLookup(of other: Int, at index: Int) {
         guard peers[index].process == .running else { return startLookup(of: other, at: index) }
         let id = peers[other].node.id

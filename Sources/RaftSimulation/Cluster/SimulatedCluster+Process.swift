@@ -3,7 +3,7 @@ internal import RaftGuard
 internal import RaftServer
 
 extension SimulatedCluster {
-    /// What ends a process.
+    /// The way in which a process dies.
     enum End {
         /// The process dies, its host lives and refuses datagrams for it.
         case process
@@ -11,12 +11,12 @@ extension SimulatedCluster {
         case host
     }
 
-    /// Plans the next call of a server, unless an earlier one is planned.
+    /// Schedules the server's next wake-up, unless an earlier one is scheduled.
     mutating func planWake(of index: Int) {
         plan(wakeOf: index, at: look(at: index, { $0.server.deadline }))
     }
 
-    /// Plans a call at this instant of the peer's clock, unless an earlier one is planned.
+    /// Schedules a wake-up at this instant of the peer's clock, unless there is an earlier one.
     mutating func plan(wakeOf index: Int, at instant: Instant) {
         let time = peers[index].clock.time(of: instant)
         guard time < peers[index].wakeTime else { return }
@@ -24,7 +24,7 @@ extension SimulatedCluster {
         queue.plan({ $0.wake(index) }, at: max(time, now))
     }
 
-    /// The time has come for which a call was planned; the deadline may have moved since.
+    /// Handles a scheduled wake-up; the deadline might have moved in the meantime.
     private mutating func wake(_ index: Int) {
         guard peers[index].wakeTime == now else { return }
         peers[index].wakeTime = .never
@@ -45,8 +45,9 @@ extension SimulatedCluster {
         }
     }
 
-    /// Reads everything that waits, and only then looks at the clock, as the daemon does: what is
-    /// in the inbox may say that all is well.
+    /// Drains the inbox before checking the timers, as the daemon does.
+    ///
+    /// A queued message can show that all is well.
     mutating func catchUp(_ index: Int) {
         while peers[index].process == .running, !peers[index].inbox.isEmpty {
             read(peers[index].inbox.removeFirst())
@@ -73,7 +74,7 @@ extension SimulatedCluster {
         catchUp(index)
     }
 
-    /// Ends a process; what it has not flushed may be on the disk or not.
+    /// Ends a process; unflushed writes might or might not reach the disk.
     mutating func crash(_ index: Int, _ end: End) {
         guard peers[index].isUp else { return }
         if peers[index].node.isLeader { statistics.noteVacancy(at: now) }
@@ -100,7 +101,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// The disk reports an error: the process says so, and ends as soon as its command has.
+    /// Simulates a disk error: the process reports it, and exits once its command has ended.
     mutating func failDisk(of index: Int) {
         trace.add(.diskFailed, by: index, at: now)
         leave(index)
@@ -110,12 +111,12 @@ extension SimulatedCluster {
         planRestart(of: index, after: chance.faults.longTailed(from: 2_000, doublings: 10))
     }
 
-    /// Plans that a process that is down starts again this many microseconds from now.
+    /// Schedules the restart of a dead process in this many microseconds.
     mutating func planRestart(of index: Int, after pause: Int64) {
         plan(inLifeOf: index, at: now + pause) { $0.start(index) }
     }
 
-    /// A host that lost its power shows another time than before: its clock begins anew.
+    /// Resets the clock of a host that lost power.
     private mutating func boot(_ index: Int) {
         guard settings.hasRoughEdges, peers[index].process == .down(isHostUp: false) else { return }
         peers[index].clock = SimulatedClock(
@@ -123,8 +124,10 @@ extension SimulatedCluster {
             partsPerMillion: randomDrift())
     }
 
-    /// What the clock shows: about what it showed at the last boot, as clocks do that count from
-    /// there, or a little less than just now, or anything.
+    /// Picks the clock reading after a boot.
+    ///
+    /// The reading is close to that of the last boot (as with an uptime clock), slightly before the
+    /// current reading, or arbitrary.
     private mutating func readingAtBoot(of clock: SimulatedClock) -> Int64 {
         let difference = chance.faults.longTailed(from: 1_000, doublings: 14)
         switch chance.faults.below(3) {
@@ -134,8 +137,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// Starts a process that was down, with what its disk has; not beside the guard of an earlier one,
-    /// which holds the disk's lock.
+    /// Restarts a process from its disk, once the previous guard has released the disk's lock.
     mutating func start(_ index: Int) {
         boot(index)
         let peer = peers[index]
@@ -163,17 +165,18 @@ extension SimulatedCluster {
         if peers[index].process == .running { lookAtClock(index) }
     }
 
-    /// What the command for changes of leader may take until all is told: one that runs, and two,
-    /// each of which may have to be killed.
+    /// The longest that hooks can take: one running and two pending, each until it is killed.
     static func hookTime(_ settings: Settings) -> Int64 {
         settings.mix[.hook] > 0 ? 33_000_000 : 0
     }
 
-    /// A transfer takes an election timeout at most; a guard that stands still is replaced half a
-    /// second after its time, which a clean-up is part of; and a command that nothing ends is waited
-    /// for a second longer than its grace.
+    /// Reports a violation if the peer does not exit in time.
     ///
-    /// A peer that is kept from it once more than so often is excused.
+    /// A transfer takes at most an election timeout. A stalled guard is replaced half a second
+    /// after its deadline, which includes the clean-up. An unkillable command gets its grace period
+    /// plus one second.
+    ///
+    /// The peer is excused if its count of hindrances has grown beyond `hindrances`.
     mutating func expectExit(of index: Int, after span: Int64, _ hindrances: Int) {
         let cleanup = guardPlan.hasCleanup ? GuardPlan.longestCleanup.microseconds : 0
         let patience =

@@ -1,9 +1,8 @@
 internal import RaftGuard
 
-// What the guard starts beside the command, and ends if it takes too long: the check of its health,
-// and the clean-up.
+// The health check and the clean-up, which the guard starts and kills if they take too long.
 extension SimulatedCluster {
-    /// What goes wrong with such a process.
+    /// A fault of a check or clean-up.
     private enum ShellFault: CaseIterable { case failure, hanging, slowness, noStart }
 
     mutating func startCheck(at index: Int) -> GuardInput {
@@ -52,7 +51,7 @@ extension SimulatedCluster {
         queue.plan({ $0.endShell(index, run) }, at: now + span)
     }
 
-    /// Kills such a process; one that waits for a disk is gone much later, however often it is killed.
+    /// Kills a check or clean-up; if blocked on a disk, it exits much later despite further kills.
     mutating func killShell(of index: Int) {
         guard let shell = peers[index].guardian?.shell, shell.end != .signal(9) else { return }
         peers[index].guardian?.shell?.end = .signal(9)
@@ -64,12 +63,12 @@ extension SimulatedCluster {
         planShellEnd(of: index, after: span)
     }
 
-    /// Lets such a process end now: one that hangs, too, or that was killed and waits for a disk.
+    /// Ends a check or clean-up now, even if it hangs or is blocked on a disk.
     mutating func releaseShell(of index: Int) {
         if let shell = peers[index].guardian?.shell { endShell(index, shell.run) }
     }
 
-    /// Such a process ends; with it the last descendant, if the command has ended before.
+    /// Ends a check or clean-up, which is the last descendant if the command has already ended.
     private mutating func endShell(_ index: Int, _ run: Int) {
         guard let shell = peers[index].guardian?.shell, shell.run == run else { return }
         peers[index].guardian?.shell = nil
@@ -77,12 +76,11 @@ extension SimulatedCluster {
         tellIfAllGone(index)
     }
 
-    /// Tells a guard that nothing is left of what it has started, if that is so.
+    /// Notifies a guard if it has no descendants left.
     mutating func tellIfAllGone(_ index: Int) {
         if !hasDescendants(index) { write(.descendantsGone, toGuardOf: index) }
     }
 
-    /// Whether something is left of what a guard has started.
     func hasDescendants(_ index: Int) -> Bool {
         peers[index].command != nil || peers[index].guardian?.shell != nil
     }

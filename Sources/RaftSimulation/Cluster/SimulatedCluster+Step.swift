@@ -6,10 +6,10 @@ extension SimulatedCluster {
     /// One step of a peer whose process runs.
     ///
     /// - Parameters:
-    ///   - input: What happens to it.
+    ///   - input: The input to handle.
     ///   - more: Further commands that arrive in the same turn of its event loop.
     ///   - index: The peer.
-    ///   - flight: The datagram that the input is, if it came over the network.
+    ///   - flight: The datagram that carried the input, if it came over the network.
     mutating func take(
         _ input: ServerInput, and more: [ServerInput] = [], at index: Int,
         from flight: Flight? = nil
@@ -23,7 +23,7 @@ extension SimulatedCluster {
         let old = peers[index].node
         var stepChance = chance.steps
         let output = peers[index].server.handle(inputs, at: instant, using: &stepChance)
-        // That the disk is done is no step of its own: nothing that it draws is used.
+        // A completed write does not count as a step: none of its random draws are used.
         if !input.isConfirmation {
             chance.steps = stepChance
             statistics[.steps] += 1
@@ -37,7 +37,7 @@ extension SimulatedCluster {
                 checker.priorities.noteDrained(!isWilling, index)
             }
         }
-        // A new leader's empty entry follows from what made it the leader.
+        // Attribute a new leader's empty entry to the event that made it leader.
         let events = output.steps.map(\.event)
         let cause = events.last { $0 != .proposed(command: [EntryKind.empty.rawValue]) }
         checker.noteStep(of: index, from: old, by: cause ?? events.last, peers, at: now)
@@ -58,7 +58,7 @@ extension SimulatedCluster {
         carryOut(output, at: index)
     }
 
-    /// Does what a step asks for, as far as the disk and the process live, in the daemon's order.
+    /// Executes a step's output in the daemon's order, until the disk or the process fails.
     private mutating func carryOut(_ output: ServerOutput, at index: Int) {
         guard sendAll(output.requests, from: index) else { return tearStep(of: index) }
         let life = peers[index].incarnation
@@ -68,7 +68,7 @@ extension SimulatedCluster {
         beginWrite(at: index)
     }
 
-    /// Writes what has gathered, if the disk is free.
+    /// Writes the pending changes if the disk is idle.
     private mutating func beginWrite(at index: Int) {
         let isRetrying = now >= peers[index].nextAttempt
         guard peers[index].process == .running,
@@ -95,9 +95,9 @@ extension SimulatedCluster {
         }
     }
 
-    /// The change is on the disk, and what has waited for it is done.
+    /// Completes a write, and executes the actions that waited for it.
     ///
-    /// A process that stands still learns it later.
+    /// A paused process notices the completion later.
     private mutating func endWrite(at index: Int) {
         if let change = peers[index].written {
             let isFull = isFaulty && now < peers[index].fullUntil
@@ -136,7 +136,7 @@ extension SimulatedCluster {
         planRestart(of: index)
     }
 
-    /// What becomes of a write: a slow disk takes its time, and a crash or a failure leaves a part.
+    /// Picks a write's outcome: a slow disk delays it, and a crash or failure can leave it partial.
     private mutating func fate(of change: DurableChange, at index: Int) -> WriteFate {
         if case .writing(let extent)? = peers[index].crashPoint { return .crashed(extent) }
         if let span = peers[index].nextFlush {
@@ -176,7 +176,7 @@ extension SimulatedCluster {
         peers[index].disk.write(change)
     }
 
-    /// Does what a step that is safely on the disk asks for; the process may die on the way.
+    /// Executes the actions of a persisted step; the process can die partway through.
     private mutating func perform(_ actions: ServerActions, at index: Int) {
         if let isDrained = actions.isDrained { peers[index].disk.isDrained = isDrained }
         if let memory = actions.memory { peers[index].disk.memory = memory }
@@ -196,7 +196,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// Sends one after the other.
+    /// Sends the datagrams in order.
     ///
     /// - Returns: whether the process lived to send them all.
     @discardableResult
@@ -220,7 +220,7 @@ extension SimulatedCluster {
         if let source = actions.snapshotSource { takeSnapshot(of: source, at: index) }
     }
 
-    /// A thread beside the loop writes the snapshot; a process that stands still gets it later.
+    /// Simulates the background thread that writes a snapshot; a paused process gets it later.
     private mutating func takeSnapshot(of source: Applier, at index: Int) {
         let time = now + chance.disks.longTailed(from: 10, doublings: 14)
         plan(inLifeOf: index, at: time) { cluster in
@@ -232,7 +232,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// The host goes with its disk.
+    /// Crashes the host and replaces its disk.
     private mutating func forgetVote(of index: Int) {
         statistics.faults[.forgottenVote] += 1
         crash(index, .host)
@@ -249,7 +249,7 @@ extension SimulatedCluster {
 }
 
 extension Envelope {
-    /// Whether it gives a vote away, and not only the promise of one.
+    /// Whether it grants a real vote, not a pre-vote.
     fileprivate var grantsVote: Bool {
         if case .requestVoteReply(let reply) = message {
             reply.isGranted && !reply.isPreVote
@@ -260,12 +260,12 @@ extension Envelope {
 }
 
 extension ServerInput {
-    /// Whether it says no more than that the disk is done.
+    /// Whether it only confirms a write.
     fileprivate var isConfirmation: Bool {
         if case .event(.persisted) = self { true } else { false }
     }
 
-    /// Whether it has to do with reading the configuration and the keys again.
+    /// Whether it is part of reloading the configuration and the keys.
     fileprivate var isAboutFiles: Bool {
         switch self {
         case .signal(.hangUp), .configurationRead, .configurationRefused, .keysRead, .keysRefused:

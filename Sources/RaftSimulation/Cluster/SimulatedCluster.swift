@@ -5,24 +5,20 @@ internal import RaftStore
 
 /// A cluster in one thread, under one seed, on simulated time.
 ///
-/// The peers are the servers that the daemon runs: bytes go in, and bytes come out. Everything else
-/// is made up: the network, the disks, the clocks and the processes. An ``Operator`` or a
-/// ``ScriptedCluster`` does something to it. After every step, the ``SimulationChecker`` holds the whole
-/// history against the promises.
+/// The peers are the servers that the daemon runs: bytes go in, and bytes come out. The network,
+/// disks, clocks and processes are simulated. An ``Operator`` or a ``ScriptedCluster`` drives the
+/// cluster. After every step, the ``SimulationChecker`` checks the whole history for violations.
 package struct SimulatedCluster: Sendable {
-    /// What the run is made from.
     package let settings: Settings
 
-    /// The true time.
     package internal(set) var now = TrueTime.zero
 
-    /// What happens next.
+    /// The scheduled actions.
     var queue = EventQueue<Action>()
 
     /// The machines, in the order of their peers' ids.
     package internal(set) var peers: [SimulatedPeer] = []
 
-    /// What is between them.
     var network: SimulatedNetwork
 
     /// The key files of all machines.
@@ -31,31 +27,29 @@ package struct SimulatedCluster: Sendable {
     /// The programs that use the store.
     var clients: [SimulatedClient] = []
 
-    /// What a client got last that does not use the store.
+    /// The last reply to a client other than a store client.
     var lastReply: [UInt8] = []
 
-    /// Where chance comes from, and how many there were of what has a number.
+    /// The random generators, and the counters for serial numbers.
     var chance: Chances, numbers = Numbers()
 
     /// Whether disks, processes and the network still fail by themselves.
     var isFaulty = true
 
-    /// What somebody has planned who drives the cluster, once its time has come.
+    /// The operator's scheduled task, once it is due.
     var errand: Errand?
 
-    /// What holds all that happens against what was promised.
     package internal(set) var checker: SimulationChecker
 
-    /// What happened so far, or the last part of it.
+    /// The events so far, or the most recent ones.
     package internal(set) var trace: Trace
 
-    /// What was counted so far.
     package internal(set) var statistics = RunStatistics()
 
-    /// What may be planned: something that the cluster does.
+    /// An action that can be scheduled.
     typealias Action = @Sendable (inout SimulatedCluster) -> Void
 
-    /// Sources of chance, one for each part of the world: what one part draws changes no other.
+    /// One random generator for each part of the world, so that the parts do not affect each other.
     struct Chances: Sendable {
         /// For servers when they start, and in each step.
         var starts, steps: SeededGenerator
@@ -63,12 +57,12 @@ package struct SimulatedCluster: Sendable {
         var faults, disks, processes, clients: SeededGenerator
     }
 
-    /// How many there were of each kind so far.
+    /// Counters for serial numbers.
     struct Numbers: Hashable {
         var guards = 0, commands = 0, connections = 0
         var datagrams: UInt64 = 0, proposals: UInt64 = 0
 
-        /// The last proposal's number, with which its command begins; the checker tells commands by it.
+        /// The last proposal's number, as the prefix by which the checker identifies its command.
         var proposalPrefix: [UInt8] {
             (0..<4).map { UInt8(truncatingIfNeeded: proposals >> ($0 * 8)) }
         }
@@ -110,7 +104,7 @@ package struct SimulatedCluster: Sendable {
         planRestart(of: index, after: chance.faults.longTailed(from: 1_000_000, doublings: 5))
     }
 
-    /// A server that begins, with what this disk has and, perhaps, a configuration of its own.
+    /// Creates a server from this disk, optionally with a stale configuration.
     mutating func newServer(
         at index: Int, _ clock: SimulatedClock, _ disk: SimulatedDisk, _ stale: StaleConfiguration?
     ) -> RaftServer {
@@ -138,33 +132,33 @@ package struct SimulatedCluster: Sendable {
         return SimulatedClock(reading: randomReading(), partsPerMillion: randomDrift())
     }
 
-    /// What a clock shows at a boot: anything.
+    /// An arbitrary clock reading for a boot.
     mutating func randomReading() -> Int64 { chance.faults.longTailed(from: 1_000, doublings: 40) }
 
-    /// The rate of a clock, half of the time as far from true time as it may be.
+    /// A random clock drift, which is at the permitted limit half of the time.
     mutating func randomDrift() -> Int64 {
         let drift = SimulatedClock.greatestDrift
         guard chance.faults.below(2) == 0 else { return chance.faults.number(in: -drift...drift) }
         return chance.faults.below(2) == 0 ? drift : -drift
     }
 
-    /// What a peer's own clock shows.
+    /// The reading of a peer's own clock.
     func clock(_ index: Int) -> Instant { peers[index].clock.instant(at: now) }
 
-    /// Looks at a peer in place: for a call of its server, the compiler would copy the whole peer.
+    /// Accesses a peer in place, because calling its server directly would copy the whole peer.
     mutating func look<Value>(at index: Int, _ body: (inout SimulatedPeer) -> Value) -> Value {
         body(&peers[index])
     }
 
-    /// Notes what is wrong with what a peer does, or with the whole cluster.
+    /// Records violations by a peer, or by the whole cluster.
     mutating func report(_ broken: [String], by peer: Int? = nil) {
         checker.report(broken, by: peer, at: now)
     }
 
-    /// The violations that were found; the run is over with the first.
+    /// The violations found; the first one ends the run.
     package var violations: [Violation] { checker.violations }
 
-    /// Lets so much true time pass, or less if a promise is broken.
+    /// Runs for this span of true time, or until a violation.
     package mutating func run(for span: Duration) { run(until: now + span.microseconds) }
 
     mutating func run(until end: TrueTime) {
@@ -180,13 +174,13 @@ package struct SimulatedCluster: Sendable {
         statistics[.applied] = checker.clients.appliedCommands
     }
 
-    /// Plans something that is void if the peer's process is another one by then.
+    /// Schedules an action that is dropped if the peer's process dies first.
     mutating func plan(inLifeOf index: Int, at time: TrueTime, _ action: @escaping Action) {
         let life = peers[index].incarnation
         queue.plan({ if $0.peers[index].incarnation == life { action(&$0) } }, at: time)
     }
 
-    /// Takes what comes next.
+    /// Runs the next scheduled action.
     mutating func advance() {
         guard let (time, action) = queue.next() else { return }
         now = max(now, time)
@@ -196,7 +190,6 @@ package struct SimulatedCluster: Sendable {
 
 /// The leader that peers agree on.
 package struct AgreedLeader: Hashable, Sendable {
-    /// Who leads.
     package let leader: NodeID
 
     package let term: Term
@@ -206,7 +199,7 @@ extension SimulatedCluster {
     /// The leader that all peers agree on, if they do.
     package var agreedLeader: AgreedLeader? { agreedLeader(among: Array(peers.indices)) }
 
-    /// The leader that these peers agree on, being one of them, if they do.
+    /// The leader that these peers agree on; `nil` if they disagree or it is not one of them.
     func agreedLeader(among indices: [Int]) -> AgreedLeader? {
         guard let first = indices.first, let leader = peers[first].node.leader,
             indices.contains(leader.index),

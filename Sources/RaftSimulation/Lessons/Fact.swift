@@ -1,11 +1,11 @@
 internal import Raft
 
-/// Something that must be so in a recording for a sentence to be true.
+/// A condition that must hold in a recording for a lesson's sentence to be true.
 struct Fact: Sendable {
-    /// The same in fixed words, which name every peer and every term.
+    /// The fact in a fixed wording that names every peer and term.
     let words: String
 
-    /// The moment at which it can be seen, this one or an earlier one; `nil` if it is not so.
+    /// Returns when the fact is visible, at or before the scene; `nil` if it does not hold.
     let check: @Sendable (Scene) -> TrueTime?
 
     /// A fact about the state of a peer.
@@ -55,7 +55,7 @@ struct Fact: Sendable {
         }
     }
 
-    // MARK: What was said and done before
+    // MARK: Earlier events
 
     /// A peer has reported this, in the words of its log.
     static func said(_ peer: Int, _ line: String) -> Fact {
@@ -116,7 +116,7 @@ struct Fact: Sendable {
         }
     }
 
-    /// A peer has asked another one so many times for a sign of life since it was answered last.
+    /// A peer has sent this many probes to another peer since the last one that was answered.
     static func unanswered(_ count: Int, from sender: Int, to receiver: Int) -> Fact {
         Fact("peer \(sender) asked peer \(receiver) \(count) times") { scene in
             let ids = scene.recording.peers.map { Int($0.number) }
@@ -179,7 +179,7 @@ struct Fact: Sendable {
 
     // MARK: The log
 
-    /// A peer's log has entries of these terms, of which so many are committed.
+    /// A peer's log has entries of these terms, and this many are committed.
     static func log(of peer: Int, _ terms: [UInt64], committed: UInt64) -> Fact {
         let entries = terms.map { "term \($0)" }.joined(separator: ", ")
         return Fact(peer, "has entries of \(entries), and \(committed) are committed") {
@@ -190,7 +190,6 @@ struct Fact: Sendable {
 }
 
 extension Scene {
-    /// Whether a machine stands still.
     fileprivate func isFrozen(_ peer: Int) -> Bool {
         let kinds: [Recording.Cause.Kind] = [.paused, .resumed]
         let last = history.first { $0.peer == peer && kinds.contains($0.event.cause.kind) }

@@ -63,7 +63,7 @@ extension Lesson {
         return lesson
     }
 
-    /// A follower that is cut off, and climbs from term to term.
+    /// A run in which an isolated follower keeps raising its term.
     private static func withoutPreVote() -> ScriptedCluster {
         var cluster = ScriptedCluster(lessonOf: 3)
         cluster.run(for: .milliseconds(136))

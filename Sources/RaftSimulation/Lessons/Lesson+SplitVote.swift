@@ -80,10 +80,10 @@ extension Lesson {
 private struct Race {
     private let cluster: ScriptedCluster
 
-    /// The first number for which chance wants it so.
+    /// The first seed that produces the race.
     let seed: UInt64
 
-    /// The two whose timers run out first, in this order, and the others.
+    /// The two peers whose timers expire first, in order; `voters` are the other followers.
     let first, second: Int
     let voters: [Int]
 
@@ -104,7 +104,7 @@ private struct Race {
         }
     }
 
-    /// The run with two accidents: a question is lost, and a request for a vote is late.
+    /// The run with two faults: a pre-vote request is lost, and vote requests are late.
     func split() -> ScriptedCluster {
         var cluster = cluster
         cluster.powerOff(1)

@@ -1,21 +1,21 @@
 internal import Raft
 internal import RaftServer
 
-/// A recorded run, or a few, with the words that teach something by it.
+/// One or more recorded runs, with a narration that explains them.
 ///
-/// Each is run anew whenever it is wanted, so that it shows what the algorithm does today. Every step
-/// says what must be so in the recording at its moment, or else the lesson has a gap.
+/// Lessons are run on demand, so they show the current algorithm. Every step states facts that must
+/// hold in the recording at its moment; otherwise the lesson has a gap.
 package struct Lesson: Sendable {
     /// The name of its file.
     package let name: String
 
-    /// What is played, and what is told about it.
+    /// The recordings and their narration.
     package private(set) var runs = RecordedRuns(of: [])
 
-    /// What is told and does not happen, or is not so.
+    /// The statements that the recordings do not support.
     package private(set) var gaps: [String] = []
 
-    /// The event of the run after which the next step is looked for.
+    /// The index of the event at which the search for the next step starts.
     private var place = 0
 
     /// All lessons, in the order in which they are best read.
@@ -36,7 +36,7 @@ package struct Lesson: Sendable {
         runs.introduction = introduction
     }
 
-    /// The run that is told from here on.
+    /// Adds the run that the following steps narrate.
     mutating func play(_ scenario: ScriptedCluster, as title: String) {
         guard var recording = scenario.cluster.recording else { return }
         recording.title = title
@@ -51,8 +51,8 @@ package struct Lesson: Sendable {
     /// - Parameters:
     ///   - moment: When it is said.
     ///   - text: The sentence.
-    ///   - facts: What must be so for the sentence to be true.
-    ///   - details: More, for those who ask.
+    ///   - facts: The facts that must hold for the sentence to be true.
+    ///   - details: Further explanation, shown on request.
     ///   - showsRest: Whether the time since the last step is shown in full, though nothing happens.
     mutating func say(
         _ moment: Moment, _ text: String, _ facts: [Fact], _ details: String? = nil,
@@ -92,13 +92,13 @@ extension Lesson: CustomStringConvertible {
 }
 
 extension ScriptedCluster {
-    /// New peers for a lesson: as `raftd` runs them if nothing else is configured, with a service.
+    /// A new cluster for a lesson, with the defaults of `raftd` and a service.
     ///
     /// - Parameters:
     ///   - peers: How many there are.
     ///   - hasService: Whether the leader runs a service.
     ///   - isProbing: Whether followers ask a silent leader, or only wait for their election timers.
-    ///   - seed: Where the nodes' spans are drawn from. Without a seed, all are as short as they may be.
+    ///   - seed: The seed for the nodes' timeouts; `nil` makes them as short as possible.
     init(
         lessonOf peers: Int, hasService: Bool = true, isProbing: Bool = true, seed: UInt64? = nil
     ) {

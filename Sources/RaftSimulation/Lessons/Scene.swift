@@ -17,7 +17,7 @@ struct Scene {
         (0...place).reversed().lazy.map { Scene(recording: recording, place: $0) }
     }
 
-    /// What a peer is; `nil` before its first event.
+    /// A peer's state; `nil` before its first event.
     func state(of peer: Int) -> Recording.State? {
         history.first { $0.peer == peer && $0.event.state != nil }?.event.state
     }
@@ -27,7 +27,7 @@ struct Scene {
 struct Moment: Sendable {
     let matches: @Sendable (Scene) -> Bool
 
-    /// The first thing that happens to anybody.
+    /// The first event.
     static let beginning = Moment { _ in true }
 
     /// A peer reports something of this kind.
@@ -47,6 +47,6 @@ struct Moment: Sendable {
         Moment { $0.peer == peer && $0.event.cause.kind == kind }
     }
 
-    /// This is the case for the first time since the last step.
+    /// The fact holds for the first time since the last step.
     static func once(_ fact: Fact) -> Moment { Moment { fact.check($0) != nil } }
 }

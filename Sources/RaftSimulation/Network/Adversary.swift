@@ -2,23 +2,23 @@ internal import Authentication
 internal import Raft
 internal import RaftServer
 
-/// Somebody on the wire who hears everything and has no key: he sends again what he heard, at any
-/// later time, to anybody, in anybody's name, whole or changed.
+/// An attacker on the network who sees every datagram but has no key.
+///
+/// It replays datagrams, intact or altered, at any later time, to any peer and as any sender.
 struct Adversary: Sendable {
-    /// So many of the first datagrams are kept for good, and so many of the latest for a while.
+    /// How many of the first datagrams, and how many of the latest, are kept.
     private static let capacity = 48
 
     private var first: [Flight] = []
     private var latest: [Flight] = []
     private var next = 0
 
-    /// What he does with a datagram.
     private enum Attack: CaseIterable {
         case replay, redirection, reflection, impersonation
         case bitFlip, recombination, truncation, removalOfSignature, composition
     }
 
-    /// Hears a datagram.
+    /// Captures a datagram.
     mutating func hear(_ flight: Flight) {
         guard first.count >= Self.capacity else { return first.append(flight) }
         if latest.count < Self.capacity {
@@ -29,8 +29,8 @@ struct Adversary: Sendable {
         }
     }
 
-    /// A datagram of his; what is not word for word what a peer sent to this receiver has nobody to
-    /// vouch for it.
+    /// Builds an attack datagram, which counts as genuine only if a peer sent those exact bytes to
+    /// this receiver.
     func attack(
         _ addresses: SimulatedAddresses, using chance: inout SeededGenerator
     ) -> Flight? {
@@ -65,8 +65,8 @@ struct Adversary: Sendable {
         }
     }
 
-    /// What the sender of a datagram never said: it leads, stands, votes or hands over, in the last
-    /// term that there is or in the one that was heard.
+    /// Invents a message from a datagram's sender, in the highest possible term or the captured
+    /// one.
     private func composed(_ flight: Flight, _ chance: inout SeededGenerator) -> [UInt8] {
         let sender = NodeID(at: flight.sender)
         let term = chance.below(2) == 0 ? Term.last : flight.envelope?.message.term ?? .zero
@@ -90,10 +90,10 @@ struct Adversary: Sendable {
         return heard.isEmpty ? nil : heard[chance.below(heard.count)]
     }
 
-    /// A datagram that nobody sent like that, unless it says the very same.
+    /// Returns a forged datagram, or the original if the same bytes were really sent.
     ///
-    /// It may come from where its sender has moved to; and what was said twice and recombined, is
-    /// what was said.
+    /// The original can come from its sender's new address. Recombining two copies of one message
+    /// also yields an original.
     private func forged(
         _ flight: Flight, _ bytes: [UInt8], from sender: Int? = nil, to receiver: Int? = nil,
         _ addresses: SimulatedAddresses
@@ -111,8 +111,7 @@ struct Adversary: Sendable {
     }
 }
 
-/// Answers about votes that the network has kept, to deliver them again in a later life of the
-/// peer that they were for: the first that it got, and the latest.
+/// The first and the latest replies about votes, kept for redelivery after their receiver restarts.
 struct ReplyArchive: Sendable {
     private static let capacity = 8
 

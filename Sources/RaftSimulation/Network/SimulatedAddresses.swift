@@ -1,7 +1,7 @@
 internal import Raft
 internal import RaftServer
 
-/// Where the peers and their clients are.
+/// The addresses of the peers and their clients.
 struct SimulatedAddresses: Sendable {
     private static let network: UInt32 = 0x0A00_0000
     private static let port: UInt16 = 7_001
@@ -14,7 +14,7 @@ struct SimulatedAddresses: Sendable {
 
     private var moves: UInt32 = 0
 
-    /// A process on the peer's own machine that is no peer.
+    /// A client on the peer's own machine.
     static let local = SocketAddress(.ipv4(0x7F00_0001), port: 40_000)
 
     init(peers: Int, areNames: Bool) {
@@ -28,15 +28,15 @@ struct SimulatedAddresses: Sendable {
 
     subscript(index: Int) -> SocketAddress { endpoints[index] }
 
-    /// The peer that is there now, if one is.
+    /// The peer that currently has this address, if any.
     func peer(at endpoint: SocketAddress) -> Int? { endpoints.firstIndex(of: endpoint) }
 
-    /// The peer whose address is written like that, if one is.
+    /// The peer whose address has this text form, if any.
     func peer(at text: [UInt8]) -> Int? {
         endpoints.firstIndex { Array("\($0)".utf8) == text }
     }
 
-    /// What every peer is told of the peers.
+    /// The peer list in every peer's configuration.
     func configured(_ settings: Settings) -> [ServerSettings.Peer] {
         endpoints.indices.map { index in
             ServerSettings.Peer(
@@ -46,8 +46,8 @@ struct SimulatedAddresses: Sendable {
         }
     }
 
-    /// Gives a peer an address that nobody had before, or that of one whose host is gone, which has
-    /// another one when it comes back.
+    /// Gives a peer an unused address, or the address of a dead host, which then gets the unused
+    /// one.
     mutating func move(_ index: Int, inPlaceOf gone: Int?) {
         moves += 1
         let fresh = Self.endpoint(moves << 8 | UInt32(index + 1))

@@ -14,22 +14,20 @@ struct SimulatedNetwork: Sendable {
     /// Whether the faults of the mix still happen.
     var isFaulty = true
 
-    /// Where everybody is.
     var addresses: SimulatedAddresses
 
-    /// Replies that arrive again, and somebody who hears everything.
+    /// The sources of replayed datagrams.
     var archive: ReplyArchive, adversary = Adversary()
 
-    /// What a story wants to become of single datagrams.
+    /// A script's rules for individual datagrams.
     var rules: [PacketRule] = []
 
-    /// What becomes of a datagram.
     enum Fate: Hashable {
         case lost
         case arrives(TrueTime)
         case arrivesTwice(TrueTime, TrueTime)
 
-        /// When it arrives, each time.
+        /// The arrival time of each copy.
         var arrivals: [TrueTime] {
             switch self {
             case .lost: []
@@ -43,7 +41,7 @@ struct SimulatedNetwork: Sendable {
     ///
     /// - Parameters:
     ///   - settings: How many peers there are, how far apart, and what goes wrong.
-    ///   - chance: Where the network's chance comes from.
+    ///   - chance: The network's random generator.
     init(_ settings: Settings, chance: SeededGenerator) {
         size = settings.peers
         mix = settings.mix
@@ -95,14 +93,14 @@ struct SimulatedNetwork: Sendable {
         for link in links.indices { links[link].heal() }
     }
 
-    /// Decides on a datagram that is sent now, and counts what goes wrong.
+    /// Decides the fate of a datagram sent now, and counts the faults.
     ///
     /// - Parameters:
-    ///   - sender: Who sends it.
-    ///   - receiver: Who is to get it.
-    ///   - isReply: Whether it may stay around: the reply to a request about a vote.
+    ///   - sender: The sender's index.
+    ///   - receiver: The receiver's index.
+    ///   - isReply: Whether it is a reply about a vote, which can be redelivered much later.
     ///   - now: When it is sent.
-    ///   - counts: What has gone wrong so far.
+    ///   - counts: The fault counters to update.
     /// - Returns: When it arrives, if it does.
     mutating func fate(
         from sender: Int, to receiver: Int, isReply: Bool, at now: TrueTime,
@@ -127,7 +125,7 @@ struct SimulatedNetwork: Sendable {
         return .arrivesTwice(arrival, arrival + chance.longTailed(from: 10, doublings: 17))
     }
 
-    /// At the greatest strength a third of all datagrams.
+    /// Decides whether a fault hits a datagram: one in three at the greatest strength.
     private mutating func happens(_ kind: FaultKind, _ counts: inout Counts<FaultKind>) -> Bool {
         let strength = mix[kind]
         guard strength > 0, chance.happens(inTenThousand: strength * 52) else { return false }
@@ -136,9 +134,9 @@ struct SimulatedNetwork: Sendable {
     }
 }
 
-/// The way from one peer to another; the way back is another link.
+/// A one-way link between two peers.
 struct Link: Hashable, Sendable {
-    /// What a datagram takes when nothing is wrong, in microseconds.
+    /// The latency without faults, in microseconds.
     let latency: ClosedRange<Int64>
 
     /// Whether nothing gets through in the whole run.
@@ -156,50 +154,50 @@ struct Link: Hashable, Sendable {
     /// For how long it stays up, and then down, while it flaps, in microseconds.
     var flapSpan: Int64 = 1
 
-    /// When the last datagram arrives that was sent since the link was healed.
+    /// The arrival time of the last datagram sent since the link was healed.
     private var lastArrival = TrueTime.zero
 
     /// A link on which nothing is wrong.
     init(latency: ClosedRange<Int64>) { self.latency = latency }
 
-    /// Ends everything that has an end.
+    /// Clears all temporary faults.
     mutating func heal() {
         let isSevered = isSevered
         self = Link(latency: latency)
         self.isSevered = isSevered
     }
 
-    /// When a datagram arrives that would arrive then if it could overtake others.
+    /// Delays an arrival so that the datagram does not overtake earlier ones.
     mutating func arrivalInOrder(_ arrival: TrueTime) -> TrueTime {
         lastArrival = max(lastArrival, arrival)
         return lastArrival
     }
 
-    /// Whether a datagram gets through that is sent now.
+    /// Whether a datagram sent now gets through.
     func isOpen(at now: TrueTime) -> Bool {
         guard !isSevered, now >= cutUntil else { return false }
         return now >= flapsUntil || (now.microseconds / flapSpan).isMultiple(of: 2)
     }
 }
 
-/// One datagram on its way, or the news that one was refused.
+/// A datagram or a refusal in transit.
 struct Flight: Sendable {
-    /// Who sent it, by its index; nobody of the cluster, if it is negative.
+    /// The sender's index; negative if the sender is not in the cluster.
     let sender: Int
 
-    /// Who is to get it, by its index.
+    /// The receiver's index.
     let receiver: Int
 
-    /// What arrives there.
+    /// The input that the receiver gets.
     var input: ServerInput
 
     /// The message that its sender put into it, if that is a peer.
     var envelope: Envelope?
 
-    /// Which of all datagrams it is: the same for each copy.
+    /// The datagram's serial number, shared by all its copies.
     var serial: UInt64 = 0
 
-    /// In which lives of the two peers it was sent.
+    /// The lives of the two peers when it was sent.
     var senderLife = 0, receiverLife = 0
 
     /// Its number in the recording, if there is one.

@@ -2,14 +2,14 @@ internal import Raft
 internal import RaftClient
 internal import RaftWire
 
-/// What somebody writes and reads who is no peer: the world around the cluster.
+/// Encodes and decodes datagrams for everything in the simulation except the peers.
 struct Wire: Sendable {
     /// The name of every simulated cluster.
     static let cluster = "simulation"
 
     private static let codec = DatagramCodec(cluster: cluster)
 
-    /// The message of one peer to another that these bytes carry, if they carry one.
+    /// The peer message in these bytes, if any.
     static func envelope(in bytes: [UInt8]) -> Envelope? {
         guard case .peer(_, let to, let sequence, let message, _)? = try? codec.decode(bytes) else {
             return nil
@@ -17,14 +17,13 @@ struct Wire: Sendable {
         return Envelope(to: to, sequence: sequence, message: message)
     }
 
-    /// The lease that these bytes tell a client of, if they do.
+    /// The lease that these bytes report to a client, if any.
     static func lease(in bytes: [UInt8]) -> Duration? {
         guard case .reply(.state(let report), _, _)? = try? codec.decode(bytes) else { return nil }
         return report.lease
     }
 
-    /// The bytes of a message as a peer of an earlier version sends it; the first one does not say what its
-    /// configuration is.
+    /// Encodes a message as an older peer does; the oldest version sends no configuration digest.
     static func bytes(
         of envelope: Envelope, from sender: NodeID, configuration: ConfigurationDigest? = nil
     ) -> [UInt8] {
@@ -34,7 +33,7 @@ struct Wire: Sendable {
                 configuration: configuration))
     }
 
-    /// The bytes of a message of a peer of another cluster, whose name begins with that of this one.
+    /// Encodes a message from another cluster whose name has this cluster's name as a prefix.
     static func foreignBytes(of envelope: Envelope, from sender: NodeID) -> [UInt8] {
         bytes(
             of: .peer(
@@ -53,7 +52,7 @@ struct Wire: Sendable {
             of: .query(request.query, sequence: request.sequence), maximumBytes: request.bytes)
     }
 
-    /// What a peer replies to a client, and to which of its requests.
+    /// Decodes a reply to a client, with the sequence number of its request.
     static func reply(in bytes: [UInt8]) -> (Reply, sequence: UInt64)? {
         guard case .reply(let reply, _, let sequence)? = try? codec.decode(bytes) else {
             return nil

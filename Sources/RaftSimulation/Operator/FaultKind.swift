@@ -4,7 +4,7 @@
 package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringConvertible {
     /// A datagram disappears.
     case loss
-    /// A datagram takes up to seconds.
+    /// A datagram is delayed, at worst by seconds.
     case delay
     /// A datagram arrives twice.
     case duplication
@@ -14,9 +14,9 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
     case staleReply = "stale-reply"
     /// Two peers do not hear each other.
     case cut
-    /// A peer does not hear another, which hears it.
+    /// A link is cut in one direction only.
     case oneWayCut = "one-way-cut"
-    /// The peers fall into groups, or hang together only in a chain or over one bridge.
+    /// The peers split into groups, or are connected only in a chain or over one bridge.
     case partition
     /// A link holds back everything for a while and then delivers it at once.
     case clog
@@ -38,7 +38,7 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
     case wipe
     /// A peer's disk is replaced just after it has granted a vote.
     case forgottenVote = "forgotten-vote"
-    /// A peer is told falsely that another one's process is gone, or all are at once.
+    /// One peer, or every peer at once, gets a false report that another peer's process is gone.
     case forgedRefusal = "forged-refusal"
     /// Somebody asks a leader to hand over.
     case transfer
@@ -46,43 +46,41 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
     case cooldown
     /// A guard's process is killed, with its peer or alone.
     case guardCrash = "guard-crash"
-    /// A guard stands still for a while.
+    /// A guard is paused for a while.
     case guardPause = "guard-pause"
-    /// A command ends by itself, does not obey, or cannot be killed for a while.
+    /// A command exits by itself, ignores the stop signal, or cannot be killed for a while.
     case commandEnd = "command-end"
     /// A peer is asked to stop, perhaps twice.
     case signal
     /// A host gets another address; its peers look its name up.
     case move
-    /// Somebody asks a peer how it is, from another machine or with nonsense.
+    /// A peer gets a status query from another machine, or a malformed one.
     case query
-    /// Somebody who is no peer sends what peers send.
+    /// A host outside the cluster sends peer messages.
     case stranger
-    /// Somebody without the key who has heard everything sends it again, whole or changed.
+    /// An eavesdropper without the key replays datagrams, intact or altered.
     case adversary
     /// A check of the command's health fails, takes long, never ends, or cannot be started.
     case check
-    /// Some peers are wanted more as leaders than others; counted is a leader that gives way.
+    /// The peers have different priorities; counted each time a leader yields.
     case priority
-    /// A peer is told to read its files again, in which something may have changed.
+    /// A peer is asked to reload its files, which might have changed.
     case reload
-    /// The command for changes of leader takes long, hangs, or cannot be started; without this kind
-    /// there is none.
+    /// The leader-change hook is slow, hangs, or fails to start; only runs with this kind have a
+    /// hook.
     case hook
-    /// A peer is drained, or may lead again.
+    /// A peer is drained or undrained.
     case drain
-    /// A machine comes back with a `cluster.json` of before: with fewer peers, or another timing.
+    /// A machine restarts with an old `cluster.json` that has fewer peers or a different timing.
     case staleConfiguration = "stale-configuration"
     /// An operator vouches for a peer that starts for the first time, later than others.
     case vouch
     /// A disk has no room for the log for a while.
     case fullDisk = "full-disk"
 
-    /// Its name.
     package var description: String { rawValue }
 
-    /// Whether it strikes at moments of its own, rather than when a datagram or a flush is under
-    /// way.
+    /// Whether it is scheduled independently, rather than triggered by a datagram or a flush.
     var strikes: Bool {
         switch self {
         case .cut, .oneWayCut, .partition, .clog, .flapping, .drift, .pause, .crash, .tornStep,
@@ -121,7 +119,7 @@ package struct FaultMix: Hashable, Sendable {
         }
     }
 
-    /// How much there is of a kind.
+    /// The strength of a kind of fault.
     package subscript(kind: FaultKind) -> Int {
         get { strengths[kind] }
         set {
@@ -130,7 +128,7 @@ package struct FaultMix: Hashable, Sendable {
         }
     }
 
-    /// The kinds that there are.
+    /// The enabled kinds.
     package var kinds: [FaultKind] { FaultKind.allCases.filter { self[$0] > 0 } }
 }
 

@@ -12,7 +12,7 @@ extension Operator {
         }
     }
 
-    /// At the greatest strength one a second, on average, and more at a greater pace.
+    /// Schedules the next fault: on average `pace` per second at the greatest strength.
     private mutating func planNext(_ kind: FaultKind) {
         let mean =
             1_000_000 * FaultMix.greatestStrength / cluster.settings.mix[kind]
@@ -27,7 +27,7 @@ extension Operator {
         planNext(kind)
     }
 
-    /// Whether there was anything for the fault to strike.
+    /// Injects a fault, and returns whether it hit anything.
     private mutating func cause(_ kind: FaultKind) -> Bool {
         let victim = randomVictim()
         switch kind {
@@ -59,7 +59,7 @@ extension Operator {
         }
     }
 
-    /// Whom a fault strikes: anybody, and in one case of three the leader.
+    /// Picks the leader one time in three, and otherwise any peer.
     mutating func randomVictim() -> Int {
         let victim = cluster.chance.faults.below(cluster.peers.count)
         guard cluster.chance.faults.below(3) == 0 else { return victim }
@@ -91,7 +91,7 @@ extension Operator {
         return true
     }
 
-    /// The process will die within its next step; that is counted when it happens.
+    /// Makes the process die in its next step; the fault is counted then.
     private mutating func armCrash(_ victim: Int) -> Bool {
         guard cluster.peers[victim].isUp else { return false }
         cluster.peers[victim].crashPoint =
@@ -109,7 +109,7 @@ extension Operator {
         return true
     }
 
-    /// The disk will be replaced when the peer has next granted a vote; that is counted then.
+    /// Arranges to replace the disk after the peer next grants a vote; the fault is counted then.
     private mutating func armWipe(_ victim: Int) -> Bool {
         guard cluster.peers[victim].isUp else { return false }
         cluster.peers[victim].crashPoint = .forgettingVote

@@ -2,22 +2,20 @@ internal import Raft
 internal import RaftServer
 
 extension Operator {
-    /// What becomes of the peers that are not healed.
+    /// The fate of the peers that are not healed.
     fileprivate enum Outside {
-        /// They are dead.
         case dead
-        /// They hear nobody, but are heard: what they say must disturb nobody.
+        /// They can send but not receive; their messages must not disrupt the others.
         case deaf
-        /// They are heard by nobody.
+        /// They can receive but not send.
         case mute
         /// They run, behind links that stay severed.
         case severed
     }
 
-    /// Heals a majority, and holds it against what it must do then: agree on a leader within a
-    /// bound, see its lease begin, and keep both.
+    /// Heals a majority, and checks that it gets a leader with a lease in time and keeps both.
     ///
-    /// Where the timing does not fit the distance nobody promises a leader.
+    /// No leader is guaranteed if the timing does not fit the distance.
     mutating func proveLiveness() {
         guard violations.isEmpty else { return }
         cluster.isFaulty = false
@@ -51,7 +49,7 @@ extension Operator {
         if since == nil { noteNoLeader(Array(cluster.peers.indices), bound) }
     }
 
-    /// Since when there is a leader with a lease that lasted: none if there was none soon enough.
+    /// Waits for a stable leader with a lease, and returns when that began; `nil` on timeout.
     private mutating func awaitLeader(
         within bound: Int64, _ leader: (SimulatedCluster) -> AgreedLeader?
     ) -> TrueTime? {
@@ -68,7 +66,7 @@ extension Operator {
         return since
     }
 
-    /// Whether a leader has a lease; nobody asks where peers wait for different times.
+    /// Whether a leader has a lease; always `true` if the peers have different timings.
     private func hasLease(_ agreement: AgreedLeader) -> Bool {
         guard cluster.settings.timings.isEmpty else { return true }
         let leader = cluster.peers[agreement.leader.index]
@@ -88,8 +86,10 @@ extension Operator {
         "peers " + indices.map { "\(NodeID(at: $0))" }.joined(separator: ", ")
     }
 
-    /// A majority of peers that know what they may vote for and have what they need for it, or any of a
-    /// new cluster; all, if there is none: a peer that forgot its promises must hear all others.
+    /// Chooses a majority of peers that are able to vote, or any majority of a new cluster.
+    ///
+    /// If there is no such majority, chooses all peers, because a peer that forgot its promises
+    /// must hear from all others.
     private mutating func chooseHealed() -> ([Int], Outside) {
         let isNew = cluster.statistics[.elections] == 0
         let able = cluster.peers.indices.filter { isNew || cluster.peers[$0].disk.canElect }
@@ -122,8 +122,7 @@ extension Operator {
         return able.shuffled(using: &cluster.chance.faults).prefix(count).sorted()
     }
 
-    /// Nobody leaves any more, or is drained, or has a file of its own: one that is to stop, and still
-    /// waits for something, is killed.
+    /// Returns a peer to normal, restarting it if it is stopping, drained or misconfigured.
     private mutating func heal(_ index: Int) {
         cluster.peers[index].crashPoint = nil
         let hasOwnFile = cluster.peers[index].staleConfiguration != nil
@@ -150,7 +149,7 @@ extension Operator {
         }
     }
 
-    /// A command obeys from now on, and dies when it is killed.
+    /// Makes a command respond to signals from now on.
     private mutating func calmCommand(of index: Int) {
         cluster.releaseShell(of: index)
         guard let command = cluster.peers[index].command else { return }
@@ -177,19 +176,19 @@ extension Operator {
     }
 }
 
-/// What a cluster that is healed must do.
+/// The liveness requirements for a healed cluster.
 private enum Liveness {
-    /// For this many microseconds a leader then keeps its lease.
+    /// How long a leader must keep its lease, in microseconds.
     ///
-    /// What was on its way when the majority was healed may still unseat one, within the bound.
+    /// Within the bound, datagrams sent before the healing may still depose a leader.
     static let tenure: Int64 = 3_000_000
 
     /// Within this many microseconds there is a leader: ten times the longest election timeout, or
     /// 5 s, whichever is longer.
     ///
-    /// Where peers have names, one that moved is found when its name is looked up again. Where the
-    /// command resigns, everybody may just have resigned; and where its end is the end of its peer, the
-    /// one that is needed may be on its way out, and wait for a hook that hangs.
+    /// Some settings add time. With host names, a peer that moved is found only by the next lookup.
+    /// With the `resign` policy, every peer might have just resigned. With the `exit` policy, a
+    /// peer that is needed might be exiting and waiting for a hook that hangs.
     static func bound(_ settings: Settings) -> Int64 {
         let elections = max(
             5_000_000, settings.timing.electionTimeout.upperBound.microseconds * 10)
@@ -212,7 +211,7 @@ extension Operator.Outside {
 }
 
 extension SimulatedCluster {
-    /// A peer that leads, as it believes itself.
+    /// The peer with the highest term among those that believe they lead.
     fileprivate var anyLeader: AgreedLeader? {
         peers.indices.filter { peers[$0].isLeading }
             .map { AgreedLeader(leader: NodeID(at: $0), term: peers[$0].node.durable.term) }

@@ -2,14 +2,14 @@ internal import Raft
 internal import RaftServer
 internal import RaftStore
 
-// What a cluster in which all is well does with its entries.
+// Checks of log replication in a healthy cluster.
 extension Operator {
-    /// For this many microseconds it is waited until all logs are alike.
+    /// How long to wait for the logs to converge, in microseconds.
     private static let leveling: Int64 = 30_000_000
 
-    /// Whether every peer gets everything that the leader has, in good time if its datagrams arrive.
+    /// Waits for every peer to catch up with the leader, and returns whether all did in time.
     ///
-    /// A follower keeps entries beyond the leader's last until there is one that contradicts them.
+    /// A follower keeps entries beyond the leader's last until a new entry conflicts with them.
     mutating func levelLogs() -> Bool {
         if let leader = cluster.peers.firstIndex(where: \.isLeading) { cluster.propose(at: leader) }
         let end = cluster.now + Self.leveling
@@ -28,7 +28,7 @@ extension Operator {
         return false
     }
 
-    /// What a leader takes it commits, at once.
+    /// Checks that a leader promptly commits a command that it accepts.
     mutating func proveCommit() {
         guard violations.isEmpty, let leader = cluster.peers.firstIndex(where: \.isLeading) else {
             return
@@ -41,8 +41,8 @@ extension Operator {
         let life = cluster.peers[leader].incarnation
         cluster.take(.command(command, ticket: cluster.ticket), at: leader)
         run(for: cluster.settings.timing.electionTimeout.upperBound * 2)
-        // A process that was started anew does not know yet what is committed, and one that hands
-        // over takes no command.
+        // A restarted process does not know the commit index yet, and a leader that is handing off
+        // accepts no commands.
         guard violations.isEmpty, cluster.peers[leader].incarnation == life,
             cluster.peers[leader].node.log.last.index > before,
             cluster.peers[leader].node.commitIndex <= before
@@ -51,7 +51,7 @@ extension Operator {
             ["it leads, took a command of \(length) bytes and does not commit it"], by: leader)
     }
 
-    /// Everything is well by now: each key is read once more, and the history of all operations is judged.
+    /// Reads each key once more in the healed cluster, then checks the history of all operations.
     mutating func proveStore() {
         guard violations.isEmpty, !cluster.clients.isEmpty else { return }
         if cluster.settings.isTimingFit, cluster.agreedLeader != nil {

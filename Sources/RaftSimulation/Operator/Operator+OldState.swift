@@ -2,13 +2,13 @@ internal import Raft
 internal import RaftServer
 internal import RaftWire
 
-// What must come of old files and old disks in a cluster in which all is well: few runs have the time
-// for it, each for one of the two.
+// Checks of old files and old disks in a healthy cluster. They are slow, so only a few runs include
+// one, and no run includes both.
 extension Operator {
-    /// How long nothing may go wrong, in microseconds: several elections.
+    /// How long the cluster is observed, in microseconds: enough for several elections.
     private static let patience: Int64 = 10_000_000
 
-    /// Goes through one of the two, if the seed draws one.
+    /// Runs one of the two checks, if the seed selects one.
     mutating func proveMemory() {
         var chance = SeededGenerator(seed: cluster.settings.seed ^ 0x4D45_4D4F_0000_0000)
         switch chance.below(8) {
@@ -18,8 +18,8 @@ extension Operator {
         }
     }
 
-    /// Machines come back with the file of before the cluster grew, as many as are a majority of that
-    /// file: nobody leads under it.
+    /// Checks that no peer leads under the file from before the cluster grew, even if a majority of
+    /// that file's peers restart with it.
     mutating func proveOldFiles(_ chance: inout SeededGenerator) {
         healEverybody()
         guard violations.isEmpty, cluster.settings.isTimingFit, cluster.peers.count > 4 else {
@@ -44,8 +44,9 @@ extension Operator {
         healEverybody()
     }
 
-    /// A follower's machine goes back to a snapshot from before the last election: it notices, and
-    /// votes again when all others have answered.
+    /// Rolls a follower's disk back to before the last election.
+    ///
+    /// The follower must notice, and votes again once all other peers have answered.
     mutating func proveRollback(_ chance: inout SeededGenerator) {
         healEverybody()
         guard violations.isEmpty, cluster.settings.isTimingFit, let before = cluster.agreedLeader

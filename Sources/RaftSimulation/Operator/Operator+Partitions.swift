@@ -1,7 +1,7 @@
 internal import Raft
 
 extension Operator {
-    /// Does something to one link, or to both directions between two peers.
+    /// Injects a fault into one link, or into both directions between two peers.
     mutating func strikeLink(_ kind: FaultKind, _ victim: Int) -> Bool {
         let other = cluster.chance.faults.below(cluster.peers.count)
         guard other != victim else { return false }
@@ -55,7 +55,7 @@ extension Operator {
         return true
     }
 
-    /// Whether peers at these positions of a row still hear each other, the second the first.
+    /// Whether the link between the peers at these positions stays open in this shape.
     private func isOpen(_ shape: Shape, _ sender: Int, _ receiver: Int) -> Bool {
         let middle = cluster.peers.count / 2
         return switch shape {

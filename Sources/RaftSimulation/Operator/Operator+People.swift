@@ -4,9 +4,9 @@ internal import RaftGuard
 internal import RaftServer
 internal import RaftWire
 
-// What operators, clients and strangers do to a peer.
+// Actions of operators, clients and strangers.
 extension Operator {
-    /// Lets the adversary send some of what he has.
+    /// Lets the adversary send a burst of datagrams.
     mutating func strikeWithAdversary() -> Bool {
         guard cluster.settings.hasKeys else { return false }
         for _ in 0..<(1 << cluster.chance.faults.below(6)) {
@@ -30,7 +30,7 @@ extension Operator {
         return true
     }
 
-    /// An operator drains a peer, or has it lead again.
+    /// Drains or undrains a peer.
     mutating func drain(_ victim: Int) -> Bool {
         guard cluster.peers[victim].process == .running else { return false }
         cluster.ask(cluster.chance.faults.below(2) == 0 ? .drain : .undrain, at: victim)
@@ -55,7 +55,7 @@ extension Operator {
         return true
     }
 
-    /// Asks a peer to stop, and in one case of two once more, a moment later.
+    /// Asks a peer to stop, and half of the time asks again a moment later.
     mutating func askToStop(_ victim: Int) -> Bool {
         guard cluster.peers[victim].process == .running else { return false }
         cluster.trace.add(.told(.stopRequest, "is asked to stop"), by: victim, at: cluster.now)
@@ -76,7 +76,7 @@ extension Operator {
 
     /// The second signal kills the command, or ends the wait for the hook.
     ///
-    /// If the peer still hands over, the hook tells that change first.
+    /// If the peer is still handing off, the hook reports that change first.
     mutating func signalAgain(_ index: Int, _ hindrances: Int) {
         guard cluster.peers[index].process == .running else { return }
         cluster.trace.add(
@@ -88,7 +88,7 @@ extension Operator {
         cluster.take(.signal(.terminate), at: index)
     }
 
-    /// Kills a guard: alone, or in one case of two its peer in the same instant.
+    /// Kills a guard, and half of the time its peer in the same instant.
     mutating func strikeGuard(_ victim: Int) -> Bool {
         guard cluster.peers[victim].guardian != nil else { return false }
         cluster.trace.add(.told(.guardFault, "'s guard is killed"), by: victim, at: cluster.now)
@@ -105,7 +105,7 @@ extension Operator {
         return true
     }
 
-    /// Gives a host another address: that of one that is gone, if one is.
+    /// Gives a host a new address, reusing that of a dead host if there is one.
     mutating func move(_ victim: Int) -> Bool {
         guard cluster.settings.usesNames, cluster.peers.count > 1 else { return false }
         cluster.network.addresses.move(
@@ -117,7 +117,7 @@ extension Operator {
         return true
     }
 
-    /// Somebody who is no peer sends what a peer could send, or nonsense.
+    /// Sends a peer message, or garbage, from a stranger.
     mutating func strangerWrites(to victim: Int) -> Bool {
         guard cluster.peers[victim].process == .running else { return false }
         let datagram = strangersDatagram(for: victim)
@@ -146,8 +146,9 @@ extension Operator {
             .ipv4(0xC0A8_0100 | UInt32(cluster.chance.faults.below(256))), port: 7_001)
         switch cluster.chance.faults.below(4) {
         case 0: return ArrivedDatagram(bytes, from: stranger)
-        // A peer speaks for another one; a peer of another cluster; half a datagram.
-        // Where hosts move it may have the other one's old address, and nothing but keys would tell.
+        // The other cases: a peer impersonates another, a peer of another cluster, a truncated
+        // datagram. If hosts move, the impersonator can have the other peer's old address, and only
+        // keys would expose it.
         case 1 where !cluster.network.addresses.areNames || cluster.settings.hasKeys:
             let speaker = (other + 1) % cluster.peers.count
             return ArrivedDatagram(bytes, from: cluster.network.addresses[speaker])
@@ -164,9 +165,9 @@ extension Operator {
 // MARK: Old files
 
 extension Operator {
-    /// A machine comes back with the file of before; the next time, with the right one again.
+    /// Restarts a machine with an old file; the next call restores the right file.
     ///
-    /// Only one at a time: several with the same old file could be a majority of it.
+    /// Only one machine at a time, because several could form a majority under the same old file.
     mutating func bringStaleConfiguration(to victim: Int) -> Bool {
         if let index = cluster.peers.firstIndex(where: { $0.staleConfiguration != nil }) {
             replaceConfiguration(of: index, by: nil)
@@ -186,7 +187,9 @@ extension Operator {
         cluster.planRestart(of: index)
     }
 
-    /// A file that names one peer only would need nobody else: there nothing can help.
+    /// Picks a stale configuration with at least two peers.
+    ///
+    /// A peer that is alone in its file needs no votes, so nothing could stop it from leading.
     private mutating func randomConfiguration(of victim: Int) -> StaleConfiguration {
         guard cluster.peers.count > 2, cluster.chance.faults.below(2) == 0 else {
             return .timing(randomOtherTiming())

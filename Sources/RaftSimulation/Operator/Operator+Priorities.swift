@@ -1,14 +1,15 @@
 internal import Raft
 internal import RaftServer
 
-// What must come of the priorities where all is well.
+// Checks of priorities in a healthy cluster.
 extension Operator {
-    /// How long a leader may take to give way: it watches the other one for 30 s, which may have
-    /// stayed away for 10 s before.
+    /// How long a leader may take to yield: it observes the other peer for 30 s, and that peer
+    /// might have stayed away for 10 s first.
     private static let patience: Int64 = 45_000_000
 
-    /// The leadership goes up to a peer of the highest priority, in no more terms than any transfer
-    /// may take, and stays there.
+    /// Checks that leadership moves up to a peer of the highest priority and stays there.
+    ///
+    /// Each move may take as many terms as a transfer.
     mutating func provePriorities() {
         guard violations.isEmpty, cluster.settings.isTimingFit, cluster.settings.mix[.priority] > 0,
             cluster.settings.isPreempting, levelLogs(), var leader = cluster.agreedLeader?.leader
@@ -26,8 +27,7 @@ extension Operator {
         notePriority(of: leader, moves, Int(cluster.highestTerm.number - term.number))
     }
 
-    /// How long a leader may take to give way: also as long as it does not for a peer whose command
-    /// has failed lately.
+    /// How long a leader may take to yield, including the hold-off after a peer's command failed.
     private var patience: Int64 {
         let spans = cluster.peers.indices.map {
             cluster.peers[$0].server.unpreferred(at: cluster.clock($0)).microseconds
@@ -35,8 +35,7 @@ extension Operator {
         return Self.patience + (spans.max() ?? 0)
     }
 
-    /// Whether a leader may give way to a peer of higher priority at any moment: it has not had the
-    /// time yet.
+    /// Whether a leader has yet to yield to a peer of higher priority, and could at any moment.
     func mayGiveWay(_ leader: Int) -> Bool {
         cluster.settings.isPreempting && cluster.settings.priority(of: leader) < highestPriority
     }

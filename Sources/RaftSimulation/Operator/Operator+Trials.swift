@@ -4,13 +4,13 @@ internal import RaftServer
 internal import RaftWire
 
 extension Operator {
-    /// How long a trial is given, in microseconds.
+    /// The time limit of a trial, in microseconds.
     private static let patience: Int64 = 30_000_000
 
-    /// A leader that still leads after this many microseconds has stayed.
+    /// A leader that still leads after this many microseconds has survived the trial.
     private static let tenure: Int64 = 3_000_000
 
-    /// Lets a trial happen now, and watches until somebody is elected, or the leader has stayed.
+    /// Runs a trial until a peer is elected or the leader has survived.
     ///
     /// - Precondition: one peer leads, unless the trial is ``Trial/firstStart``.
     mutating func run(_ trial: Trial) -> TrialResult {
@@ -52,7 +52,7 @@ extension Operator {
         }
     }
 
-    /// All the steps of a change of the key.
+    /// Performs a full key rotation.
     private mutating func changeKeys() {
         for _ in 0..<3 {
             for index in cluster.peers.indices where violations.isEmpty {
@@ -70,7 +70,7 @@ extension Operator {
 
     private var quorum: Int { cluster.peers.count / 2 + 1 }
 
-    /// The followers are now much nearer to each other than to the leader.
+    /// Moves the followers much closer to each other than to the leader.
     private mutating func bringTogether(_ followers: [Int]) {
         for one in followers {
             for other in followers where other != one {
@@ -89,7 +89,7 @@ extension Operator {
         }
     }
 
-    /// A follower takes over on an order that only it heard, is heard by the leader alone, and dies.
+    /// Transfers leadership to a follower that only the leader can hear, then kills the follower.
     private mutating func depose(_ leader: Int, by usurper: Int) {
         for other in cluster.peers.indices where other != leader && other != usurper {
             cluster.network[usurper, other].cutUntil = .never
@@ -115,8 +115,8 @@ extension Operator {
         return nil
     }
 
-    /// Lets time pass in which nothing is wrong: where the peers say that their timing fits the
-    /// distance, no command ends for its lease.
+    /// Runs without faults, and checks that no command loses its lease if the timing fits the
+    /// distance.
     private mutating func leadInPeace(for span: Duration) {
         let before = cluster.checker.commands.lateRenewals
         run(for: span)
@@ -128,8 +128,7 @@ extension Operator {
         cluster.report(["a command is ended for its lease, and nothing is wrong"])
     }
 
-    /// Puts the whole cluster, in which all is well by now, through the trial that the seed drew, and
-    /// holds what comes of it against its limit.
+    /// Runs the seed's trial on the healed cluster, and checks the result against its limit.
     mutating func proveTrial() {
         guard violations.isEmpty, cluster.settings.isTimingFit, let trial = cluster.settings.trial,
             trial.applies(toPeers: cluster.peers.count)

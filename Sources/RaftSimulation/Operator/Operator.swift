@@ -1,9 +1,7 @@
 internal import Raft
 
-/// Somebody who does to a cluster whatever goes wrong in practice, then heals it, and sees whether it
-/// does what it must.
+/// Injects realistic faults into a cluster, then heals it and checks that it recovers.
 package struct Operator: Sendable {
-    /// The cluster.
     package internal(set) var cluster: SimulatedCluster
 
     /// A new cluster; the first faults are planned.
@@ -12,10 +10,10 @@ package struct Operator: Sendable {
         planFaults()
     }
 
-    /// The violations that were found; the run is over with the first.
+    /// The violations found; the first one ends the run.
     package var violations: [Violation] { cluster.violations }
 
-    /// Lets so much true time pass, or less if a promise is broken.
+    /// Runs for this span of true time, or until a violation.
     package mutating func run(for span: Duration) { run(until: cluster.now + span.microseconds) }
 
     mutating func run(until end: TrueTime) {
@@ -23,7 +21,7 @@ package struct Operator: Sendable {
         if violations.isEmpty { cluster.now = max(cluster.now, end) }
     }
 
-    /// Takes what comes next, and does what was planned for that time.
+    /// Runs the next scheduled action, and any errand that becomes due.
     mutating func advance() {
         cluster.advance()
         guard let errand = cluster.errand else { return }
@@ -35,17 +33,17 @@ package struct Operator: Sendable {
         }
     }
 
-    /// Plans to do something so many microseconds from now.
+    /// Schedules an errand this many microseconds from now.
     mutating func plan(_ errand: Errand, after span: Int64) {
         cluster.queue.plan({ $0.errand = errand }, at: cluster.now + span)
     }
 }
 
-/// What an operator plans to do.
+/// A task that the operator has scheduled.
 enum Errand: Hashable, Sendable {
     case fault(FaultKind)
     /// A client proposes a command, or reads.
     case proposal
-    /// A process is asked to stop once more, unless it was kept from it since.
+    /// A process gets a second stop signal, and must exit unless it has been hindered since.
     case secondSignal(Int, hindrances: Int)
 }

@@ -1,6 +1,6 @@
-/// Something that ends a leadership, or may, in a cluster in which all is well.
+/// An event that can end a leadership in a healthy cluster.
 ///
-/// A trial is measured: how long nobody leads, and how many elections it takes.
+/// A trial measures the time without a leader and the number of elections.
 package enum Trial: String, Hashable, Sendable, CaseIterable, CustomStringConvertible {
     /// All peers start for the first time.
     case firstStart = "first-start"
@@ -14,22 +14,19 @@ package enum Trial: String, Hashable, Sendable, CaseIterable, CustomStringConver
     case restartAll = "restart-all"
     /// The leader is asked to transfer its leadership.
     case transfer
-    /// The same, a moment after a follower's process has died.
+    /// The leader is asked to transfer just after a follower's process has died.
     case transferAfterDeath = "transfer-after-death"
     /// The leader sees a higher term, of a peer that dies at once.
     case higherTerm = "higher-term"
-    /// A majority is told falsely that nobody listens at the leader, which is farther away than they
-    /// are from each other: it must stay.
+    /// A majority gets forged refusals from a distant leader; the leader must stay.
     case forgedRefusals = "forged-refusals"
-    /// A peer does not hear the leader and would replace it, and the others restart one by one: it
-    /// must stay.
+    /// One peer cannot hear the leader while the others restart in turn; the leader must stay.
     case restartBesideDeaf = "restart-beside-deaf"
 
-    /// The peers read their files again, one after the other, and change their key where they have
-    /// one: the leader must stay.
+    /// The peers reload their files in turn and rotate their key, if any; the leader must stay.
     case reload
 
-    /// The leader hears nobody any more, and is heard by all.
+    /// The leader can send but no longer receive.
     case deafLeader = "deaf-leader"
 
     /// The name that commands use.
@@ -47,14 +44,13 @@ package enum Trial: String, Hashable, Sendable, CaseIterable, CustomStringConver
     }
 }
 
-/// What came of a trial.
 package struct TrialResult: Hashable, Sendable {
-    /// How long nobody led, in microseconds; `nil` if nobody did within the limit.
+    /// The time without a leader, in microseconds; `nil` if none was elected within the limit.
     package let vacancy: Int64?
 
-    /// How many elections were held: candidates of one term count one by one.
+    /// The number of elections; each candidate of a term counts separately.
     package let elections: Int
 
-    /// How many terms there were elections in.
+    /// The number of terms with elections.
     package let terms: Int
 }

@@ -1,12 +1,11 @@
 internal import Raft
 
-/// How many terms with elections a trial may take, and how long nobody may lead, in a cluster in
-/// which all is well but for the trial.
+/// The most terms and time without a leader that a trial may take in an otherwise healthy cluster.
 ///
-/// Generous beside what `raftsim distance` measures: what is beyond it is a split that was split
-/// again, or a detour by way of an election timeout, and not bad luck.
+/// The limits are well above what `raftsim distance` measures. Exceeding them means a repeated
+/// split vote or a fallback to the election timeout, not bad luck.
 struct TrialLimit: Hashable, Sendable {
-    /// Terms, also those in which the votes were split.
+    /// The number of terms, including those with a split vote.
     let terms: Int
 
     /// Microseconds without a leader.
@@ -14,7 +13,7 @@ struct TrialLimit: Hashable, Sendable {
 
     /// The limit of a trial at the distance and with the timing of these settings.
     init(_ trial: Trial, _ settings: Settings) {
-        // Without probing nobody notices before a timeout, and two may at the same time.
+        // Without probing, no peer notices before its timeout, and two can time out together.
         guard settings.timing.isProbing || trial == .reload else {
             (terms, vacancy) = (6, 8 * settings.longestTimeout + settings.detection)
             return
@@ -22,7 +21,7 @@ struct TrialLimit: Hashable, Sendable {
         switch trial {
         case .forgedRefusals, .restartBesideDeaf, .reload: (terms, vacancy) = (0, 0)
         case .kill, .silence, .restart:
-            // A leader of two has to come back.
+            // With two peers, there is no majority until the leader returns.
             let comeback = settings.peers < 3 ? 2 * settings.longestTimeout : 0
             (terms, vacancy) = (
                 settings.isGivenUp ? 3 : 2,
@@ -36,9 +35,9 @@ struct TrialLimit: Hashable, Sendable {
             let inVain = settings.isOnlyOneLeft ? settings.shortestTimeout : 0
             (terms, vacancy) = (2, 150_000 + inVain + settings.elections)
         case .deafLeader: (terms, vacancy) = (2, settings.deafness)
-        // Nobody can know that the new leader is dead before its first heartbeat is late. Its followers
-        // hear of it as far apart as they are: two may stand side by side once. The old leader voted
-        // for it, and waits for an election timeout as after any vote.
+        // No peer can know that the new leader is dead before its first heartbeat is late. The
+        // followers learn of it at different times, so two can run against each other once. The old
+        // leader voted for it, and waits an election timeout as after any vote.
         case .higherTerm:
             let wait = settings.isOnlyOneLeft ? settings.longestTimeout : 0
             (terms, vacancy) = (3, 50_000 + settings.heartbeat + settings.elections + wait)
@@ -46,7 +45,7 @@ struct TrialLimit: Hashable, Sendable {
     }
 }
 
-/// How long what a trial is made of takes at most, in microseconds.
+/// Upper bounds for the phases of a trial, in microseconds.
 extension Settings {
     fileprivate var heartbeat: Int64 { timing.heartbeatInterval.microseconds }
     fileprivate var shortestTimeout: Int64 { timing.electionTimeout.lowerBound.microseconds }
@@ -58,20 +57,21 @@ extension Settings {
     /// How long a candidate waits for votes that nobody refuses.
     fileprivate var patience: Int64 { Timing.longestTimeout.microseconds }
 
-    /// Whether an election may end in vain because the disks are slow: a candidate saves its vote, a
-    /// voter may save the term first and then its vote, and the candidate does not wait for so long.
+    /// Whether slow disks can make a candidate give up.
+    ///
+    /// An election can take three flushes: the candidate's vote, then a voter's term and its vote.
     fileprivate var isGivenUp: Bool { 3 * voteFlush >= patience }
 
-    /// The same, once the leader is missed.
+    /// The time to detect a missing leader and elect another.
     fileprivate var detection: Int64 { 200_000 + 4 * heartbeat + elections }
 
-    /// Without its successor a leader that hands over is the only one left that may lead.
+    /// Whether the old leader is the only eligible peer apart from its successor.
     fileprivate var isOnlyOneLeft: Bool { candidates <= 2 }
 
-    /// A deaf leader looks for a sign of life for as long as a lease lasts, and asks four times.
+    /// The time to replace a deaf leader, which waits one lease for a reply and probes four times.
     ///
-    /// It remembers for some heartbeats how slow the followers were before all was well. Where the
-    /// replies may take longer than until it follows, the others have to miss it.
+    /// For a few heartbeats it remembers how slow the followers were before the healing. If it
+    /// steps down before the replies are overdue, the followers have to detect its absence.
     fileprivate var deafness: Int64 {
         let noticed = shortestTimeout + 80_000 + longestRoundTrip * 9 / 8
         return noticed < longestTimeout

@@ -1,22 +1,20 @@
 internal import Raft
 internal import RaftWire
 
-/// One trial, at one distance, in many clusters of one size in which all is well.
+/// One trial, repeated in many healthy clusters of the same size and distance.
 package struct TrialStudy: Hashable, Sendable {
-    /// What happens to the clusters.
     package let trial: Trial
 
     /// How many peers each has.
     package let peers: Int
 
-    /// What a datagram and its reply take together, in microseconds; single ones differ from it
-    /// by 2.5 % at most.
+    /// The round-trip time in microseconds, with up to 2.5 % jitter.
     package let roundTrip: Int64
 
-    /// What every flush to a disk takes, in microseconds.
+    /// The duration of each disk flush, in microseconds.
     package let flush: Int64
 
-    /// What a host needs to send or to take in one datagram, in microseconds.
+    /// The time that a host needs to send or receive one datagram, in microseconds.
     package let datagramCost: Int64
 
     /// Every vacancy that came to an end, in microseconds, in the order of the seeds.
@@ -25,7 +23,7 @@ package struct TrialStudy: Hashable, Sendable {
     /// How many elections each trial took, in the order of the seeds.
     package private(set) var elections: [Int] = []
 
-    /// A study in which nothing was tried yet.
+    /// Creates a study with no results.
     package init(
         _ trial: Trial, peers: Int, roundTrip: Int64, flush: Int64 = 0, datagramCost: Int64 = 0
     ) {
@@ -36,7 +34,7 @@ package struct TrialStudy: Hashable, Sendable {
         self.roundTrip = roundTrip
     }
 
-    /// Tries once more, in a cluster under this seed.
+    /// Runs the trial once with this seed.
     package mutating func run(seed: UInt64) {
         var settings = Settings(peers: peers, seed: seed)
         settings.latency = max(1, roundTrip * 39 / 80)...max(1, roundTrip * 41 / 80)
@@ -70,8 +68,9 @@ package struct TrialStudy: Hashable, Sendable {
 }
 
 extension SimulatedCluster {
-    /// Lets this peer lead, for a time of its own in each cluster: by itself it is always the first one,
-    /// and who comes next depends on who led.
+    /// Makes this peer the leader, and runs for a random time.
+    ///
+    /// Otherwise the first peer would always lead, and the successor depends on the leader.
     fileprivate mutating func settle(under index: Int) {
         settle()
         guard let leader = peers.firstIndex(where: \.isLeading), leader != index else { return }
@@ -79,7 +78,7 @@ extension SimulatedCluster {
         run(for: .microseconds(chance.faults.number(in: 3_000_000...4_000_000)))
     }
 
-    /// Lets the peers elect a leader and get used to it, for a time of its own in each cluster.
+    /// Waits for a leader, then runs for a random time to reach a steady state.
     mutating func settle() {
         let end = now + 60_000_000
         while violations.isEmpty, now < end, agreedLeader == nil { advance() }

@@ -1,7 +1,7 @@
 internal import Authentication
 package import Raft
 
-/// What a peer's disk holds for certain: what was written and flushed.
+/// The flushed contents of a peer's disk.
 package struct SimulatedDisk: Hashable, Sendable {
     /// The term, the vote and the right to vote.
     package private(set) var state: DurableState
@@ -12,17 +12,18 @@ package struct SimulatedDisk: Hashable, Sendable {
     /// The log after it.
     package private(set) var log = Log()
 
-    /// Whether the peer is drained: a file of its own, beside the others.
+    /// Whether the peer is drained; stored in a separate file.
     var isDrained = false
 
-    /// What the peer remembers of the others: a file of its own as well, and not flushed.
+    /// The peer's memory of the other peers; stored in a separate file that is not flushed.
     var memory = ClusterMemory()
 
-    /// A disk with nothing but this state: a new, empty one, if nothing else is said.
+    /// A disk that holds only this state; empty by default.
     package init(_ state: DurableState = .empty) { self.state = state }
 
-    /// How much of a change is on the disk when the power goes: the state is written first, then
-    /// the snapshot and the log, and each is one record that is there as a whole or not at all.
+    /// How much of a change survives a power loss.
+    ///
+    /// The state is written first, then the snapshot and the log. Each record is atomic.
     enum Extent: CaseIterable { case nothing, stateOnly, everything }
 
     /// Writes a change, or the part of it that a crash leaves.
@@ -37,31 +38,33 @@ package struct SimulatedDisk: Hashable, Sendable {
 }
 
 extension SimulatedDisk {
-    /// Whether a peer with this disk can take part in an election of any majority: it knows what it
-    /// may vote for, and has all entries that it may have acknowledged and forgotten.
+    /// Whether a peer with this disk can vote in any majority.
+    ///
+    /// It must know its voting rights, and have all entries that it might have acknowledged and
+    /// lost.
     var canElect: Bool {
         guard let votingRights = state.votingRights else { return false }
         return state.term >= votingRights.floor && log.last >= votingRights.log
     }
 
-    /// Whether the disk would be missed: a cluster can do without those of a minority.
+    /// Whether the disk holds state that the cluster relies on; only a minority may lack it.
     var hasRecovered: Bool { canElect && state.term > .zero }
 }
 
-/// What becomes of a write.
 enum WriteFate {
-    /// It is on the disk after so many microseconds.
+    /// It completes after this many microseconds.
     case done(after: Int64)
     /// It fails; the process ends, as the daemon does.
     case failed
-    /// The process is killed, or the power goes, when so much is on the disk.
+    /// The process is killed, or the power fails, after this much is written.
     case crashed(SimulatedDisk.Extent)
 }
 
-/// The key files of the peers, which an operator changes one at a time as "Operating" says: first
-/// every peer gets to know the new key, then it signs with it, then it forgets the old one.
+/// The peers' key files, which the operator rotates one at a time as "Operating" describes.
+///
+/// First every peer accepts the new key, then signs with it, then drops the old key.
 struct SimulatedKeyFiles: Sendable {
-    /// How many steps each file is ahead of the first, and how many what each process has read.
+    /// The rotation step of each file, and the step that each process has read.
     private var written: [Int], read: [Int]
 
     init(peers: Int) {
@@ -69,7 +72,7 @@ struct SimulatedKeyFiles: Sendable {
         read = written
     }
 
-    /// What a process has read.
+    /// The keys that a process has read.
     func ring(of index: Int) -> KeyRing { Self.ring(read[index]) }
 
     /// A process reads its file.

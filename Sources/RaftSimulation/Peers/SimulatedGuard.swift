@@ -1,30 +1,29 @@
 internal import Raft
 internal import RaftGuard
 
-/// The guard of a peer as a process: what a `Guard` decides, beside the peer's process.
+/// The process that runs a peer's `Guard`.
 struct SimulatedGuard: Sendable {
-    /// What decides.
     var subject: Guard
 
-    /// Which of all guards it is; what was planned for another one is void.
+    /// The guard's serial number; actions scheduled for another guard are dropped.
     let life: Int
 
     /// Which life of the peer it guards.
     let peerLife: Int
 
-    /// Whether it is stopped: it obeys nobody, and its inbox fills.
+    /// Whether it is paused, so that inputs queue up in its inbox.
     var isStopped = false
 
     /// Whether it holds a copy of the peer's socket, so that the host refuses nothing.
     var holdsSocket = true
 
-    /// The check or the clean-up that runs, if one does.
+    /// The running check or clean-up, if any.
     var shell: SimulatedShell?
 
-    /// The time for which its last look at the clock was planned.
+    /// The time of the most recently scheduled wake-up.
     var wakeTime = TrueTime.zero
 
-    /// What it has to read: orders, and what became of its children.
+    /// Unread orders and child process events.
     var inbox = SimulatedChannel<GuardInput>()
 
     init(_ plan: GuardPlan, life: Int, of peerLife: Int) {
@@ -34,12 +33,11 @@ struct SimulatedGuard: Sendable {
     }
 }
 
-/// What a peer's process has of its guard.
+/// The peer's end of the connection to its guard.
 struct SimulatedGuardDoor: Sendable {
-    /// What decides.
     var supervisor: GuardSupervisor
 
-    /// What the guard has said, or that it is gone, and what the process has not read yet.
+    /// Unread reports from the guard, and the notice of its exit.
     var events = SimulatedChannel<GuardSupervisor.Input>()
 
     init(_ plan: GuardPlan, at now: Instant) { supervisor = GuardSupervisor(plan, at: now) }
@@ -47,13 +45,13 @@ struct SimulatedGuardDoor: Sendable {
 
 /// A command that runs on the leader, as a process.
 struct SimulatedCommand: Sendable {
-    /// Which of all runs it is, whose, and in which life of the peer.
+    /// The serial numbers of this run, its guard and the peer's life.
     let run: Int, guardian: Int, peerLife: Int
 
-    /// How long after SIGTERM its main process ends, in microseconds; never, if there is no span.
+    /// How long after SIGTERM its main process exits, in microseconds; `nil` if it never does.
     var terminationDelay: Int64?
 
-    /// What its main process has started and does not wait for, as long as it runs.
+    /// The running descendants that the main process does not wait for.
     var rest: Rest?
 
     /// Whether the main process has ended, and only the rest is left.
@@ -64,52 +62,51 @@ struct SimulatedCommand: Sendable {
 
     /// Processes that the main one has started.
     struct Rest: Sendable {
-        /// How long after SIGTERM they end, in microseconds; never, if there is no span.
+        /// How long after SIGTERM they exit, in microseconds; `nil` if they never do.
         var terminationDelay: Int64?
     }
 
     /// How long after SIGKILL it is gone, in microseconds.
     var death: Int64
 
-    /// How it ends, as far as anybody has seen to it.
+    /// The exit status or signal that it will end with.
     var end = ProcessEnd.status(1)
 
     /// Whether the peer has tried to kill it itself, and missed it.
     var wasMissed = false
 
-    /// How many of eight checks of its health go wrong.
+    /// How many out of eight health checks go wrong.
     var failingChecks = 0
 
-    /// Whether the system takes so long to kill it that nobody can promise anything.
+    /// Whether killing it takes so long that no guarantee applies.
     var cannotBeKilled: Bool { death > 2_000 }
 }
 
 /// A check of the command's health, or its clean-up, as a process.
 struct SimulatedShell: Sendable {
-    /// What it is started for.
     let task: GuardTask
 
-    /// Which of all processes it is.
+    /// The serial number of the process.
     let run: Int
 
-    /// How it ends, as far as anybody has seen to it.
+    /// The exit status or signal that it will end with.
     var end = ProcessEnd.status(0)
 }
 
-/// What is written at one end and read at the other, in the same order.
+/// A first-in, first-out channel with delays.
 struct SimulatedChannel<Element: Sendable>: Sendable {
     private var elements: [(time: TrueTime, element: Element)] = []
 
     /// Writes something that can be read from this time on.
     ///
-    /// - Returns: when it can be read: not before what was written before.
+    /// - Returns: When it can be read, which is never before earlier elements.
     mutating func write(_ element: Element, at time: TrueTime) -> TrueTime {
         let time = max(time, elements.last?.time ?? time)
         elements.append((time, element))
         return time
     }
 
-    /// Reads the next of what has arrived.
+    /// Reads the next element that has arrived.
     mutating func next(at now: TrueTime) -> Element? {
         guard let first = elements.first, first.time <= now else { return nil }
         return elements.removeFirst().element

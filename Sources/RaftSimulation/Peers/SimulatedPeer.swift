@@ -3,9 +3,9 @@ internal import RaftGuard
 package import RaftServer
 internal import StoreHTTP
 
-/// One peer: the server that ships, and the machine that it runs on.
+/// One peer: the production server, and the machine that it runs on.
 package struct SimulatedPeer: Sendable {
-    /// The server; of a process that is down, the last that was seen of it.
+    /// The server, or its last state if the process is down.
     package internal(set) var server: RaftServer
 
     /// The machine's clock.
@@ -14,33 +14,32 @@ package struct SimulatedPeer: Sendable {
     /// The machine's disk.
     package internal(set) var disk = SimulatedDisk()
 
-    /// What the process is doing.
     package internal(set) var process = Process.running
 
-    /// What was received and not yet read.
+    /// Datagrams received but not yet read.
     var inbox: [Flight] = []
 
     /// Whether a process was ever started here.
     var hasStarted = true
 
-    /// How often the process was stopped or started; what was planned for an earlier life is void.
+    /// The number of the process's current life; actions scheduled in earlier lives are dropped.
     var incarnation = 0
 
     /// Until when the host is busy with the datagrams that have reached it, or that it has sent.
     var busyUntil = TrueTime.zero
 
-    /// When the next call of the server is planned.
+    /// The time of the server's next wake-up.
     var wakeTime = TrueTime.never
 
-    /// What waits for the disk, as the daemon has it.
+    /// The steps that wait for the disk, as in the daemon.
     var commit = GroupCommit()
 
-    /// What comes in while the steps are done that have waited for the disk; `nil` at all other times.
+    /// Inputs held back while the steps that waited for the disk are executed; otherwise `nil`.
     var heldInputs: [ServerInput]?
 
     var written: DurableChange?
 
-    /// How long the next flush takes, in microseconds, if a story says so.
+    /// The duration of the next flush in microseconds, if a script sets it.
     var nextFlush: Int64?
 
     /// Until when the disk has no room for the log.
@@ -58,28 +57,28 @@ package struct SimulatedPeer: Sendable {
     /// The guard's process, if there is one.
     var guardian: SimulatedGuard?
 
-    /// What the process knows of its guard.
+    /// The process's connection to its guard.
     var door = SimulatedGuardDoor(GuardPlan(), at: .zero)
 
-    /// The command that runs here, if one does.
+    /// The running command, if any.
     var command: SimulatedCommand?
 
     /// The socket for the service of the leadership that this peer has, or has just had.
     var storeService: StoreService?
 
-    /// Which command for changes of leader runs here, if one does.
+    /// The serial number of the running hook, if any.
     var hook: Int?
 
-    /// What the machine's `cluster.json` says, where that is not what the others' say.
+    /// The machine's `cluster.json`, if it differs from that of the other machines.
     var staleConfiguration: StaleConfiguration?
 
-    /// Whether the process is to be started as soon as the guard of the one before is gone.
+    /// Whether the process starts as soon as the previous process's guard has exited.
     var awaitsGuard = false
 
-    /// How often something has kept the process from doing in time what it is asked to.
+    /// How often a fault has kept the process from responding in time.
     var hindrances = 0
 
-    /// What a process may be doing.
+    /// The state of a process.
     package enum Process: Hashable, Sendable {
         /// It takes events as they come.
         case running
@@ -87,11 +86,11 @@ package struct SimulatedPeer: Sendable {
         case paused
         /// It has taken its last step, and waits for its guard to end.
         case leaving
-        /// It is dead. If its host is up, senders hear that nobody listens.
+        /// It is dead; if its host is up, senders get a refusal.
         case down(isHostUp: Bool)
     }
 
-    /// A machine with an empty disk and a process that begins.
+    /// A machine with an empty disk and a newly started process.
     init(server: RaftServer, clock: SimulatedClock) {
         self.server = server
         self.clock = clock
@@ -108,11 +107,9 @@ package struct SimulatedPeer: Sendable {
         }
     }
 
-    /// Whether there is a process that goes on by itself.
     var isWorking: Bool { process == .running }
 
-    /// Whether its disk has what must be there before this message leaves: the term, a vote, and all
-    /// entries that it acknowledges.
+    /// Whether the term, vote and entries that this message acknowledges are on disk.
     func hasSaved(before message: Message, to receiver: NodeID) -> Bool {
         guard message.payload.kind != .request else { return true }
         guard disk.state.term >= message.term else { return false }
@@ -125,7 +122,7 @@ package struct SimulatedPeer: Sendable {
         }
     }
 
-    /// Whether it leads, and could be asked for something.
+    /// Whether it is the leader and is running.
     var isLeading: Bool { process == .running && node.isLeader }
 }
 
@@ -135,6 +132,6 @@ enum CrashPoint: Hashable, Sendable {
     case writing(SimulatedDisk.Extent)
     /// After this many of the step's datagrams have left.
     case sending(Int)
-    /// After a message has left that grants a vote: the host goes with it, and its disk is replaced.
+    /// After granting a vote: the host crashes too, and its disk is replaced.
     case forgettingVote
 }

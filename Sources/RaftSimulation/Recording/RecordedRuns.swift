@@ -1,6 +1,5 @@
-/// What one page plays: a run, or a few that are told side by side, with what there is to say.
+/// The content of one page: one or more runs and their narration.
 package struct RecordedRuns: Hashable, Sendable {
-    /// The runs.
     package var recordings: [Recording]
 
     /// A sentence about a moment.
@@ -11,29 +10,27 @@ package struct RecordedRuns: Hashable, Sendable {
         /// The sentence.
         package let text: String
 
-        /// More about it, for those who ask.
+        /// Further explanation, shown on request.
         package let details: String?
 
-        /// The moments that the sentence speaks of, which have to be in sight.
+        /// The moments that the sentence refers to, which must be visible.
         package let sights: [TrueTime]
 
-        /// What was found to be so, in fixed words.
+        /// The verified facts, in their fixed wording.
         package let facts: [String]
     }
 
     /// Another page, which is best read after this one.
     package struct Successor: Hashable, Sendable {
-        /// Its file without the suffix, and what it is called.
+        /// Its file name without the extension, and its title.
         package let name, title: String
     }
 
-    /// What the whole is called.
     package var title: String?
 
-    /// What it is about.
     package var introduction: String?
 
-    /// What is told, in order.
+    /// The narration, in order.
     package var passages: [Passage] = []
 
     /// The next page; `nil` if this is the last one.

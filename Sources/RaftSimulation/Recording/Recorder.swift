@@ -1,14 +1,14 @@
 internal import Raft
 internal import RaftServer
 
-/// Writes a ``Recording`` down while a cluster runs: it is told what happens, and decides nothing.
+/// Builds a ``Recording`` while a cluster runs, without affecting the run.
 struct Recorder: Sendable {
     private(set) var recording: Recording
 
     /// The datagram that the next step reads.
     private var arriving: Int?
 
-    /// The newest event of each peer: what it sends, it sends because of that.
+    /// The newest event of each peer, which is the cause of whatever the peer sends next.
     private var newest: [Int?]
 
     /// The newest state of each peer.
@@ -35,7 +35,7 @@ struct Recorder: Sendable {
         recording.datagrams[datagram].reading = recording.events.count
     }
 
-    /// A peer took a step; what it observed comes after.
+    /// Records a peer's step; its observations are added afterwards.
     mutating func noteStep(
         of index: Int, by input: ServerInput, _ steps: [NodeStep], to node: RaftNode,
         _ clock: SimulatedClock, at now: TrueTime
@@ -64,7 +64,7 @@ struct Recorder: Sendable {
 
     // MARK: Datagrams
 
-    /// Something left; the number of the datagram that it is.
+    /// Records a sent datagram, and returns its number.
     mutating func noteSent(
         _ flight: Flight, at now: TrueTime, _ fate: Recording.Datagram.Fate
     ) -> Int? {
@@ -74,7 +74,7 @@ struct Recorder: Sendable {
             to: flight.receiver, at: now, fate)
     }
 
-    /// A host says that nobody listens there; the number of the datagram that says so.
+    /// Records a host's refusal of a datagram, and returns the refusal's number.
     mutating func noteRefusal(
         of datagram: Int?, until arrival: TrueTime, at now: TrueTime
     ) -> Int? {
@@ -84,7 +84,7 @@ struct Recorder: Sendable {
             .refusal, from: refused.receiver, to: refused.sender, at: now, .arrives(arrival))
     }
 
-    /// Something with this content leaves, by datagram or over a stream; the number that it gets.
+    /// Records content sent by datagram or over a stream, and returns its number.
     mutating func note(
         _ content: Recording.Datagram.Content, from sender: Int, to receiver: Int,
         at now: TrueTime, _ fate: Recording.Datagram.Fate
@@ -109,7 +109,7 @@ struct Recorder: Sendable {
         add(Recording.Event(time: now, peer: peer, cause: .world(event), state: state))
     }
 
-    /// What a peer observed belongs to its newest step.
+    /// Attaches an observation to the peer's newest step.
     mutating func note(_ observation: Observation, by peer: Int) {
         guard let event = newest[peer] else { return }
         recording.events[event].observations.append(observation)
@@ -135,7 +135,7 @@ extension WorldEvent {
 }
 
 extension NodeStep {
-    /// Whether there is anything to see: that a disk is done rarely means more than that.
+    /// Whether the step is worth showing; a completed write usually is not.
     fileprivate var isShown: Bool {
         if case .persisted = event { !observations.isEmpty } else { true }
     }

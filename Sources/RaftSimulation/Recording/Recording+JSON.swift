@@ -4,7 +4,7 @@ internal import Raft
 extension Recording {
     /// The recording as one JSON object, for the page.
     ///
-    /// States are told as differences: a member that is not there has not changed.
+    /// States are encoded as differences: an absent member has not changed.
     package var json: String {
         var before = [State?](repeating: nil, count: peers.count)
         let events = events.map { event in
@@ -118,7 +118,7 @@ extension WorldEvent {
 }
 
 extension Recording.State {
-    /// The members that differ from what the peer was before; all, where nothing is known of that.
+    /// The members that differ from the previous state; all members if there is none.
     fileprivate func json(after before: Recording.State?) -> String {
         let old = before.map { Dictionary($0.members) { first, _ in first } }
         return object(members.filter { key, value in old?[key] != value })

@@ -1,7 +1,7 @@
 internal import Raft
 
 extension Recording.Cause {
-    /// What made something happen, by the name by which the page knows it.
+    /// The kind of a cause, by the name that the page uses.
     package enum Kind: String, Hashable, Sendable, CaseIterable {
         case datagram, clock, transfer, proposal, told
         case started, killed, lostPower, paused, resumed, wiped, diskFailed
@@ -11,7 +11,6 @@ extension Recording.Cause {
         case command, guardFault, stopRequest, move, configuration, healing, trial
     }
 
-    /// What kind of cause it is.
     package var kind: Kind {
         switch self {
         case .datagram: .datagram
@@ -25,7 +24,7 @@ extension Recording.Cause {
 }
 
 extension Observation {
-    /// Why it happened, in the word that the log has for it, where it says so.
+    /// The `reason` field of the log record, if any.
     var reason: String? {
         for case .text(let word) in fields.filter({ $0.name == "reason" }).map(\.value) {
             return word

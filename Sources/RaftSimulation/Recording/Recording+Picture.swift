@@ -1,8 +1,7 @@
 internal import Raft
 
 extension Recording {
-    /// A picture of the run, as an SVG file: a line for each peer, coloured by what the peer is, with
-    /// the term of each leader.
+    /// The run as an SVG image: a line for each peer, coloured by role, with each leader's term.
     package var picture: String {
         let lanes = peers.indices.flatMap { lane(of: $0) }
         return """
@@ -52,7 +51,7 @@ extension Recording {
 }
 
 extension Recording.Event {
-    /// What the peer looks like after this event; `nil` while its process is dead.
+    /// The CSS class of the peer's line after this event; `nil` while its process is dead.
     fileprivate func look(after before: String?) -> String? {
         switch cause {
         case .world(.killed), .world(.lostPower), .world(.diskFailed): nil

@@ -1,66 +1,62 @@
 package import Raft
 
-/// A run in full, for the page that plays it: every step of every peer, what led to it, and every
-/// datagram, each tied to the step that sent it and to the one that took it.
+/// A complete run, for playback on the page.
 ///
-/// ``json`` tells it to the page; the article <doc:Recordings> describes that format.
+/// It has every step with its cause, and every datagram with the steps that sent and read it.
+///
+/// ``json`` encodes it for the page; <doc:Recordings> describes the format.
 package struct Recording: Hashable, Sendable {
-    /// A name.
     package var title: String
 
-    /// The command that makes the same run again, where there is one.
+    /// The command that reproduces the run, if any.
     package var command: String?
 
     /// The peers, by their ids.
     package let peers: [NodeID]
 
-    /// How long they wait for what.
     package let timing: Timing
 
     /// When it ends.
     package internal(set) var end = TrueTime.zero
 
-    /// What happened, in order.
+    /// All events, in order.
     package internal(set) var events: [Event] = []
 
-    /// What was sent, in order.
+    /// All datagrams, in the order sent.
     package internal(set) var datagrams: [Datagram] = []
 
-    /// One thing that happened.
     package struct Event: Hashable, Sendable {
         /// When, in true time.
         package let time: TrueTime
 
-        /// To which peer, by its index; to the network, if to none.
+        /// The index of the affected peer; `nil` for the network.
         package let peer: Int?
 
-        /// What made it happen.
         package let cause: Cause
 
-        /// What the peer reported about it.
         package internal(set) var observations: [Observation] = []
 
-        /// What the peer is afterwards; where nothing is said, it is as it was.
+        /// The peer's state afterwards; `nil` if unchanged.
         package internal(set) var state: State?
     }
 
     /// Why something happened.
     package enum Cause: Hashable, Sendable {
-        /// A datagram was read, or the news that one was refused.
+        /// A datagram or a refusal was read.
         case datagram(Int)
-        /// A peer's clock reached the instant that it waited for.
+        /// A peer's timer expired.
         case clock
         /// Somebody asked the leader to hand over.
         case transferRequested
         /// A client proposed a command.
         case proposal
-        /// The peer was told something that no datagram brought.
+        /// The peer got an input other than a datagram.
         case told
-        /// The world did something, or somebody outside.
+        /// An external event occurred.
         case world(WorldEvent)
     }
 
-    /// What a peer is, its deadlines in true time.
+    /// A peer's state, with its deadlines in true time.
     package struct State: Hashable, Sendable {
         let inspection: Inspection
         let electionDeadline: TrueTime?
@@ -70,17 +66,15 @@ package struct Recording: Hashable, Sendable {
         var runsCommand: Bool?
     }
 
-    /// One datagram; of one that arrives twice there are two.
+    /// One datagram; a duplicate is recorded separately.
     package struct Datagram: Hashable, Sendable {
-        /// What it carries.
         package enum Content: Hashable, Sendable {
             /// A message, as the JSON object that goes over the wire.
             case message(String)
-            /// The news that nobody listens there.
+            /// A notice that no process listens at the destination.
             case refusal
         }
 
-        /// What becomes of it.
         package enum Fate: Hashable, Sendable {
             /// It reaches its host at this time.
             case arrives(TrueTime)
@@ -88,10 +82,9 @@ package struct Recording: Hashable, Sendable {
             case lost(isCut: Bool)
         }
 
-        /// Who sent it to whom, by their indices.
+        /// The indices of the two peers.
         package let sender, receiver: Int
 
-        /// What it carries.
         package let content: Content
 
         /// When it left.
@@ -100,7 +93,6 @@ package struct Recording: Hashable, Sendable {
         /// The event that sent it.
         package let cause: Int?
 
-        /// What becomes of it.
         package let fate: Fate
 
         /// The event in which it was read, if it was.
@@ -120,7 +112,7 @@ package struct Recording: Hashable, Sendable {
 }
 
 extension SimulatedCluster {
-    /// The whole run up to now, if it was to be recorded.
+    /// The whole run so far; `nil` if recording is off.
     package var recording: Recording? {
         guard var recording = trace.recorder?.recording else { return nil }
         recording.end = now

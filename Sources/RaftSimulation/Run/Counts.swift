@@ -1,4 +1,4 @@
-/// Many spans of time, kept as how many there are of each whole millisecond.
+/// A histogram of durations in whole milliseconds.
 package struct Spans: Hashable, Sendable {
     private var counts: [Int: Int] = [:]
 
@@ -17,7 +17,7 @@ package struct Spans: Hashable, Sendable {
         counts.merge(other.counts, uniquingKeysWith: +)
     }
 
-    /// Every length that there is, in milliseconds, the shortest first, and how many have it.
+    /// Each length with its count, shortest first.
     package var lengths: [(milliseconds: Int, count: Int)] {
         counts.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
@@ -38,16 +38,15 @@ package struct Spans: Hashable, Sendable {
     }
 }
 
-/// How many there are of each kind: none, where nothing else was said.
+/// A count for each kind, zero by default.
 package struct Counts<Kind: Hashable & Sendable>: Hashable, Sendable {
     private var numbers: [Kind: Int] = [:]
 
-    /// How many of this kind.
     package internal(set) subscript(kind: Kind) -> Int {
         get { numbers[kind] ?? 0 }
         set { numbers[kind] = newValue == 0 ? nil : newValue }
     }
 
-    /// Adds those of another run.
+    /// Adds the counts of another run.
     mutating func add(_ other: Self) { numbers.merge(other.numbers, uniquingKeysWith: +) }
 }

@@ -1,8 +1,8 @@
 internal import Raft
 
-/// What was counted in a run, or in many.
+/// The statistics of one or more runs.
 package struct RunStatistics: Hashable, Sendable {
-    /// Runs that are over.
+    /// The number of completed runs.
     package internal(set) var runs = 0
 
     /// Faults that happened, of each kind.
@@ -10,16 +10,16 @@ package struct RunStatistics: Hashable, Sendable {
 
     private var counts = Counts<Count>()
 
-    /// How long nobody led, from the loss of a leader to the next election that was won.
+    /// The times from the loss of a leader to the next successful election.
     package internal(set) var vacancies = Spans()
 
     /// How long healed majorities took to agree on a leader.
     package internal(set) var recoveries = Spans()
 
-    /// Since when nobody leads.
+    /// When the current vacancy began.
     private var vacantSince: TrueTime? = .zero
 
-    /// What is counted, by the name that a summary has for it, and in its order.
+    /// The counters, named and ordered as in the summary.
     package enum Count: String, Hashable, Sendable, CaseIterable {
         case simulatedMilliseconds = "simulated milliseconds"
         /// Steps that the nodes took.
@@ -34,7 +34,7 @@ package struct RunStatistics: Hashable, Sendable {
         case snapshots = "snapshots taken"
         case reads
         case operations = "store operations"
-        /// Whose clients do not know what became of them.
+        /// Operations whose clients never learned the outcome.
         case unansweredOperations = "of unknown outcome"
         /// Changes that came after the end of the leadership that they belong to.
         case fencedOperations = "changes fenced"
@@ -53,13 +53,12 @@ package struct RunStatistics: Hashable, Sendable {
 
     package init() {}
 
-    /// How many there were.
     package internal(set) subscript(count: Count) -> Int {
         get { counts[count] }
         set { counts[count] = newValue }
     }
 
-    /// Adds what was counted in other runs.
+    /// Adds the statistics of other runs.
     package mutating func add(_ other: RunStatistics) {
         runs += other.runs
         faults.add(other.faults)
@@ -87,12 +86,12 @@ extension RunStatistics {
         if case .transferStarted = observation { self[.transfers] += 1 }
     }
 
-    /// A leader is gone; the time runs until another is elected.
+    /// Starts timing a vacancy, which lasts until a leader is elected.
     mutating func noteVacancy(at now: TrueTime) { vacantSince = vacantSince ?? now }
 }
 
 extension RunStatistics {
-    /// What was counted, a line each.
+    /// The statistics, one per line.
     package var summary: String {
         var lines = ["runs".row(runs)]
         lines += Count.allCases.map { $0.rawValue.row(self[$0]) }
@@ -125,7 +124,7 @@ extension String {
 }
 
 extension RunStatistics {
-    /// All numbers in one line, so that one process can tell them another.
+    /// All numbers in one line, for passing to another process.
     package var line: String {
         var numbers = [runs]
         numbers += Count.allCases.map { self[$0] }
@@ -137,7 +136,7 @@ extension RunStatistics {
         return numbers.map { "\($0)" }.joined(separator: " ")
     }
 
-    /// What another process has counted.
+    /// Parses the statistics of another process.
     ///
     /// - Parameter line: Its ``line``; anything else gives `nil`.
     package init?(line: String) {

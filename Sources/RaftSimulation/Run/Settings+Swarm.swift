@@ -7,7 +7,7 @@ extension Settings {
     /// A cluster with the mix of faults, the network, the disks and the timing that this seed draws.
     package static func swarm(peers: Int, seed: UInt64) -> Settings {
         var settings = Settings(peers: peers, seed: seed)
-        // A kind of fault that is added at the end changes no other draw.
+        // A separate generator, so that appending a kind of fault changes no other draw.
         var mixChance = SeededGenerator(seed: seed ^ 0x4D49_5800_0000_0000)
         var chance = SeededGenerator(seed: seed ^ 0x5357_4152_4D00_0000)
         settings.mix = FaultMix(using: &mixChance)
@@ -43,19 +43,19 @@ extension Settings {
         settings.clientPause = 1_000 << Int64(clientChance.below(8))
         if !settings.hasKeys, logChance.below(4) == 0 {
             settings.oldPeers = 1 + logChance.below(peers)
-            // They cannot take a snapshot.
+            // Old peers do not support snapshots.
             settings.leastLogBytes = .max
         }
         return settings
     }
 
-    /// Lets clients propose up to this many commands at once, which together are no longer than one was.
+    /// Lets clients propose up to `count` commands at once, which share one command's size limit.
     package mutating func proposeInBursts(of count: Int) {
         longestBurst = count
         longestCommand = max(4, longestCommand / count)
     }
 
-    /// Has a kind of fault in any case, and often, with what it strikes at: keys for the adversary.
+    /// Makes a kind of fault frequent, and enables what it needs, such as keys for the adversary.
     package mutating func require(_ kind: FaultKind) {
         let isDrawn = mix[kind] > 0
         mix[kind] = max(mix[kind], FaultMix.greatestStrength / 2)
@@ -77,7 +77,9 @@ extension Settings {
         }
     }
 
-    /// From 1 to 3; or 0, of a witness, for one that no majority is without a peer that may lead.
+    /// Draws priorities from 1 to 3, or 0 for a witness.
+    ///
+    /// Witnesses are a minority, so every majority includes a peer that may lead.
     private mutating func drawPriorities() {
         var chance = SeededGenerator(seed: seed ^ 0x5052_494F_0000_0000)
         isPreempting = chance.below(3) == 0
@@ -133,7 +135,7 @@ extension Settings {
             isProbing: isProbing)
     }
 
-    /// What a datagram and its reply take at most when nothing is wrong, in microseconds.
+    /// The longest round trip without faults, in microseconds.
     var longestRoundTrip: Int64 { 2 * (latency.upperBound + flush) }
 
     /// Whether a leader can be heard in time at this distance, and keep a lease.

@@ -1,50 +1,49 @@
 package import Raft
 package import RaftServer
 
-/// Everything that a run is made from: the same settings give the same history, in every process.
+/// All inputs of a run: the same settings give the same history, in every process.
 package struct Settings: Hashable, Sendable {
     /// How many peers there are.
     package var peers: Int
 
-    /// Where all chance comes from.
+    /// The source of all randomness.
     package var seed: UInt64
 
-    /// What goes wrong, and how often.
+    /// The kinds of faults and their frequencies.
     package var mix: FaultMix
 
-    /// How many times as often as the mix says faults strike: more elections in less time.
+    /// A multiplier for the mix's fault rate, to get more elections in less time.
     package var pace = 1
 
-    /// How long the peers wait for what.
     package var timing = Timing()
 
-    /// The timings of single peers, by their index; those that are not named have ``timing``.
+    /// Per-peer timings, by index; peers without an entry use ``timing``.
     ///
-    /// Leases rely on the same timing everywhere, and are not looked at if any are named.
+    /// Leases rely on the same timing everywhere, so they are checked only if this is empty.
     package var timings: [Timing] = []
 
-    /// What a datagram takes when nothing is wrong, in microseconds.
+    /// The one-way latency without faults, in microseconds.
     package var latency: ClosedRange<Int64> = 50...250
 
-    /// What a host needs to send or to take in one datagram, in microseconds.
+    /// The time that a host needs to send or receive one datagram, in microseconds.
     package var datagramCost: Int64 = 0
 
     /// Whether some pairs of peers are nearer to each other than ``latency`` says, each pair at a
     /// distance of its own.
     package var hasNeighbours = false
 
-    /// How many of a hundred links are severed for the whole run, each direction by itself.
+    /// The percentage of links severed for the whole run; each direction counts separately.
     ///
     /// A majority of the peers always hear each other.
     package var severedShare = 0
 
-    /// What every flush to a disk takes, in microseconds; none if it is zero.
+    /// The duration of each disk flush, in microseconds.
     package var flush: Int64 = 0
 
-    /// What a flush of the term and the vote takes besides, in microseconds.
+    /// The extra time for flushing the term and the vote, in microseconds.
     ///
-    /// A leader whose every flush took that long would miss its own heartbeats with each entry; this
-    /// is for disks that are slow under a cluster in which nobody proposes much.
+    /// This models slow disks in a cluster with few proposals. If every flush took that long, the
+    /// leader would miss heartbeats with each entry.
     package var voteFlush: Int64 = 0
 
     /// How long commands may be, in bytes; most have four.
@@ -56,25 +55,23 @@ package struct Settings: Hashable, Sendable {
     /// The most commands that clients propose at the same instant.
     package var longestBurst = 1
 
-    /// How many programs use the store, and how many microseconds they wait at least between two operations.
+    /// The number of store clients, and their minimum pause between operations in microseconds.
     ///
     /// Without them, the peers have a simpler state machine.
     package var storeClients = 0, clientPause: Int64 = 1_000
 
-    /// How many bytes of entries there are at least before a snapshot takes their place; with none, one is
-    /// taken after each entry.
+    /// The minimum log size before a snapshot, in bytes; 0 takes a snapshot after each entry.
     package var leastLogBytes = 1 << 20
 
     /// Whether the peers have a state machine: with one, a leader begins its term with an entry.
     package var hasStateMachine = true
 
-    /// How many peers, the first ones, are of a version without the new fields of datagrams.
+    /// How many of the first peers run an old version that lacks the newer datagram fields.
     package var oldPeers = 0
 
-    /// How much each peer is wanted as a leader, by its index, and whether a leader gives way to one
-    /// that is wanted more.
+    /// Each peer's priority, by index, and whether a leader yields to a higher priority.
     ///
-    /// They count where the mix has ``FaultKind/priority``.
+    /// Both apply only if the mix has ``FaultKind/priority``.
     package var priorities: [Int] = [], isPreempting = false
 
     /// Whether every peer has a guard, which outlives it for a moment.
@@ -83,23 +80,22 @@ package struct Settings: Hashable, Sendable {
     /// The command that runs on the leader, if there is one; it needs guards.
     package var command: CommandSettings?
 
-    /// Whether the peers have a key, sign what they send, and believe only what is signed.
+    /// Whether the peers sign their datagrams and accept only signed ones.
     package var hasKeys = false
 
     /// Whether the peers are configured by names, which are looked up.
     package var usesNames = false
 
-    /// What the cluster goes through once all is well again.
+    /// The trial to run after the cluster is healed.
     package var trial: Trial?
 
     /// Whether the clocks of the peers differ, and datagrams to a dead process may be refused.
     package var hasRoughEdges = true
 
-    /// Whether the peers are started at moments that are seconds apart, rather than all at once;
-    /// some perhaps not before the end of the faults.
+    /// Whether the peers start seconds apart; some might not start until the faults end.
     package var startsLate = false
 
-    /// Whether the nodes draw no spans at all, for a story that can be told in advance.
+    /// Whether the nodes' timeouts are fixed instead of random, so that a script is predictable.
     var leavesNothingToChance = false
 
     /// Whether everything is kept: the whole trace, and a recording.
@@ -115,7 +111,6 @@ package struct Settings: Hashable, Sendable {
         mix = .none
     }
 
-    /// How much the peer at this index is wanted as a leader.
     func priority(of index: Int) -> Int {
         guard mix[.priority] > 0, priorities.indices.contains(index) else {
             return Membership.defaultPriority
@@ -123,10 +118,9 @@ package struct Settings: Hashable, Sendable {
         return priorities[index]
     }
 
-    /// How many peers may lead: all but the witnesses.
+    /// How many peers may lead: all except the witnesses.
     var candidates: Int { (0..<peers).count { priority(of: $0) > 0 } }
 
-    /// The timing of the peer at this index.
     func timing(of index: Int) -> Timing {
         timings.indices.contains(index) ? timings[index] : timing
     }

@@ -1,6 +1,5 @@
 /// One run: a cluster under one seed, first with faults, then healed.
 package struct Simulation: Hashable, Sendable {
-    /// What the run is made from.
     package var settings: Settings
 
     /// For how many milliseconds faults strike before a majority is healed.
@@ -10,14 +9,14 @@ package struct Simulation: Hashable, Sendable {
     ///
     /// - Parameters:
     ///   - peers: How many peers there are.
-    ///   - seed: Where all chance comes from.
+    ///   - seed: The source of all randomness.
     ///   - seconds: For how long faults strike.
     package init(peers: Int, seed: UInt64, seconds: Double = 20) {
         settings = .swarm(peers: peers, seed: seed)
         faultyMilliseconds = Int64(seconds * 1_000)
     }
 
-    /// Runs from the beginning to the end, or to the first broken promise.
+    /// Runs to the end, or to the first violation.
     package func run() -> SimulatedCluster {
         var run = Operator(settings)
         run.run(for: .milliseconds(faultyMilliseconds))
@@ -33,14 +32,13 @@ package struct Simulation: Hashable, Sendable {
 }
 
 extension Simulation {
-    /// The shortest and simplest run that this one can be made into and that still breaks the same
-    /// kind of promise.
+    /// Shrinks the run to the shortest and simplest one that still has the same kind of violation.
     ///
-    /// Kinds of faults are switched off one by one, then the time with faults is cut, as long as a
-    /// promise is still broken. Each step is a run of its own under the same seed.
+    /// Kinds of faults are switched off one by one and the time with faults is cut, as long as a
+    /// violation remains. Each attempt is a separate run with the same seed.
     ///
-    /// - Parameter report: Told each time that the run got simpler.
-    /// - Returns: The simplest run found; this one, if it breaks nothing.
+    /// - Parameter report: Called with each simpler run that still fails.
+    /// - Returns: The simplest run found; `self` if it has no violation.
     package func shrunk(report: (Simulation) -> Void = { _ in }) -> Simulation {
         guard isBroken else { return self }
         var best = self
@@ -59,7 +57,7 @@ extension Simulation {
 
     private var isBroken: Bool { !run().violations.isEmpty }
 
-    /// Runs that have one thing less than this one.
+    /// The runs that are one step simpler than this one.
     private var simpler: [Simulation] {
         var candidates: [Simulation] = []
         for share in [Int64(2), 4, 8] where faultyMilliseconds >= share {

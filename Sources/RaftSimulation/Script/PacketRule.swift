@@ -1,8 +1,7 @@
 internal import Raft
 
-/// A kind of message that a story waits for.
+/// A kind of message that a script can intercept.
 package enum DatagramKind: Sendable {
-    /// A request for a vote or a pre-vote, the reply to the first, a heartbeat, or the order to take over.
     case vote, preVote, voteReply, heartbeat, timeoutNow
 
     fileprivate func includes(_ message: Message) -> Bool {
@@ -16,7 +15,7 @@ package enum DatagramKind: Sendable {
     }
 }
 
-/// What a story does to a datagram.
+/// The fault that a script applies to a datagram.
 package enum PacketFate: Sendable {
     /// It disappears.
     case isLost
@@ -26,7 +25,7 @@ package enum PacketFate: Sendable {
     case arrives(times: Int64)
 }
 
-/// A datagram that a story waits for, and what is to become of it.
+/// A datagram that a script intercepts, and its fate.
 struct PacketRule: Sendable {
     let kind: DatagramKind
     let sender, receiver: Int
@@ -34,7 +33,7 @@ struct PacketRule: Sendable {
 }
 
 extension SimulatedCluster {
-    /// When a datagram arrives that the network would deliver at these times.
+    /// Applies the first matching rule to a datagram's arrival times.
     mutating func applyRules(
         to message: Message, from sender: Int, to receiver: Int, _ times: [TrueTime]
     ) -> [TrueTime] {

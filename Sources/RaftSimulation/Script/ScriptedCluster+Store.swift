@@ -3,9 +3,9 @@ internal import RaftServer
 internal import RaftStore
 
 extension ScriptedCluster {
-    /// The service beside a peer changes a key of the store, under the token that it was started with.
+    /// Makes a peer's service write a key, using the token that the service was started with.
     ///
-    /// It takes two milliseconds until the store has decided, and two more if the leader is elsewhere.
+    /// The store takes two milliseconds to decide, and two more if the leader is another peer.
     mutating func put(
         _ value: String, at key: String, token: UInt64, from peer: Int, to leader: Int
     ) {
@@ -31,7 +31,7 @@ extension ScriptedCluster {
         _ = send(#""reply":\#(object)"#, from: leader, to: peer)
     }
 
-    /// Has a call to another machine arrive; the number of the datagram that stands for it.
+    /// Records a call to another machine, waits for it to arrive, and returns its datagram number.
     private mutating func send(_ content: String, from sender: Int, to receiver: Int) -> Int? {
         guard sender != receiver else { return nil }
         let (now, from, to) = (cluster.now, index(sender), index(receiver))
@@ -42,7 +42,7 @@ extension ScriptedCluster {
         return call
     }
 
-    /// What the store makes of the last request that is committed, after all before it.
+    /// The outcome of the last committed request, found by replaying the log.
     private func lastOutcome(at peer: Int) -> StoreOutcome? {
         var store = Store()
         var outcome: StoreOutcome?

@@ -2,11 +2,9 @@ package import Raft
 internal import RaftServer
 internal import RaftWire
 
-/// A cluster in which only that happens which a story says, on a network whose datagrams all take
-/// one millisecond.
+/// A cluster in which only scripted faults happen, and every datagram takes one millisecond.
 ///
-/// Each peer has an election timeout of its own, the same each time, so that a story can be told
-/// in advance:
+/// Each peer has its own fixed election timeout, so the run is predictable:
 ///
 /// ```swift
 /// var cluster = ScriptedCluster(timeouts: [300, 400, 500])   // peer 1 leads term 1
@@ -15,7 +13,7 @@ internal import RaftWire
 /// #expect(cluster.story == "…")
 /// ```
 package struct ScriptedCluster: Sendable {
-    /// The cluster; its true time is what all peers' clocks show.
+    /// The cluster; all peers' clocks show true time.
     package internal(set) var cluster: SimulatedCluster
 
     private var told = 0
@@ -27,7 +25,7 @@ package struct ScriptedCluster: Sendable {
     ///   - isProbing: Whether followers ask a late leader.
     ///   - isNew: Whether nothing has happened yet, not even the first election.
     ///   - hasStateMachine: Whether a leader begins its term with an entry, if there is a log.
-    ///   - seed: Where the nodes' spans are drawn from; they draw none, if there is no seed.
+    ///   - seed: The seed for the nodes' timeouts; `nil` for fixed timeouts.
     package init(
         timeouts: [Int], isProbing: Bool = true, isNew: Bool = false,
         hasStateMachine: Bool = true, seed: UInt64? = nil
@@ -45,7 +43,7 @@ package struct ScriptedCluster: Sendable {
         told = cluster.trace.lines.count
     }
 
-    /// New peers with these settings, on such a network.
+    /// A new cluster with these settings, on the scripted network.
     init(_ settings: Settings) {
         var settings = settings
         settings.latency = 1_000...1_000
@@ -55,13 +53,12 @@ package struct ScriptedCluster: Sendable {
         cluster.isFaulty = false
     }
 
-    /// What has happened since this was read the last time, a line each: when, in whole
-    /// milliseconds, and what.
+    /// The events since the last read, one per line, with their times in whole milliseconds.
     package var story: String {
         mutating get { tell(withDetails: false) }
     }
 
-    /// The same with the debug-level events.
+    /// Like ``story``, but including debug-level events.
     package var detailedStory: String {
         mutating get { tell(withDetails: true) }
     }
@@ -74,25 +71,24 @@ package struct ScriptedCluster: Sendable {
             .joined(separator: "\n")
     }
 
-    /// What one peer is now.
+    /// A peer's current state.
     package func node(_ peer: Int) -> RaftNode { cluster.peers[index(peer)].node }
 
-    /// The index of a peer; a story calls it by its id.
+    /// The index of the peer with this id.
     func index(_ peer: Int) -> Int { id(peer).index }
 
     private func id(_ peer: Int) -> NodeID { NodeID(UInt64(peer)) }
 
-    /// Lets time pass.
     package mutating func run(for span: Duration) { cluster.run(for: span) }
 }
 
-// MARK: What may happen
+// MARK: Scripted events
 
 extension ScriptedCluster {
     /// A process dies; its host refuses datagrams for it.
     package mutating func kill(_ peer: Int) { cluster.crash(index(peer), .process) }
 
-    /// A host loses its power: nobody answers any more.
+    /// A host loses power and no longer responds.
     package mutating func powerOff(_ peer: Int) { cluster.crash(index(peer), .host) }
 
     /// A process that is down starts again, with its disk.
@@ -106,13 +102,13 @@ extension ScriptedCluster {
         cluster.pause(index(peer), for: span.microseconds)
     }
 
-    /// A whole machine stands still for a while, with the guard and the service.
+    /// A whole machine freezes for a while, including the guard and the service.
     mutating func freeze(_ peer: Int, for span: Duration) {
         stop(peer, for: span)
         _ = cluster.stopGuard(of: index(peer), for: span.microseconds)
     }
 
-    /// The next flush of a peer's disk takes so long; the process waits for it.
+    /// The next flush of a peer's disk takes this long; the process waits for it.
     package mutating func stallDisk(of peer: Int, for span: Duration) {
         cluster.peers[index(peer)].nextFlush = span.microseconds
     }
@@ -120,15 +116,15 @@ extension ScriptedCluster {
     /// Two peers no longer hear each other.
     package mutating func cut(_ one: Int, _ other: Int) { cut([(one, other), (other, one)]) }
 
-    /// A peer is not heard by another one any more.
+    /// Cuts a link in one direction.
     package mutating func cut(from sender: Int, to receiver: Int) { cut([(sender, receiver)]) }
 
-    /// A peer is alone.
+    /// Cuts all links to and from a peer.
     package mutating func isolate(_ peer: Int) {
         cut(pairs.filter { $0 == peer || $1 == peer })
     }
 
-    /// Everybody hears everybody again.
+    /// Restores all links.
     package mutating func heal() {
         cluster.network.heal()
         cluster.trace.recorder?.note(.linksMended, to: nil, at: cluster.now)
@@ -164,8 +160,7 @@ extension ScriptedCluster {
         cluster.take(.event(.electionCooldown(for: span)), at: index(peer))
     }
 
-    /// A peer that asks for pre-votes is told that another one has granted its own, so that it stands for
-    /// election as if it had not asked.
+    /// Forges a granted pre-vote, so that a peer starts an election as if there were no pre-vote.
     mutating func skipPreVote(of peer: Int, asIfBy other: Int) {
         let term = node(peer).durable.term
         let reply = RequestVote.Reply(term: term, isGranted: true, isPreVote: true)
@@ -178,12 +173,12 @@ extension ScriptedCluster {
         cluster.ask(.transfer(to: target.map(id)), at: index(peer))
     }
 
-    /// A peer is told that nobody listens at another one, whether that is true or not.
+    /// Notifies a peer that another peer refused its datagram, whether or not that is true.
     package mutating func refuse(_ peer: Int, at other: Int) {
         cluster.take(.refused(by: cluster.network.addresses[index(other)]), at: index(peer))
     }
 
-    /// The next datagram of a kind from one peer to another meets a fate of its own.
+    /// Sets the fate of the next datagram of this kind from one peer to another.
     package mutating func next(
         _ kind: DatagramKind, from sender: Int, to receiver: Int, _ fate: PacketFate
     ) {
@@ -192,7 +187,7 @@ extension ScriptedCluster {
                 kind: kind, sender: index(sender), receiver: index(receiver), fate: fate))
     }
 
-    /// A peer gets a message that another one never sent just now.
+    /// Injects a message as if the sender had just sent it.
     package mutating func deliver(_ message: Message, from sender: Int, to receiver: Int) {
         let (sender, receiver) = (index(sender), index(receiver))
         let node = cluster.peers[receiver].node

@@ -1,6 +1,6 @@
 internal import Raft
 
-/// A source of chance that gives the same numbers for the same seed, in every process.
+/// A random generator that gives the same numbers for the same seed, in every process.
 package struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
     private var source: SplitMix64
     private var constant: UInt64?
@@ -12,24 +12,23 @@ package struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
         self.constant = constant
     }
 
-    /// What a server draws from at its start in a story: always the same number, one that makes the
-    /// nodes' jitter as short as it gets, so that what happens does not depend on how often a node
-    /// drew lots before.
+    /// A constant generator for starting a server in a script.
+    ///
+    /// The constant minimizes the nodes' jitter, and makes a run independent of the number of
+    /// earlier draws.
     static let none: SeededGenerator = {
         var inStep = SplitMix64(seed: number)
         return SeededGenerator(constant: inStep.next())
     }()
 
-    /// The same for its steps: a server draws a seed from it, and its node draws from that.
+    /// The constant generator for steps, from which a server draws the seed for its node.
     static let noneInSteps = SeededGenerator(constant: number)
 
     private static let number: UInt64 = 32
 
-    /// The next 64 bits.
     package mutating func next() -> UInt64 { constant ?? source.next() }
 
-    /// A number from zero up to, and without, the limit; each is as likely, as nearly as 64 bits
-    /// allow.
+    /// A number in `0..<limit`, as uniform as 64 bits allow.
     mutating func below(_ limit: Int) -> Int {
         precondition(limit > 0, "there is a number below the limit")
         return Int(next().multipliedFullWidth(by: UInt64(limit)).high)
@@ -39,13 +38,14 @@ package struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
         range.lowerBound + Int64(below(Int(range.upperBound - range.lowerBound) + 1))
     }
 
-    /// Whether something happens that happens this many times in ten thousand.
+    /// Returns `true` with a probability of `times` in 10,000.
     mutating func happens(inTenThousand times: Int) -> Bool {
         times > 0 && below(10_000) < times
     }
 
-    /// A number that is at least the smallest, and twice as much with half the chance, and so on: a
-    /// long tail without a logarithm, whose last bit may differ from machine to machine.
+    /// A long-tailed number of at least `smallest`; each doubling is half as likely.
+    ///
+    /// This avoids a logarithm, whose last bit can differ between machines.
     mutating func longTailed(from smallest: Int64, doublings: Int) -> Int64 {
         let scale = smallest << Int64(min(next().trailingZeroBitCount, doublings))
         return scale + Int64(below(Int(scale) + 1))

@@ -4,7 +4,7 @@ package import Raft
 ///
 /// The rates of two clocks are never further apart than 1 %, the bound that the lease is built on.
 package struct SimulatedClock: Hashable, Sendable {
-    /// What it showed when it began.
+    /// The initial reading.
     let firstReading: Int64
 
     private var anchor = TrueTime.zero
@@ -18,7 +18,7 @@ package struct SimulatedClock: Hashable, Sendable {
     /// A clock that shows this many microseconds at the beginning.
     ///
     /// - Parameters:
-    ///   - reading: What it shows when it begins.
+    ///   - reading: The initial reading.
     ///   - time: When it begins.
     ///   - partsPerMillion: How much faster than true time it runs.
     package init(reading: Int64, at time: TrueTime = .zero, partsPerMillion: Int64 = 0) {
@@ -29,7 +29,7 @@ package struct SimulatedClock: Hashable, Sendable {
         self.partsPerMillion = partsPerMillion
     }
 
-    /// What the clock shows.
+    /// The clock's reading at this true time.
     package func instant(at time: TrueTime) -> Instant {
         let span = time - anchor
         let shown = reading + span + span * partsPerMillion / 1_000_000

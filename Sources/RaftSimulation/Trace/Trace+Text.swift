@@ -1,7 +1,7 @@
 internal import Raft
 
 extension Trace {
-    /// The lines as text, without those that only tell details if so wished.
+    /// The lines as text, with or without debug-level events.
     package func text(withDetails: Bool = true) -> String {
         lines.filter { withDetails || !$0.isDetail }.map { "\($0)\n" }.joined()
     }
@@ -23,7 +23,7 @@ extension Trace.Line: CustomStringConvertible {
 }
 
 extension Trace.Occurrence: CustomStringConvertible {
-    /// What happened, in words; a star marks what the world did to a peer.
+    /// The event in words; a star marks external events.
     package var description: String {
         switch self {
         case .observed(let observation): "\(observation)"
@@ -34,7 +34,6 @@ extension Trace.Occurrence: CustomStringConvertible {
 }
 
 extension String {
-    /// The text with spaces before it, so that it has this many characters.
     func leftPadded(to width: Int) -> String {
         String(repeating: " ", count: max(0, width - count)) + self
     }

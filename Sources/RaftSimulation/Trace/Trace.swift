@@ -1,28 +1,26 @@
 package import Raft
 
-/// What happened in a run, in the words of the daemon's log, with the faults between them.
+/// The events of a run in the words of the daemon's log, interleaved with the faults.
 package struct Trace: Sendable {
     package struct Line: Hashable, Sendable {
         /// When it happened, in true time.
         package let time: TrueTime
 
-        /// To whom; nobody in particular, if it concerns the network.
+        /// The index of the affected peer; `nil` for the network.
         package let peer: Int?
 
-        /// What happened.
         package let occurrence: Occurrence
     }
 
-    /// What a line tells.
     package enum Occurrence: Hashable, Sendable {
         case observed(Observation)
         case world(WorldEvent)
     }
 
-    /// The lines, in order; of a long trace that is not kept whole, the last.
+    /// The lines in order; only the most recent ones unless the whole trace is kept.
     package private(set) var lines: [Line] = []
 
-    /// Writes down all that happened, if everything is kept.
+    /// The recorder; `nil` if recording is off.
     var recorder: Recorder?
 
     private let isWhole: Bool
@@ -32,7 +30,7 @@ package struct Trace: Sendable {
         isWhole = settings.recordsDatagrams || settings.keepsWholeTrace
     }
 
-    /// So many of the last lines are kept at least.
+    /// The minimum number of recent lines to keep.
     static let lastPart = 200
 
     /// The world did something to a peer, or to the network.

@@ -1,6 +1,6 @@
 package import Raft
 
-/// What the world does to a peer or to the network, or somebody outside.
+/// An external event that affects a peer or the network.
 package enum WorldEvent: Hashable, Sendable {
     case started(isEmpty: Bool)
     case killed, lostPower, paused, resumed
@@ -14,16 +14,16 @@ package enum WorldEvent: Hashable, Sendable {
     /// The command that runs for the leader, and the term that it is started with.
     case commandStarted(Term)
     case commandEnded
-    /// What is worded where it happens.
+    /// An event whose text the caller supplies.
     case told(Recording.Cause.Kind, String)
 
     /// One direction between two peers.
     package struct Link: Hashable, Sendable {
-        /// Who is not heard, and by whom.
+        /// The indices of the two peers.
         package let sender, receiver: Int
     }
 
-    /// How a recording calls it, and in which words a trace tells it.
+    /// The event's kind in a recording, and its text in a trace.
     var account: (kind: Recording.Cause.Kind, words: String) {
         switch self {
         case .started(let isEmpty): (.started, isEmpty ? "starts with an empty disk" : "starts")
