@@ -1,11 +1,11 @@
 import Raft
 
 extension Explorer {
-    /// What a peer does, in numbers only: the state index after merging.
+    /// The peers' behaviour in numeric form: the state index after minimization.
     struct Automaton {
-        /// One way to go on.
+        /// One transition.
         struct Move {
-            /// The message that it takes, or none.
+            /// The message that it receives, if any.
             let trigger: Int?
             let isCrash: Bool
             let isWipe: Bool
@@ -14,26 +14,26 @@ extension Explorer {
             let violations: [String]
         }
 
-        /// For each class of states whose it is, its term, and whether it leads.
+        /// For each class of states: its peer, its term, and whether it leads.
         private(set) var owner: [Int] = []
         private(set) var term: [Int] = []
         private(set) var leads: [Bool] = []
 
-        /// For each class, how many entries it knows to be committed, and the terms of these; of a
-        /// leader's, those of all its entries.
+        /// For each class: the commit index, and the terms of the committed entries (of all
+        /// entries, for a leader).
         private(set) var commitIndex: [Int] = []
         private(set) var entryTerms: [[Int]] = []
 
-        /// Who gets a message of each class.
+        /// The receiver of each class of messages.
         private(set) var receiver: [Int] = []
 
         /// The steps that change the peer, or that are bounded in number.
         private(set) var moves: [[Move]] = []
 
-        /// The steps that only send something, as often as they like.
+        /// The steps that only send messages, and can repeat without limit.
         private(set) var replies: [[Move]] = []
 
-        /// How the peers begin.
+        /// The initial state class of each peer.
         private(set) var initial: [Int]
 
         init(_ stateIndex: StateIndex, _ minimization: StateMinimization) {
@@ -84,7 +84,7 @@ extension Explorer {
             return stateIndex.rows[state].indices.flatMap { column -> [Move] in
                 let index = column - actions.count
                 let trigger = index < 0 ? nil : minimization.messages[inbox[index]]
-                // Messages of one class do the same: one of them is enough.
+                // Messages of one class have the same effect, so one of them is enough.
                 if let trigger, !triggers.insert(trigger).inserted { return [] }
                 return minimization.edges(state, column).map { edge in
                     Move(

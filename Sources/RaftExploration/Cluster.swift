@@ -1,23 +1,22 @@
 extension Explorer {
     /// A state of the whole cluster.
     struct Cluster: Equatable {
-        /// So many entries can be written down.
+        /// The maximum number of entries that can be recorded.
         static let mostEntries = 4
 
         /// The class of each peer's state.
         var states: [Int]
 
-        /// The messages that were ever sent and can still make a difference, a bit each.
+        /// A bit set of the sent messages that can still have an effect.
         ///
-        /// None is used up: it may arrive any number of times, at any time, or never.
+        /// Delivery does not consume a message: it can arrive at any time, repeatedly, or never.
         var messages: [UInt64]
 
-        /// Who has led each term, four bits each: 0 for nobody, otherwise one more than the index
-        /// of the peer.
+        /// The leader of each term, in four bits: the peer's index plus one, or 0 for none.
         var leaders: UInt64 = 0
 
-        /// What was ever committed, eight bits for each entry from the first on: its term, and the term
-        /// of the leader that committed it; 0 for what is not.
+        /// The committed entries, in eight bits each: the entry's term and the committing leader's
+        /// term, or 0 if uncommitted.
         var committed: UInt64 = 0
 
         /// How many crashes there were.
@@ -34,19 +33,18 @@ extension Explorer {
         /// Whether this message was sent.
         func has(_ message: Int) -> Bool { messages[message >> 6] >> UInt64(message & 63) & 1 == 1 }
 
-        /// Adds a message; whether it is new.
+        /// Adds a message, and returns whether it is new.
         mutating func add(_ message: Int) -> Bool {
             guard !has(message) else { return false }
             messages[message >> 6] |= 1 << UInt64(message & 63)
             return true
         }
 
-        /// Takes a message out.
         mutating func remove(_ message: Int) {
             messages[message >> 6] &= ~(1 << UInt64(message & 63))
         }
 
-        /// All messages, in order.
+        /// Visits the messages in order.
         func forEachMessage(_ body: (Int) -> Void) {
             for (index, word) in messages.enumerated() {
                 var rest = word
@@ -57,7 +55,7 @@ extension Explorer {
             }
         }
 
-        /// Who has led a term, as the index of the peer.
+        /// The index of the peer that led a term.
         func leader(of term: Int) -> Int? {
             let entry = Int(leaders >> UInt64(4 * (term - 1)) & 15)
             return entry == 0 ? nil : entry - 1
@@ -69,13 +67,13 @@ extension Explorer {
             return entry == 0 ? nil : (entry >> 4, entry & 15)
         }
 
-        /// Notes that an entry is committed, the first time that it is.
+        /// Records that an entry is committed, unless that is already recorded.
         mutating func noteCommitted(_ index: Int, term: Int, by leader: Int) {
             guard committed(at: index) == nil else { return }
             committed |= UInt64(term << 4 | leader) << UInt64(8 * (index - 1))
         }
 
-        /// Notes or forgets who has led a term.
+        /// Sets or clears the leader of a term.
         mutating func setLeader(of term: Int, to peer: Int?) {
             let shift = UInt64(4 * (term - 1))
             leaders = leaders & ~(15 << shift) | UInt64(peer.map { $0 + 1 } ?? 0) << shift

@@ -1,22 +1,21 @@
 import Raft
 
 extension Explorer {
-    /// A way from the start of a cluster to a violation: one with the fewest steps that change a
-    /// peer.
+    /// A path from the initial state to a violation, with the fewest steps that change a peer.
     package struct Counterexample: Hashable, Sendable {
-        /// What happened, a line for each step, in the words of the daemon's log.
+        /// One line for each step, in the words of the daemon's log.
         package let lines: [String]
 
-        /// What is wrong with the last step.
+        /// The violations of the last step.
         package let violations: [String]
 
-        /// A step in one line: what happened to a peer, and what it made of that.
+        /// Describes a step in one line: the event, and the peer's reaction.
         static func line(_ peer: NodeID, _ action: Action, _ outcome: Outcome) -> String {
             var results = outcome.observations.map(\.description)
             if action == .crash { results.append(outcome.state.disk.state.summary) }
             if action == .wipe { results.append("starts again") }
             if action == .proposal { results.append("appends \(outcome.state.node.log.last)") }
-            // Most answers are no event worth a line in a log; in a story they may be the point.
+            // Most replies are not logged, but they can be the point of a counterexample.
             if results.isEmpty {
                 results = outcome.messages.map { "sends peer \($0.to) its \($0.summary)" }
             }

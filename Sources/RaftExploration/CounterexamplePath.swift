@@ -1,15 +1,14 @@
 extension Explorer {
-    /// The way to a violation, with no more replies than it takes.
+    /// The path to a violation, with only the replies that it needs.
     ///
-    /// The search gives every reply as soon as it can be given; here those are left out that
-    /// nobody waits for.
+    /// The search sends every reply as early as possible; this path omits the unused ones.
     struct CounterexamplePath {
         /// One step of one peer.
         struct Step {
             let peer: Int
             let move: Automaton.Move
 
-            /// The step that sent the message which this one takes.
+            /// The step that sent the message that this step receives.
             let cause: Int?
         }
 
@@ -18,10 +17,10 @@ extension Explorer {
         private var steps: [Step] = []
         private var needed: [Int] = []
 
-        /// What is wrong with the last step.
+        /// The violations of the last step.
         private(set) var violations: [String] = []
 
-        /// For each message on its way the step that sent it.
+        /// For each message in flight, the step that sent it.
         private var origins: [Int: Int] = [:]
 
         init(to state: Int, in search: Search) {
@@ -59,7 +58,7 @@ extension Explorer {
             preconditionFailure("each state is reached by a step from its parent")
         }
 
-        /// Takes the last step, the one that breaks a promise.
+        /// Takes the last step, which causes the violation.
         private mutating func takeLastStep() {
             for (peer, state) in cluster.states.enumerated() {
                 for move in relation.automaton.moves[state] where relation.allows(move, in: cluster)
@@ -90,7 +89,7 @@ extension Explorer {
             giveReplies()
         }
 
-        /// Writes down that the last step sent these; whether any of them is new.
+        /// Attributes these messages to the last step, and returns whether any of them is new.
         @discardableResult
         private mutating func attribute(_ messages: [Int]) -> Bool {
             var isNew = false

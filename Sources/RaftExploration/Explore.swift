@@ -4,8 +4,8 @@ extension Explorer {
     /// - Parameters:
     ///   - bounds: how far to go.
     ///   - transition: the algorithm; the shipped one, or a variant of it.
-    ///   - mayGoOn: asked every now and then, with the progress so far.
-    /// - Returns: what was found; the first violation ends the exploration.
+    ///   - mayGoOn: called periodically with the progress; `false` stops the exploration.
+    /// - Returns: The report; the first violation ends the exploration.
     package static func explore(
         _ bounds: Bounds, of transition: Transition = .shipped,
         while mayGoOn: (Progress) -> Bool = { _ in true }

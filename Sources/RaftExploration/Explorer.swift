@@ -1,23 +1,23 @@
 /// Takes a cluster through every order of events within some bounds, and checks every step.
 ///
-/// The transition function is the shipped `RaftNode`. What is explored, how time is abstracted and
-/// what the bounds leave out is described in `Testing.md` of the simulator.
+/// The transition function is the shipped `RaftNode`. The simulator's `Testing.md` describes what
+/// is explored, how time is abstracted and what the bounds leave out.
 package enum Explorer {
     /// How far the exploration goes.
     package struct Bounds: Hashable, Sendable {
-        /// How many peers the cluster has, 1 to 7; they are named from 1 on.
+        /// The number of peers, 1 to 7; ids start at 1.
         package let peers: Int
 
         /// The highest term, 1 to 12: steps that would lead beyond it are not taken.
         package let terms: Int
 
-        /// How often, in all, a peer may crash and start again with what it saved, 0 to 15.
+        /// The total number of crashes with a restart from the saved state, 0 to 15.
         package let crashes: Int
 
-        /// How often, in all, a peer may lose its disk and start again with an empty one, 0 or 1.
+        /// The total number of restarts with an empty disk, 0 or 1.
         package let wipes: Int
 
-        /// How many entries a log may have, 0 to 4: with that many a leader takes no command any more.
+        /// The maximum length of a log, 0 to 4; a leader with a full log accepts no commands.
         package let entries: Int
 
         /// Whether followers probe a late leader, and hear of refused connections.
@@ -33,13 +33,14 @@ package enum Explorer {
         /// Whether peers take snapshots, at any time.
         package var takesSnapshots = false
 
-        /// Whether each instant has a date of its own, also where one in common would do: that takes
-        /// longer, and leads to as many states.
+        /// Whether each instant gets its own date even if a shared date would do.
+        ///
+        /// This is slower, and reaches the same number of states.
         package var isThorough = false
 
-        /// These bounds.
+        /// Creates the bounds.
         ///
-        /// - Precondition: each of them is in its range.
+        /// - Precondition: Each bound is in its range.
         package init(
             peers: Int, terms: Int, crashes: Int = 0, wipes: Int = 0, entries: Int = 0,
             isProbing: Bool = false, transfersLeadership: Bool = false,
@@ -69,44 +70,42 @@ package enum Explorer {
         /// Steps that were taken from those states, whether they led to a new state or not.
         package let transitions: Int
 
-        /// How many steps it takes at most to get to any of these states.
+        /// The number of steps needed to reach the farthest of these states.
         package let depth: Int
 
-        /// States that were reached and not yet left.
+        /// States that were reached but not yet expanded.
         package let waiting: Int
     }
 
     /// Why an exploration ended.
     package enum End: Hashable, Sendable {
-        /// There is no state within the bounds that was not reached, and none that is wrong.
+        /// All states within the bounds were reached, without a violation.
         case exhausted
-        /// It was told to stop.
+        /// The caller stopped it.
         case stopped
-        /// Something is wrong; here is a shortest way to it.
+        /// A violation was found; this is a shortest path to it.
         case violation(Counterexample)
     }
 
-    /// What an exploration has found.
+    /// The result of an exploration.
     package struct Report: Hashable, Sendable {
         /// Why it ended.
         package let end: End
 
-        /// How far it came.
         package let progress: Progress
 
-        /// The states that single peers can be in; those are the same that no event tells apart.
+        /// The states of single peers; states that no event distinguishes are equivalent.
         package let peerStates: Count
 
-        /// The messages that they can send; those are the same that no peer tells apart.
+        /// The messages that peers can send; messages that no peer distinguishes are equivalent.
         package let messages: Count
     }
 
-    /// How many things there are, and how many of them make a difference.
+    /// A count before and after merging equivalent items.
     package struct Count: Hashable, Sendable {
-        /// All of them.
         package let all: Int
 
-        /// Those that differ in what can come of them.
+        /// The number of equivalence classes.
         package let distinct: Int
     }
 }

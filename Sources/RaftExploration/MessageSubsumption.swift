@@ -1,14 +1,14 @@
 extension Explorer {
-    /// Which messages on their way to a peer make no difference any more, given its state.
+    /// Finds the in-flight messages that are redundant, given their receiver's state.
     ///
-    /// Two of them are the same to a peer in some state if they lead to the same now, and are the
-    /// same to it in every state that it can ever come to. One that is the same as no message at
-    /// all is forgotten, and of several that are the same one is kept.
+    /// Two messages are equivalent in a state if they have the same effect there and in every state
+    /// reachable from it. A message without any effect is dropped, and only one of several
+    /// equivalent messages is kept.
     struct MessageSubsumption {
         /// Stands for no message.
         static let nothing = -1
 
-        /// For each class of states, for each class of messages, which one to keep instead.
+        /// By state class and message class, the representative message to keep.
         private(set) var kept: [[Int]]
 
         init(_ automaton: Automaton) {
@@ -22,7 +22,7 @@ extension Explorer {
             }
         }
 
-        /// Which messages lead to the same at once.
+        /// Groups messages by their immediate effect.
         private static func immediate(_ automaton: Automaton, _ state: Int) -> [Int] {
             var effects: [Int: [StateIndex.Edge]] = [:]
             for move in automaton.moves[state] + automaton.replies[state] {
@@ -41,7 +41,7 @@ extension Explorer {
             }
         }
 
-        /// Parts the messages that are not the same in a state that may follow.
+        /// Splits groups of messages that differ in a successor state; returns whether any changed.
         private mutating func part(
             _ state: Int, _ successors: [Int], _ automaton: Automaton
         ) -> Bool {

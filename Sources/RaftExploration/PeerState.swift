@@ -5,7 +5,7 @@ extension Explorer {
     struct PeerState: Hashable {
         var node: RaftNode
 
-        /// What was saved: the explorer believes the disk, not the node.
+        /// The saved state; the explorer trusts the disk, not the node.
         var disk: Disk
 
         /// A vote that the node has forgotten, until its term is over.
@@ -15,7 +15,7 @@ extension Explorer {
         var life = 0
     }
 
-    /// What a peer has saved; each write is there as a whole.
+    /// A peer's saved state; each write is atomic.
     struct Disk: Hashable {
         var state = DurableState.empty
         var snapshot: Snapshot?
@@ -28,13 +28,11 @@ extension Explorer {
         }
     }
 
-    /// Whom a peer has voted for in a term.
     struct Vote: Hashable {
         let term: Term
         let candidate: NodeID
     }
 
-    /// A message on its way.
     struct InFlightMessage: Hashable {
         let from: NodeID
         let to: NodeID
@@ -44,19 +42,19 @@ extension Explorer {
         let life: Int
     }
 
-    /// What can happen to a peer.
+    /// An event that can happen to a peer.
     enum Action: Hashable {
-        /// Its clock goes on; one of its deadlines may be reached, or several.
+        /// Its clock advances, possibly past one or more deadlines.
         case clock
         /// It crashes and starts again.
         case crash
         /// It crashes, and starts again with an empty disk.
         case wipe
-        /// A datagram comes back.
+        /// A datagram is refused.
         case refusal(by: NodeID)
         /// It is given a command, if it leads.
         case proposal
-        /// Its state machine has told what it was after the last committed entry.
+        /// Its state machine delivers a snapshot as of the last committed entry.
         case snapshot
         /// It is asked to hand over.
         case transfer(to: NodeID)
@@ -64,7 +62,7 @@ extension Explorer {
         case receive(InFlightMessage)
     }
 
-    /// What comes of it.
+    /// The result of an action.
     struct Outcome {
         var state: PeerState
         var messages: [InFlightMessage] = []

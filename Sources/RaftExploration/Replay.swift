@@ -1,7 +1,7 @@
 import Raft
 
 extension Explorer {
-    /// A path carried out by real nodes with real messages.
+    /// Replays a path with real nodes and real messages.
     struct Replay {
         private let stateIndex: StateIndex
         private let minimization: StateMinimization
@@ -9,7 +9,7 @@ extension Explorer {
         private var peers: [PeerState]
         private var sent: [InFlightMessage] = []
 
-        /// What happened, a line for each step.
+        /// One line for each step.
         private(set) var lines: [String] = []
 
         init(
@@ -40,7 +40,7 @@ extension Explorer {
             preconditionFailure("what classes can do their members can do")
         }
 
-        /// What the step may have been about.
+        /// The concrete actions that the step could stand for.
         private func actions(_ step: CounterexamplePath.Step) -> [Action] {
             let id = stateIndex.members[step.peer]
             guard let trigger = step.move.trigger else {

@@ -1,5 +1,5 @@
 extension Explorer {
-    /// Goes through all states of the cluster, breadth first.
+    /// A breadth-first search of all cluster states.
     struct Search {
         let relation: TransitionRelation
         private(set) var table: StateTable
@@ -19,22 +19,21 @@ extension Explorer {
                 waiting: table.count - next)
         }
 
-        /// How it ended.
         enum Outcome: Equatable {
             case exhausted
             case stopped
-            /// From this state a step can be taken that breaks a promise.
+            /// A step from this state causes a violation.
             case violation(state: Int)
         }
 
-        /// The states by which this one was reached, from the start on.
+        /// The path from the initial state to this state.
         func path(to state: Int) -> [Int] {
             var path = [state]
             while let last = path.last, last != 0 { path.append(table.parent(of: last)) }
             return path.reversed()
         }
 
-        /// Leaves every state that is reached, as long as it may go on.
+        /// Expands every reachable state, while `mayGoOn` returns `true`.
         mutating func run(while mayGoOn: (Progress) -> Bool) -> Outcome {
             var levelEnd = table.count
             while next < table.count {
@@ -49,7 +48,7 @@ extension Explorer {
             return .exhausted
         }
 
-        /// Takes every step from a state, unless one of them breaks a promise.
+        /// Takes every step from a state; returns `false` at the first violation.
         private mutating func leave(_ number: Int) -> Bool {
             let cluster = table[number]
             for (peer, state) in cluster.states.enumerated() {

@@ -1,13 +1,12 @@
 import Raft
 
 extension Explorer {
-    /// All states that one peer can be in, all messages that one can send, and what comes of each
-    /// message in each state.
+    /// All states of a single peer, all messages, and the effect of each message in each state.
     ///
-    /// A peer is tried with every message that any peer can send in any state, whether or not that
-    /// state and that message ever come together: there are some that never do, and none missing.
+    /// Each state is tried with every message that any peer can send. This over-approximates: some
+    /// combinations never occur, but none is missing.
     struct StateIndex {
-        /// What one thing may do to a peer, in numbers of states and messages, or of their classes.
+        /// One possible result of an action, as numbers of states and messages or of their classes.
         struct Edge: Hashable, Comparable {
             let target: Int
             let messages: [Int]
@@ -30,11 +29,10 @@ extension Explorer {
         /// The messages to each peer, in the order of their discovery.
         private(set) var inboxes: [[Int]]
 
-        /// For each state what its actions lead to: those without a message first, then those of
-        /// its inbox.
+        /// For each state, the edges of each action: first those without a message, then the inbox.
         private(set) var rows: [[[Edge]]] = []
 
-        /// Whether everything was tried; not if it was told to stop before.
+        /// Whether everything was tried; `false` if the caller stopped early.
         private(set) var isComplete = false
 
         init(_ generator: SuccessorGenerator, while mayGoOn: () -> Bool) {
@@ -61,7 +59,7 @@ extension Explorer {
         /// The index of the peer that is in this state.
         func owner(of state: Int) -> Int { index(of: states[state].node.id) }
 
-        /// Tries every state with everything until there is nothing new.
+        /// Tries every action in every state until nothing new appears.
         private mutating func complete(while mayGoOn: () -> Bool) {
             while !isComplete {
                 isComplete = true
@@ -74,7 +72,7 @@ extension Explorer {
             }
         }
 
-        /// Tries a state with what it was not tried with yet; whether there was anything.
+        /// Tries a state's untried actions, and returns whether there were any.
         private mutating func complete(_ number: Int) -> Bool {
             let state = states[number]
             let actions = generator.actions(of: state.node.id)

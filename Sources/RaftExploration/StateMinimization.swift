@@ -1,12 +1,12 @@
 import Raft
 
 extension Explorer {
-    /// Puts states of a peer in one class that no event can ever tell apart, and likewise messages
-    /// that no peer can ever tell apart.
+    /// Merges peer states that no event distinguishes, and messages that no peer distinguishes.
     ///
-    /// All begin in one class, but for what the checks of the whole cluster look at, and are parted
-    /// until no two of one class lead to different classes: the coarsest such partition. Merging
-    /// is computed from the state index, so it holds for every variant of the algorithm alike.
+    /// The initial classes separate only what the cluster-wide checks look at. Classes are then
+    /// split until all members of a class lead to the same classes, which gives the coarsest such
+    /// partition. It is computed from the state index, so it holds for every variant of the
+    /// algorithm.
     struct StateMinimization {
         private let stateIndex: StateIndex
 
@@ -35,7 +35,7 @@ extension Explorer {
             while !isStable { isStable = !refine() }
         }
 
-        /// What an action may do to a state, in classes; without what changes nothing.
+        /// The possible results of an action in a state, as classes, omitting no-ops.
         func edges(_ state: Int, _ column: Int) -> [StateIndex.Edge] {
             let own = states[state]
             let edges = stateIndex.rows[state][column].map { edge in
@@ -49,7 +49,7 @@ extension Explorer {
                 .sorted()
         }
 
-        /// Parts what leads to different classes; whether there was anything to part.
+        /// Splits classes whose members lead to different classes; returns whether any was split.
         private mutating func refine() -> Bool {
             var rows = Interning<[StateIndex.Edge]>()
             let columns = stateIndex.rows.indices.map { state in
@@ -84,21 +84,22 @@ extension Explorer {
 }
 
 extension RaftNode {
-    /// The terms of the entries that the checks of the whole cluster look at: those that are
-    /// committed, and all that a leader has.
+    /// The entry terms that cluster-wide checks see: all for a leader, otherwise the committed
+    /// ones.
     var visibleTerms: [Int] {
         let all = terms
         return isLeader ? all : Array(all.prefix(Int(commitIndex.number)))
     }
 
-    /// The terms of all entries that the peer ever had in its log: the state machine of the explorer is the
-    /// list of those that it has applied.
+    /// The terms of all entries, including those in the snapshot.
+    ///
+    /// The explorer's state machine is the list of the applied entries' terms.
     private var terms: [Int] {
         (snapshot?.data.prefix(Int(log.base.index.number)) ?? []).map { Int($0) }
             + log.entries.map { Int($0.term.number) }
     }
 
-    /// That state machine as it is now.
+    /// A snapshot of the explorer's state machine.
     var snapshotOfTerms: Snapshot {
         let applied = terms.prefix(Int(commitIndex.number)).map { UInt8($0) }
         let position = LogPosition(term: log.term(at: commitIndex) ?? .zero, index: commitIndex)

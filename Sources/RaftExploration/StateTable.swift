@@ -1,8 +1,7 @@
 extension Explorer {
     /// All states of the cluster that were reached, each with the one it was first reached from.
     ///
-    /// The states themselves are kept, packed, not fingerprints of them: two different ones are
-    /// never taken for the same.
+    /// The table stores packed states, not fingerprints, so distinct states are never confused.
     struct StateTable {
         private let peers: Int
         private let stride: Int
@@ -10,7 +9,7 @@ extension Explorer {
         private var words: [UInt64] = []
         private var parents: [UInt32] = []
 
-        /// One more than the number of a state, by its hash; 0 for free.
+        /// The hash slots: a state's number plus one, or 0 if free.
         ///
         /// At most half of them are in use.
         private var slots: [UInt32] = Array(repeating: 0, count: 1 << 12)
@@ -25,7 +24,7 @@ extension Explorer {
 
         func parent(of number: Int) -> Int { Int(parents[number]) }
 
-        /// Adds a state; whether it is new.
+        /// Adds a state, and returns whether it is new.
         mutating func insert(_ cluster: Cluster, parent: Int) -> Bool {
             let packed = pack(cluster)
             var slot = Int(truncatingIfNeeded: hash(packed[...])) & (slots.count - 1)
@@ -40,7 +39,6 @@ extension Explorer {
             return true
         }
 
-        /// The state of this number.
         subscript(number: Int) -> Cluster {
             var cluster = template
             let first = number * stride

@@ -1,7 +1,7 @@
 import Raft
 
 extension Explorer {
-    /// Lets things happen to one peer, and tells all that may come of them.
+    /// Applies actions to one peer, and enumerates their possible outcomes.
     struct SuccessorGenerator {
         let membership: Membership
         let timing: Timing
@@ -23,7 +23,7 @@ extension Explorer {
             return start(id, Disk(state: bounds.startsFresh ? .empty : newPeer))
         }
 
-        /// What can happen to a peer without any message.
+        /// The actions that need no message.
         func actions(of id: NodeID) -> [Action] {
             let others = membership.members.filter { $0 != id }
             return [.clock] + (bounds.crashes > 0 ? [.crash] : [])
@@ -34,7 +34,7 @@ extension Explorer {
                 + (bounds.transfersLeadership ? others.map { .transfer(to: $0) } : [])
         }
 
-        /// Everything within the bounds that may come of one thing, except nothing at all.
+        /// All outcomes of an action within the bounds, except no-ops.
         func outcomes(
             of action: Action, to state: PeerState, datedAs datings: [RaftNode]
         ) -> [Outcome] {
@@ -124,24 +124,27 @@ extension Explorer {
             return outcome
         }
 
-        /// A peer that has lost its memory, but for its vote for somebody else nothing that counts:
-        /// a campaign of its own ends with the process.
+        /// Restarts a peer with an empty disk.
+        ///
+        /// Only a lost vote for another peer matters, because the peer's own candidacy ends with
+        /// its process.
         private func wipe(_ state: PeerState) -> Outcome {
             var outcome = Outcome(
                 state: start(state.node.id, Disk()),
                 messages: will(of: state) + unsavedCandidacy(of: state))
             outcome.state.life = min(state.life + 1, bounds.wipes)
             let durable = state.node.durable
-            // One that was given to a candidate that crashed before it had saved its own counts for
-            // nothing, and the explorer does not know which.
+            // A vote does not count if its candidate crashed before saving its own vote, and the
+            // explorer cannot tell which votes those are.
             if let vote = durable.vote, vote != state.node.id, bounds.crashes == 0 {
                 outcome.state.forgottenVote = Vote(term: durable.term, candidate: vote)
             }
             return outcome
         }
 
-        /// The orders to take over that a dead leader's guard may send: each of them at any time,
-        /// any number of times or never, as messages are.
+        /// The takeover orders that a dead leader's guard can send.
+        ///
+        /// Like any message, each can arrive at any time, repeatedly, or never.
         private func will(of state: PeerState) -> [InFlightMessage] {
             let node = state.node
             guard node.isLeader else { return [] }
@@ -152,8 +155,9 @@ extension Explorer {
             }
         }
 
-        /// What a peer has asked for that dies while it saves its vote for itself: it may do so
-        /// whenever it follows, with or without an order.
+        /// The vote requests of a peer that dies while saving its vote for itself.
+        ///
+        /// This can happen to a follower at any time, with or without a takeover order.
         private func unsavedCandidacy(of state: PeerState) -> [InFlightMessage] {
             let node = state.node
             guard !node.isLeader, node.mayVoteForItself,
@@ -191,7 +195,7 @@ extension Explorer {
 }
 
 extension Message {
-    /// The same message without what is told in it and decides nothing: why its sender was elected.
+    /// The message without the reason for its sender's election, which is only informational.
     fileprivate var withoutCause: Message {
         guard case .appendEntries(let request) = self else { return self }
         return .appendEntries(

@@ -1,28 +1,28 @@
 import Raft
 
 extension Explorer {
-    /// Gives the instants of a node their dates, in every way that the node can tell apart.
+    /// Assigns dates to a node's instants in every way that the node can distinguish.
     ///
-    /// A state that is kept has no dates at all. Before each step every deadline becomes one that
-    /// is reached or one that is ahead, and every sign of life one of each age that matters.
+    /// Stored states have no dates. Before each step, every deadline is tried as expired and as
+    /// pending, and every contact with each relevant age.
     struct TimeAbstraction {
         /// The clock of every peer, at every step.
         static let now = Instant(microseconds: 1_000_000_000_000)
 
-        /// What tells the numbers of one life of a peer from those of another.
+        /// The bit that distinguishes the sequence numbers of a peer's lives.
         private static let otherLife: UInt64 = 1 << 52
 
-        /// A deadline that is ahead, and no further than any deadline may be.
+        /// A pending deadline that is near enough to be valid for any timer.
         private static let ahead = now + .milliseconds(1)
 
-        /// The ages that a leader's last sign of life may have, one from each interval that the
-        /// node can tell from its neighbours, the youngest first.
+        /// The ages of the last contact with the leader, youngest first: one from each interval
+        /// that the node can distinguish.
         private let lastContact: [Duration]
 
         /// The ages that a leader's contact with a follower may have, likewise.
         private let contact: [Duration]
 
-        /// Whether each instant has a date of its own, also where one in common would do.
+        /// Whether each instant gets its own date even if a shared date would do.
         private let isThorough: Bool
 
         init(_ timing: Timing, isThorough: Bool) {
@@ -57,10 +57,10 @@ extension Explorer {
             }
         }
 
-        /// Whether all instants of such a use have one date in common.
+        /// Whether all instants with this use share one date.
         ///
-        /// Those of a stand are compared as one. What is sent once more need not arrive, so sending
-        /// all of it whenever some of it is due takes no possibility away.
+        /// The instants of a `stand` are compared as one. A retransmission does not have to arrive,
+        /// so sending all of them whenever one is due rules out no behaviour.
         private func isCommon(_ use: InstantUse) -> Bool {
             switch use {
             case .stand, .repetition: !isThorough
@@ -68,12 +68,13 @@ extension Explorer {
             }
         }
 
-        /// The numbers that a message may carry: those of requests sent at every date that the
-        /// node can compare them with, one of a request that was sent before all else, one of a
-        /// request that is yet to be sent, and one of another life of the peer.
+        /// The sequence numbers to try for a message.
         ///
-        /// The number of a request is only repeated. A reply to a request from before the peer lost
-        /// its disk has one of another life.
+        /// They stand for a request of each relevant age, the oldest possible request, a future
+        /// request, and a request from another life of the peer.
+        ///
+        /// The receiver of a request only echoes its number. A reply to a request from before the
+        /// peer lost its disk has a number from another life.
         func sequences(of message: InFlightMessage, to state: PeerState) -> [UInt64] {
             let node = state.node
             guard message.content.isReply else { return [node.sequence(at: TimeAbstraction.now)] }

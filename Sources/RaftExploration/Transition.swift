@@ -4,7 +4,7 @@ internal import RaftWire
 extension Explorer {
     /// The algorithm that is explored: how a peer starts, and how it takes a step.
     ///
-    /// It must not keep anything for itself: the same arguments have the same results.
+    /// It must be stateless: the same arguments give the same results.
     package struct Transition: Sendable {
         /// Starts a peer with what it saved before.
         package typealias Start =
@@ -17,10 +17,8 @@ extension Explorer {
         /// Takes one step of a peer, like `RaftNode.handle`.
         package typealias Handle = @Sendable (inout RaftNode, Event, _ now: Instant) -> Output
 
-        /// How a peer starts.
         package let start: Start
 
-        /// How it takes a step.
         package let handle: Handle
 
         /// A variant of the shipped algorithm, to see whether the explorer finds what is wrong
@@ -44,7 +42,7 @@ extension Explorer {
             })
     }
 
-    /// Draws the same number for ever: how long anything takes is left open anyway.
+    /// Always returns the same number, because durations are abstracted anyway.
     struct ConstantChance: RandomNumberGenerator {
         func next() -> UInt64 { 1 }
     }

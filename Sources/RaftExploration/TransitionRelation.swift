@@ -1,5 +1,5 @@
 extension Explorer {
-    /// How a cluster moves on.
+    /// The transitions between cluster states.
     struct TransitionRelation {
         let automaton: Automaton
         private let subsumption: MessageSubsumption
@@ -28,7 +28,7 @@ extension Explorer {
             return move.isCrash ? cluster.crashes < crashes : !move.isWipe || cluster.wipes < wipes
         }
 
-        /// Makes a move of one peer, and lets everybody give the replies that cost nothing.
+        /// Makes one peer's move, then sends all replies that change no state.
         func make(_ move: Automaton.Move, of peer: Int, in cluster: inout Cluster) {
             cluster.states[peer] = move.target
             if move.isCrash { cluster.crashes += 1 }
@@ -38,12 +38,12 @@ extension Explorer {
             giveReplies(&cluster)
         }
 
-        /// What is wrong with a move: that of the peer alone, that somebody else has led the term
-        /// that it begins to lead, or that committed entries are not kept.
+        /// A move's violations: the peer's own, a second leader in a term, or lost committed
+        /// entries.
         ///
-        /// The simulator's checker remembers one history, and grows with it. Here the past is a part
-        /// of each state, to be compared with millions of others, so that it must be a few bits: the
-        /// same rules, held against `Cluster.leaders` and `Cluster.committed`.
+        /// The simulator's checker keeps one growing history. Here the history is part of each of
+        /// millions of states, so it must fit in a few bits. The same rules are therefore checked
+        /// against `Cluster.leaders` and `Cluster.committed`.
         func violations(of move: Automaton.Move, of peer: Int, in cluster: Cluster) -> [String] {
             let broken = move.violations + lostEntries(by: move, of: peer, in: cluster)
             guard automaton.leads[move.target],
@@ -54,8 +54,9 @@ extension Explorer {
             return broken + [sentence]
         }
 
-        /// State machine safety and leader completeness (Figure 3): nobody commits another entry than
-        /// was committed, and every leader of a later term has what was.
+        /// Checks state machine safety and leader completeness (Figure 3).
+        ///
+        /// No peer commits a conflicting entry, and every later leader has all committed entries.
         private func lostEntries(
             by move: Automaton.Move, of peer: Int, in cluster: Cluster
         ) -> [String] {
@@ -74,8 +75,8 @@ extension Explorer {
             }
         }
 
-        /// What is committed is written down, and who leads, for as long as anybody else could come
-        /// to lead that term.
+        /// Records the committed entries, and each term's leader while another peer could still win
+        /// that term.
         func remember(_ cluster: inout Cluster) {
             for (peer, state) in cluster.states.enumerated() {
                 for index in 0..<automaton.commitIndex[state] {
@@ -92,23 +93,23 @@ extension Explorer {
             }
         }
 
-        /// The message that a peer in this state keeps for this one, if it keeps any.
+        /// The representative of a message for a peer in this state; `nil` if it is dropped.
         func kept(_ message: Int, by state: Int) -> Int? {
             let kept = subsumption.kept[state][message]
             return kept == MessageSubsumption.nothing ? nil : kept
         }
 
-        /// The message that its receiver keeps for this one, if it keeps any.
+        /// The representative of a message for its receiver; `nil` if it is dropped.
         func kept(_ message: Int, in cluster: Cluster) -> Int? {
             kept(message, by: cluster.states[automaton.receiver[message]])
         }
 
-        /// Sends a message, or the one that is the same to its receiver; whether that is new.
+        /// Sends a message's representative, and returns whether it is new.
         func send(_ message: Int, in cluster: inout Cluster) -> Bool {
             kept(message, in: cluster).map { cluster.add($0) } ?? false
         }
 
-        /// Keeps of the messages to a peer those that make a difference to it.
+        /// Drops the messages to a peer that have become redundant.
         func forget(for peer: Int, in cluster: inout Cluster) {
             let kept = subsumption.kept[cluster.states[peer]]
             var changes: [(Int, Int)] = []
@@ -121,10 +122,9 @@ extension Explorer {
             }
         }
 
-        /// Gives every reply that changes nothing at the peer that gives it.
+        /// Sends every reply that leaves its sender's state unchanged.
         ///
-        /// A message more takes no possibility away, for it need not arrive: whatever can happen
-        /// without these replies can happen with them.
+        /// An extra message rules out no behaviour, because it does not have to arrive.
         private func giveReplies(_ cluster: inout Cluster) {
             var isComplete = false
             while !isComplete {
