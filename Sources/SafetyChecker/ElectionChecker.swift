@@ -1,9 +1,8 @@
 package import Raft
 
-/// The memory of all elections, and what it finds to contradict itself: who voted for whom, who led
-/// which term, and in which term each peer was last.
+/// Records votes, leaders and each peer's term, and reports contradictions.
 ///
-/// It does not matter who watches: the simulator, or somebody beside real processes.
+/// It works both for the simulator and for an observer of real processes.
 package struct ElectionChecker: Sendable {
     private var votes: [Ballot: NodeID] = [:]
     private var leaders: [Term: NodeID] = [:]
@@ -12,10 +11,10 @@ package struct ElectionChecker: Sendable {
     /// The candidacies that were over before they were saved.
     private var unsaved: Set<Ballot> = []
 
-    /// The votes that went with their voter's disk, and stand all the same.
+    /// The votes that were lost with their voter's disk but still count.
     private var forgotten: Set<Ballot> = []
 
-    /// The leader that was noted last: most often it is the same again.
+    /// A cache of the last recorded leader, which usually repeats.
     private var lastLeader: (term: Term, id: NodeID)?
 
     private struct Ballot: Hashable {
@@ -23,7 +22,6 @@ package struct ElectionChecker: Sendable {
         let term: Term
     }
 
-    /// A history that nothing is known of yet.
     package init() {}
 
     /// How many votes were seen, those of candidates for themselves included.
@@ -32,25 +30,25 @@ package struct ElectionChecker: Sendable {
     /// The latest term in which anybody voted.
     package var lastTerm: Term { votes.keys.map(\.term).max() ?? .zero }
 
-    /// In how many terms somebody led.
+    /// The number of terms that had a leader.
     package var leaderCount: Int { leaders.count }
 
-    /// Who has led a term, as far as it was seen.
+    /// The observed leader of a term.
     package func leader(of term: Term) -> NodeID? {
         if let lastLeader, lastLeader.term == term { return lastLeader.id }
         return leaders[term]
     }
 
-    /// Whom a peer has voted for in a term, as far as it was seen.
+    /// The observed vote of a peer in a term.
     package func vote(of voter: NodeID, in term: Term) -> NodeID? {
         votes[Ballot(voter: voter, term: term)]
     }
 
-    /// Notes a vote that counts: one that is on its way, or a candidate's own.
+    /// Records a vote that counts: one that was sent, or a candidate's own.
     ///
     /// "Each server will vote for at most one candidate in a given term" (§5.2).
     ///
-    /// - Returns: what is wrong with it, if anything is.
+    /// - Returns: Any violations.
     package mutating func note(vote candidate: NodeID, of voter: NodeID, in term: Term) -> [String]
     {
         terms[voter] = max(terms[voter] ?? .zero, term)
@@ -70,7 +68,7 @@ package struct ElectionChecker: Sendable {
     ///
     /// Election Safety: "at most one leader can be elected in a given term" (Figure 3).
     ///
-    /// - Returns: what is wrong with it, if anything is.
+    /// - Returns: Any violations.
     package mutating func note(leader: NodeID, in term: Term) -> [String] {
         if let lastLeader, lastLeader == (term, leader) { return [] }
         lastLeader = (term, leader)
@@ -80,16 +78,16 @@ package struct ElectionChecker: Sendable {
         return ["two leaders in term \(term): peers \(other) and \(leader)"]
     }
 
-    /// Notes in which term a peer says that it is: in no earlier one than before (§5.1).
+    /// Records a peer's reported term, which must never decrease (§5.1).
     ///
-    /// - Returns: what is wrong with it, if anything is.
+    /// - Returns: Any violations.
     package mutating func note(term: Term, of peer: NodeID) -> [String] {
         let before = terms[peer] ?? .zero
         terms[peer] = max(before, term)
         return term < before ? ["peer \(peer)'s term goes down from \(before) to \(term)"] : []
     }
 
-    /// A candidate died before it had saved that it stands: nobody counts the votes for it.
+    /// Records that a candidate died before saving its candidacy, so votes for it do not count.
     package mutating func noteUnsavedCandidacy(of peer: NodeID, in term: Term) {
         unsaved.insert(Ballot(voter: peer, term: term))
         for ballot in forgotten where ballot.term == term && votes[ballot] == peer {
@@ -97,10 +95,10 @@ package struct ElectionChecker: Sendable {
         }
     }
 
-    /// A peer's disk is gone, with all that it knew.
+    /// Records that a peer has lost its disk.
     ///
-    /// A vote for itself died with its candidacy: in that term it may still vote for another. A
-    /// vote for somebody else stands, unless that one's candidacy was over before it was saved.
+    /// Its vote for itself ends with its candidacy, so it may vote again in that term. A vote for
+    /// another peer stands, unless that peer's candidacy ended before it was saved.
     package mutating func noteWipe(of peer: NodeID) {
         terms[peer] = .zero
         votes = votes.filter { ballot, candidate in

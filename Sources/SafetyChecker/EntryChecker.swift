@@ -2,14 +2,14 @@ package import Raft
 
 /// All entries that were ever on a disk, and those that were ever committed.
 package struct EntryChecker: Sendable {
-    /// An entry with what must come before it.
+    /// An entry and the term of its predecessor.
     private struct Known: Sendable {
         let term: Term
         let previous: Term
         let command: [UInt8]
     }
 
-    /// What was ever seen at each index; one for each term.
+    /// The entries seen at each index, one per term.
     private var known: [[Known]] = []
 
     /// The committed entries, from index 1 on.
@@ -24,10 +24,9 @@ package struct EntryChecker: Sendable {
     /// The highest term that was known when each peer's disk was last replaced.
     private var wipes: [NodeID: Term] = [:]
 
-    /// A history that nothing is known of yet.
     package init() {}
 
-    /// Holds a change against Log Matching and against what is committed.
+    /// Checks a change against Log Matching and the committed entries.
     ///
     /// "If two logs contain an entry with the same index and term, then the logs are
     /// identical in all entries up through the given index" (Figure 3). It is enough that such
@@ -54,7 +53,7 @@ package struct EntryChecker: Sendable {
         return ["two different logs contain \(entry.position) (log matching, Figure 3)"]
     }
 
-    /// Committed entries that a change would take out of a log that has them.
+    /// Reports a committed entry that a change would delete from the log.
     private func deletions(_ change: LogChange, from log: Log) -> [String] {
         let first = Int(change.start.number) - 1
         for entry in committed.dropFirst(first).prefix(Int(log.last.index.number) - first)
@@ -67,18 +66,18 @@ package struct EntryChecker: Sendable {
         return []
     }
 
-    /// Holds what a peer hands out to its state machine against what any has handed out.
+    /// Checks the entries that a peer applies against those that any peer has applied.
     ///
     /// State Machine Safety: "if a server has applied a log entry at a given index to its state
-    /// machine, no other server will ever apply a different log entry for the same index" (Figure 3).
-    /// And each peer hands out all that it knows to be committed, one after the other.
+    /// machine, no other server will ever apply a different log entry for the same index" (Figure
+    /// 3). Each peer must also apply, in order, all entries that it knows to be committed.
     ///
     /// - Parameters:
-    ///   - entries: What it hands out in this step.
+    ///   - entries: The entries that the peer applies in this step.
     ///   - index: The peer.
-    ///   - node: What it is after the step.
-    ///   - base: The last entry of a snapshot from which it begins anew before that, if there is one.
-    /// - Returns: what is wrong with it.
+    ///   - node: The peer's state after the step.
+    ///   - base: The last entry of a snapshot that the peer restores first, if any.
+    /// - Returns: Any violations.
     package mutating func noteApplied(
         _ entries: [LogEntry], by index: Int, _ node: RaftNode, after base: LogPosition? = nil
     ) -> [String] {
@@ -120,7 +119,7 @@ package struct EntryChecker: Sendable {
         index == .zero ? .zero : committed.dropFirst(Int(index.previous.number)).first?.term
     }
 
-    /// A peer that starts learns anew what is committed, beyond what its snapshot has.
+    /// Resets a starting peer's applied index to that of its snapshot.
     package mutating func noteStart(of index: Int, after base: LogIndex = .zero) {
         while applied.count <= index { applied.append(.zero) }
         applied[index] = base
@@ -142,14 +141,14 @@ package struct EntryChecker: Sendable {
         return []
     }
 
-    /// A peer's disk is replaced: what leaders of terms up to this one know of it is void.
+    /// Records a disk replacement, which invalidates what leaders up to this term know of the peer.
     package mutating func noteWipe(of peer: NodeID, upTo term: Term) { wipes[peer] = term }
 
-    /// Holds what a leader believes of a follower against what that one has on its disk.
+    /// Checks a leader's match index for a follower against the follower's disk.
     ///
     /// "Index of highest log entry known to be replicated on server" (Figure 2, matchIndex).
     ///
-    /// - Returns: what is wrong with it, if anything is.
+    /// - Returns: Any violations.
     package func check(
         _ match: LogIndex, of peer: NodeID, by leader: RaftNode, _ disk: DurableState, _ log: Log
     ) -> [String] {

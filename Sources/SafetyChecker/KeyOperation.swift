@@ -1,32 +1,30 @@
-/// What a client did with one key, and what it was answered.
+/// A client's operation on one key, with its result.
 ///
-/// A value is a text that tells it from others; `nil` means that the key is missing. If each change writes
-/// a value of its own, a history says most about the order of its changes.
+/// Values are identified by strings; `nil` means that the key is missing. A history reveals most
+/// about the order of its changes if each change writes a unique value.
 package struct KeyOperation: Hashable, Sendable {
-    /// What the key must have had at the moment at which the operation took effect.
+    /// The state that the key must have had when the operation took effect.
     package enum Condition: Hashable, Sendable {
         case anything
         case value(String?)
         case anythingBut(String?)
     }
 
-    /// What becomes of the key.
+    /// The operation's effect on the key.
     package enum Effect: Hashable, Sendable {
         case none
         case value(String?)
     }
 
-    /// What must have been there.
     package let condition: Condition
 
-    /// What is there afterwards.
     package let effect: Effect
 
     /// When the client asked.
     package let start: Int64
 
-    /// When it was answered; `nil` if it does not know what became of a change, which may take effect at
-    /// any later moment, or never.
+    /// When the response arrived; `nil` for a change that can take effect at any later time, or
+    /// never.
     package let end: Int64?
 
     private init(_ condition: Condition, _ effect: Effect, _ start: Int64, _ end: Int64?) {
@@ -38,21 +36,21 @@ package struct KeyOperation: Hashable, Sendable {
         KeyOperation(.value(value), .none, start, end)
     }
 
-    /// A client has written a value, or has deleted the key, if what was there met a condition.
+    /// A client has written a value or deleted the key, subject to a condition.
     package static func write(
         _ value: String?, if condition: Condition = .anything, from start: Int64, to end: Int64?
     ) -> KeyOperation {
         KeyOperation(condition, .value(value), start, end)
     }
 
-    /// A client was told that the key does not have the value that its change was to replace.
+    /// A change was rejected because the key did not have the expected value.
     package static func conflict(
         with expected: String?, from start: Int64, to end: Int64
     ) -> KeyOperation {
         KeyOperation(.anythingBut(expected), .none, start, end)
     }
 
-    /// The same change, if its client had got no answer.
+    /// The same change without a response.
     func unanswered() -> KeyOperation { KeyOperation(condition, effect, start, nil) }
 }
 

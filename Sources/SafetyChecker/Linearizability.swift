@@ -1,5 +1,7 @@
-/// Whether a key behaved as if there were only one copy of it: each operation can have taken effect at one
-/// moment between its question and its answer (Herlihy and Wing, "Linearizability", 1990).
+/// Checks that a key behaved as if there were only one copy of it.
+///
+/// Each operation must appear to take effect at one moment between its request and its response
+/// (Herlihy and Wing, "Linearizability", 1990).
 package enum Linearizability {
     /// Looks for an order of all operations on one key that explains every answer.
     ///
@@ -16,7 +18,7 @@ package enum Linearizability {
         return search.findsOrder()
     }
 
-    /// What had happened when the first answer came that cannot be true.
+    /// The prefix of the history up to the first impossible response.
     private static func shortestBeginning(of history: [KeyOperation]) -> [KeyOperation] {
         let answers = history.compactMap(\.end).sorted()
         var (first, last) = (0, answers.count - 1)
@@ -28,7 +30,7 @@ package enum Linearizability {
         return history.beginning(until: answers[first])
     }
 
-    /// Leaves out what the contradiction does not need: first many operations at a time, then single ones.
+    /// Removes operations that the contradiction does not need, in ever smaller chunks.
     private static func simplified(_ history: [KeyOperation]) -> [KeyOperation] {
         var (history, count) = (history, max(1, history.count / 2))
         while true {
@@ -50,7 +52,7 @@ package enum Linearizability {
 }
 
 extension [KeyOperation] {
-    /// What clients knew at that time.
+    /// The history as clients knew it at this time.
     fileprivate func beginning(until time: Int64) -> [KeyOperation] {
         filter { $0.start <= time }.compactMap { operation in
             guard let end = operation.end, end > time else { return operation }

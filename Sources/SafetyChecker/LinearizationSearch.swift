@@ -1,9 +1,9 @@
 /// The search for an order of the operations on one key, after Wing and Gong ("Testing and Verifying
 /// Concurrent Objects", 1993).
 ///
-/// It goes from answer to answer and remembers each state in which the key may be, once. An operation takes
-/// effect as late as possible: when its answer comes, or just before another one that needs it. So changes
-/// without an answer cost nothing until somebody sees what they wrote.
+/// The search advances from response to response, keeping the set of possible states. An operation
+/// takes effect as late as possible: at its response, or just before an operation that needs it. So
+/// unanswered changes cost nothing until a client sees what they wrote.
 struct LinearizationSearch {
     /// An operation, with numbers for values.
     struct Operation {
@@ -32,22 +32,22 @@ struct LinearizationSearch {
 
     private enum Moment { case question(Int), answer(Int) }
 
-    /// The number of all values that no answer depends on.
+    /// The number that stands for every value that no response depends on.
     static let unseen = -1
     private static let missing = 0
 
     private var operations: [Operation] = []
     private var moments: [Moment] = []
 
-    /// By value, how many operations write it, and the last question whose answer needs it.
+    /// For each value, how many operations write it, and the last request that needs it.
     private var writers: [Int: Int] = [missing: 1]
     private var lastNeeded: [Int: Int] = [:]
     private var hasRefusals = false
 
-    /// The operations that have been asked for and will be answered.
+    /// The pending operations that will get a response.
     private var asked: [Int] = []
 
-    /// Those that will never be answered: by what they need and what they write, the first one first.
+    /// The operations that never get a response, by needed and written value, oldest first.
     private var unanswered: [Int?: [Int: [Int]]] = [:]
 
     private var states: Set<State> = [State(value: missing)]
@@ -60,7 +60,7 @@ struct LinearizationSearch {
             let question = [(operation.start, 0, Moment.question(index))]
             return question + (operation.end.map { [($0, 1, .answer(index))] } ?? [])
         }
-        // A question at the very moment of an answer counts as the earlier one.
+        // A request sorts before a response with the same time.
         moments = order.sorted { ($0.0, $0.1) < ($1.0, $1.1) }.map(\.2)
         operations = history.map { Operation($0, numbers) }
         for written in operations.compactMap(\.written) { writers[written, default: 0] += 1 }
@@ -89,7 +89,7 @@ struct LinearizationSearch {
     private mutating func ask(_ index: Int) {
         let operation = operations[index]
         guard !operation.isAnswered else { return asked.append(index) }
-        // Nobody can tell whether such a change took effect.
+        // Skip a change whose effect cannot be observed.
         guard let written = operation.written, operation.needed != Self.unseen,
             written != Self.unseen || hasRefusals
         else { return }
@@ -113,7 +113,7 @@ struct LinearizationSearch {
         return found
     }
 
-    /// What finds the value that it needs, and changes nothing, may take effect at once.
+    /// Applies all pending reads that match the current value.
     private func applyReads(to state: inout State) {
         for index in asked
         where operations[index].written == nil && operations[index].isPossible(at: state.value)
@@ -145,7 +145,7 @@ struct LinearizationSearch {
             }
     }
 
-    /// Whether an operation becomes possible by this value.
+    /// Whether this value enables an operation.
     private func helps(_ value: Int, in state: State) -> Bool {
         unanswered[value] != nil
             || asked.contains { other in
@@ -154,7 +154,7 @@ struct LinearizationSearch {
             }
     }
 
-    /// Whether nobody can tell when a change took effect if another one follows at once.
+    /// Whether a change is unobservable if another change follows at once.
     private func isBlind(_ index: Int) -> Bool {
         !hasRefusals && operations[index].needed == nil && operations[index].written == Self.unseen
     }
@@ -171,7 +171,7 @@ struct LinearizationSearch {
         return state
     }
 
-    /// Forgets the changes without an answer that have taken effect in any case.
+    /// Forgets the unanswered changes that have taken effect in every possible state.
     private mutating func forgetWhatIsCertain() {
         guard let first = states.first else { return }
         let certain = first.applied.filter { index in
