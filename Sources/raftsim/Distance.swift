@@ -93,7 +93,7 @@ extension ParsedArguments {
 }
 
 extension Distance {
-    /// Prints a line for each study; whether every trial ended with a leader.
+    /// Prints a line for each study, and returns whether every trial ended with a leader.
     func measure() -> Bool {
         StandardStream.output.write(
             "trial                 peers  round trip      mean       p99     worst  "
@@ -130,7 +130,7 @@ extension TrialStudy {
 }
 
 extension Int64 {
-    /// Microseconds as milliseconds, with one digit after the point.
+    /// Microseconds as milliseconds, with one decimal place.
     fileprivate var milliseconds: String {
         let tenths = (self + 50) / 100
         return "\(tenths / 10).\(tenths % 10)"
@@ -138,7 +138,7 @@ extension Int64 {
 }
 
 extension String {
-    /// The text on the right of this many columns, or on the left if the number is negative.
+    /// The text right-aligned in this width, or left-aligned if the width is negative.
     fileprivate func padded(to width: Int) -> String {
         let gap = String(repeating: " ", count: max(0, abs(width) - count))
         return width < 0 ? self + gap : gap + self

@@ -41,7 +41,7 @@ struct Explore {
         }
     }
 
-    /// What makes it stop here, if anything does; looks a few times a second.
+    /// Checks the limits a few times a second, and returns the reason to stop, if any.
     private mutating func look(at progress: Explorer.Progress) -> String? {
         guard MonotonicClock.now - lastLook > 200_000 else { return nil }
         lastLook = MonotonicClock.now
@@ -51,7 +51,7 @@ struct Explore {
         return mostGibibytes > options.gibibytes ? "\(options.gibibytes) GiB are in use" : nil
     }
 
-    /// The most memory that was in use when it looked.
+    /// The peak of the sampled memory use.
     private var mostGibibytes = 0.0
 
     private var seconds: Double { Double(MonotonicClock.now - start) / 1_000_000 }

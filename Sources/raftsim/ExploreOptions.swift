@@ -16,7 +16,7 @@ private enum ExploreFlags {
         "--probing", .none, "followers probe a late leader and hear of refused connections")
     static let transfers = Flag(
         "--transfers", .none, "leaders are asked to hand over, at any time, to any follower")
-    /// What earlier releases called it.
+    /// The name of `--transfers` in earlier releases.
     static let handOver = Flag("--hand-over", .none, "", isHidden: true)
     static let fresh = Flag("--fresh", .none, "the peers start with empty disks")
     static let thorough = Flag(
@@ -46,12 +46,11 @@ extension Explore {
         flags: ExploreFlags.all, examples: ["raftsim explore --peers 3 --terms 2 --crashes 1"])
 }
 
-/// What the arguments of `explore` ask for.
+/// The parsed arguments of `explore`.
 struct ExploreOptions {
     let seconds: Double
     let gibibytes: Double
 
-    /// How far to go.
     let bounds: Explorer.Bounds
 
     init(_ arguments: ParsedArguments) throws(UsageError) {
@@ -75,6 +74,6 @@ struct ExploreOptions {
         self.bounds = bounds
     }
 
-    /// A number with one digit after the point.
+    /// Formats a number with one decimal place.
     static func decimal(_ number: Double) -> String { "\((number * 10).rounded() / 10)" }
 }

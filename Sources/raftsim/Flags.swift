@@ -41,12 +41,12 @@ extension Flag {
     static let page = Flag("--page", .file, "write a page that plays the run, for a browser")
     static let picture = Flag("--svg", .file, "draw the run")
 
-    /// Command lines of earlier releases have it; it changes nothing.
+    /// Ignored; accepted for compatibility with earlier releases.
     static let noBytes = Flag("--no-bytes", .none, "", isHidden: true)
 }
 
 extension FaultKind {
-    /// What `--with` and `--without` take, a few in a line.
+    /// The names that `--with` and `--without` accept, five per line.
     fileprivate static var allNames: String {
         let names = allCases.map(\.description)
         return stride(from: 0, to: names.count, by: 5).map { start in

@@ -16,7 +16,7 @@ struct ManyRuns {
         self.seeds = seeds
     }
 
-    /// Whether every promise was kept.
+    /// Runs all seeds, and returns `true` if there was no violation.
     mutating func run() throws -> Bool {
         let parts = share()
         var workers: [WorkerProcess] = []
@@ -35,7 +35,7 @@ struct ManyRuns {
         return isKept
     }
 
-    /// The seeds, as evenly as possible to each process.
+    /// Divides the seeds evenly among the processes.
     private func share() -> [Range<UInt64>] {
         let count = UInt64(seeds.count)
         let jobs = min(UInt64(options.jobs), count)
@@ -70,7 +70,7 @@ struct ManyRuns {
         if StandardStream.error.isTerminal { StandardStream.error.write("\r\u{1B}[K") }
     }
 
-    /// Prints what was counted, and the first of the runs that broke a promise.
+    /// Prints the statistics and the first few failed runs.
     private func summarise() -> Bool {
         for seed in failed.sorted().prefix(3) {
             let simulation = options.simulation(of: seed)
@@ -90,7 +90,7 @@ struct ManyRuns {
 
     private var isComplete: Bool { failures.isEmpty && total.runs == seeds.count }
 
-    /// Not all runs were made, so nobody knows whether every promise was kept.
+    /// Some runs did not finish, so violations might have been missed.
     private struct Incomplete: Error, CustomStringConvertible {
         let reasons: [String]
 

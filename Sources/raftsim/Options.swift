@@ -1,9 +1,8 @@
 import CommandLine
 import RaftSimulation
 
-/// What a command line without a command asks for.
+/// The parsed arguments of a command line without a command.
 struct Options {
-    /// The one thing to do.
     enum Task {
         case one(seed: UInt64)
         case many(Range<UInt64>)
@@ -15,7 +14,7 @@ struct Options {
 
     let task: Task
 
-    /// How many peers the clusters have, in turn with the seeds.
+    /// The cluster sizes, which successive seeds cycle through.
     let sizes: ClosedRange<Int>
 
     let jobs: Int
@@ -33,7 +32,7 @@ struct Options {
     let page, picture: String?
     let with, without: [FaultKind]
 
-    /// How long a run may take: on its own clock, or on this machine's.
+    /// The valid durations of a run, in simulated or real time.
     static let spans = Duration.microseconds(1)...Duration.seconds(1_000_000)
 
     init(_ arguments: ParsedArguments) throws(UsageError) {
@@ -69,14 +68,14 @@ extension ParsedArguments {
         return .speed
     }
 
-    /// One size, or all that are run from day to day.
+    /// The given size, or the usual sizes for `all`.
     fileprivate func sizes() throws(UsageError) -> ClosedRange<Int> {
         guard value(.peers) != "all" else { return 1...7 }
         let size = Int(try number(.peers, in: 1...101) ?? 5)
         return size...size
     }
 
-    /// A range as `0..1000` or, as in Swift, `0..<1000`, its end left out; or `0-999` or `0...999`.
+    /// Parses a half-open range (`0..1000`, `0..<1000`) or a closed one (`0-999`, `0...999`).
     private func range(_ flag: Flag) throws(UsageError) -> Range<UInt64>? {
         guard let text = value(flag) else { return nil }
         for (separator, extra) in [("..<", 0), ("...", 1), ("..", 0), ("-", 1)]
@@ -91,7 +90,7 @@ extension ParsedArguments {
         throw refusal(flag, "a range such as 0..1000 or 0-999", text)
     }
 
-    /// The names that kinds of faults have now, by those that they had in earlier releases.
+    /// Maps the fault names of earlier releases to the current names.
     private static let renamedFaults: [Substring: String] = ["hand-over": "transfer"]
 
     fileprivate func faultKinds(_ flag: Flag) throws(UsageError) -> [FaultKind] {
@@ -118,7 +117,7 @@ extension Options {
         sizes.count == 1 ? "\(sizes.lowerBound)" : "\(sizes.lowerBound) to \(sizes.upperBound)"
     }
 
-    /// The run of a seed, as the options want it.
+    /// The run of a seed, with the options applied.
     func simulation(of seed: UInt64) -> Simulation {
         var simulation = Simulation(peers: peers(of: seed), seed: seed, seconds: seconds)
         simulation.settings.pace = pace
@@ -131,11 +130,11 @@ extension Options {
         return simulation
     }
 
-    /// The command that does one run again.
+    /// The command that reproduces a run.
     func command(for simulation: Simulation) -> String {
         let peers = simulation.settings.peers
         let drawn = Simulation(peers: peers, seed: simulation.settings.seed).settings.mix
-        // What a kind brings with it stays, though the kind itself is switched off again.
+        // The settings that `--with` enables remain even if `--without` disables the kind.
         let kinds = FaultKind.allCases.filter { drawn[$0] > 0 || with.contains($0) }
         let without = kinds.filter { simulation.settings.mix[$0] == 0 }
         var words = ["raftsim", "--seed", "\(simulation.settings.seed)", "--peers", "\(peers)"]

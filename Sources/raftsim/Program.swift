@@ -1,11 +1,9 @@
 import CommandLine
 import POSIX
 
-/// What the arguments ask for, done.
+/// The entry point of `raftsim`.
 enum Program {
-    /// Everything was as promised.
     private static let success = ExitStatus.done.rawValue
-    /// A promise was broken.
     private static let violation = ExitStatus.no.rawValue
 
     static func run(_ arguments: [String]) -> CInt {
@@ -33,7 +31,7 @@ enum Program {
         }
     }
 
-    /// Whether nothing was found to be wrong.
+    /// Executes the task, and returns whether it succeeded.
     private static func carryOut(_ options: Options) throws -> Bool {
         switch options.task {
         case .one(let seed): return try options.runOne(seed)
@@ -42,7 +40,7 @@ enum Program {
             return try runs.run()
         case .work(let seeds):
             options.work(on: seeds)
-            return true  // What was broken is for the parent to tell.
+            return true  // The parent reports violations.
         case .shrink(let seed): return options.shrink(seed)
         case .speed:
             try options.measureSpeed()

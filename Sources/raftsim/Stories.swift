@@ -3,7 +3,7 @@ import RaftPage
 import RaftSimulation
 
 extension Options {
-    /// Writes the lessons as pages, with a page that lists them; whether every one could be told in full.
+    /// Writes a page for each lesson and an index page; returns `false` if a lesson has a gap.
     func writeLessons(to directory: String) throws -> Bool {
         let lessons = Lesson.all
         try LocalFiles().makeDirectory(directory)

@@ -2,9 +2,9 @@ import POSIX
 import RaftPage
 import RaftSimulation
 
-// What the program does without a command, except many runs at once.
+// The tasks that need no command, except for `--seeds`.
 extension Options {
-    /// One run, told as far as wanted; whether it kept every promise.
+    /// Runs one seed and writes the requested output; returns `true` if there was no violation.
     func runOne(_ seed: UInt64) throws -> Bool {
         let simulation = simulation(of: seed)
         let cluster = simulation.run()
@@ -25,7 +25,7 @@ extension Options {
         return false
     }
 
-    /// Makes a run that breaks a promise as simple as it gets; whether it keeps every one.
+    /// Shrinks a failing run; returns `true` if the seed has no violation.
     func shrink(_ seed: UInt64) -> Bool {
         let simplest = simulation(of: seed).shrunk { simpler in
             let span = Double(simpler.faultyMilliseconds) / 1_000
@@ -38,8 +38,9 @@ extension Options {
         return isKept
     }
 
-    /// A part of many runs, for a parent that reads a line each time something is done: `begun SEED`,
-    /// `done N` for N runs, `failed SEED`, and at the end `statistics` with all that was counted.
+    /// Runs these seeds as a worker, reporting to the parent line by line.
+    ///
+    /// The lines are `begun SEED`, `done N` for N runs, `failed SEED`, and finally `statistics`.
     func work(on seeds: Range<UInt64>) {
         var total = RunStatistics()
         for (done, seed) in seeds.enumerated() {
@@ -53,8 +54,9 @@ extension Options {
         StandardStream.output.write("statistics \(total.line)\n")
     }
 
-    /// How much faster than time a healthy cluster is simulated, on one core: the best of three, for
-    /// other users of the core and its caches only make it slower.
+    /// Measures how much faster than real time one core simulates a healthy cluster.
+    ///
+    /// Takes the best of three, because other users of the core and its caches only slow it down.
     func measureSpeed() throws {
         let (peers, span) = (sizes.lowerBound, seconds * 25)
         let speeds = try (0..<3).map { _ in
@@ -69,7 +71,7 @@ extension Options {
         )
     }
 
-    /// All that is needed to understand a broken promise, and to see it again.
+    /// The text needed to understand and reproduce a violation.
     func report(on cluster: SimulatedCluster, of simulation: Simulation) -> String {
         let mix = simulation.settings.mix
         var lines = ["", "seed \(simulation.settings.seed) breaks a promise; its faults: \(mix)"]

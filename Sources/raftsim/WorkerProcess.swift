@@ -1,6 +1,6 @@
 import POSIX
 
-/// A process that does a part of the runs, and the pipe that it tells of them through.
+/// A worker process that executes some of the runs and reports through a pipe.
 final class WorkerProcess {
     private var child: ChildProcess
     private let reader: FileDescriptor
@@ -9,10 +9,10 @@ final class WorkerProcess {
     /// The seed of the run that was begun last.
     private var lastBegun: UInt64?
 
-    /// Whether the process has told everything.
+    /// Whether the pipe has reached end of file.
     private(set) var hasEnded = false
 
-    /// What to wait on for more.
+    /// The descriptor to poll for more output.
     var descriptor: CInt { reader.rawValue }
 
     /// Starts this program again, for these seeds.
@@ -26,7 +26,7 @@ final class WorkerProcess {
                 diesWithParent: true))
     }
 
-    /// The lines that came since the last time.
+    /// The lines received since the last call.
     func newLines() throws(SystemError) -> [String] {
         while !hasEnded {
             switch try reader.read(maximumBytes: 65_536) {
@@ -48,7 +48,7 @@ final class WorkerProcess {
         return lines
     }
 
-    /// Waits for the end of the process; what went wrong, if it did not end as it should.
+    /// Waits for the process to exit, and returns an error message if it failed.
     func finish() throws(SystemError) -> String? {
         switch try child.wait() {
         case .status(0): nil
@@ -61,7 +61,7 @@ final class WorkerProcess {
 }
 
 extension Options {
-    /// The command line of a process that does these seeds.
+    /// The command line of a worker for these seeds.
     fileprivate func workerArguments(_ seeds: Range<UInt64>) -> [String] {
         var words = ["--worker", "\(seeds.lowerBound)..<\(seeds.upperBound)"]
         let peers = sizes.count == 1 ? "\(sizes.lowerBound)" : "all"
