@@ -3,7 +3,7 @@ internal import Raft
 internal import RaftWire
 
 extension ClientTransport {
-    /// The most datagrams to take from one socket before the next look at the clock.
+    /// The most datagrams to read from one socket before checking the time again.
     private static let datagramsPerTurn = 256
 
     /// Waits for events, and returns them; empty at the deadline.
@@ -46,7 +46,7 @@ extension ClientTransport {
         while let failure = owner.socket.nextDeliveryFailure() { take(failure) }
     }
 
-    /// Takes a reply from the address of a peer, and drops everything else.
+    /// Accepts a reply from the address of a peer, and drops everything else.
     private mutating func take(_ datagram: POSIX.Datagram) {
         guard !datagram.isTruncated, let index = peerAddresses.index(of: datagram.source) else {
             return

@@ -123,8 +123,8 @@ package struct ClusterClient: ~Copyable {
 
     /// Whether a peer holds a lease, on which the caller may rely until it expires.
     ///
-    /// The question has a price: a successor then waits until the lease has expired, and so does
-    /// the peer itself before it hands off. So ask only a peer that probably holds a lease.
+    /// The query has a cost: a successor then waits until the lease has expired, and so does the
+    /// peer itself before it hands off. So ask only a peer that probably holds a lease.
     package mutating func hasLease(
         _ id: NodeID, until deadline: Instant
     ) throws(SystemError) -> Bool {
@@ -133,7 +133,7 @@ package struct ClusterClient: ~Copyable {
             .hasLease(at: .now)
     }
 
-    /// Asks until the peers agree on a leader that is wanted, or the time is up.
+    /// Polls until the peers agree on a leader that satisfies `isWanted`, or until the deadline.
     ///
     /// - Returns: The leader, if there is one, and the last view of the cluster.
     package mutating func leader(
@@ -203,7 +203,7 @@ extension ClusterClient {
         configuration.addressProblems { peer in
             guard let index = index(of: peer.id) else { return [] }
             let addresses = transport.peerAddresses.ownAddresses(of: index)
-            // Only this machine may resolve its own name like this: Debian's /etc/hosts does.
+            // The name might resolve to loopback only on this machine, as with Debian's /etc/hosts.
             let isOwnName = peer.address.isName && !peer.address.isLocalhost
             return isOwnName && addresses.allSatisfy(\.isLoopback) ? [] : addresses
         }
@@ -217,7 +217,7 @@ extension ClusterClient {
     /// The leader that a majority agrees on, or a peer of this machine that leads and holds the
     /// lease, whichever is known first.
     ///
-    /// A lease needs no other witness. When the time is up, this machine's peer is believed.
+    /// A lease needs no confirmation. At the deadline, the local peer's view is used.
     ///
     /// - Parameters:
     ///   - expected: The index of this machine's peer; `nil` to find it by its address.

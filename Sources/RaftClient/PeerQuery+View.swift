@@ -18,7 +18,7 @@ extension PeerQuery {
             cluster: configuration.cluster,
             peers: configuration.peers.indices.map { index in
                 let peer = configuration.peers[index]
-                // Linux sends such a refusal to one client a second: another peer may have received
+                // Linux sends a client one such refusal per second, and another peer might have got
                 // it.
                 let isRefused =
                     statuses[index] == .unreachable(.noAnswer) && refusing.contains(peer.id)
@@ -28,7 +28,7 @@ extension PeerQuery {
             }, configuration: configuration.digest)
     }
 
-    /// How long a peer may take to answer before the word of the others counts.
+    /// How long to wait for a peer before relying on the other peers' reports about it.
     private static let patience = Duration.milliseconds(200)
 
     /// The view for a client that waits for a change: a reply counts for a quarter of a second.

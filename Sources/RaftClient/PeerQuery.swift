@@ -1,7 +1,7 @@
 package import Raft
 package import RaftWire
 
-/// A query to all peers, as a value: it decides when to send which request, and takes the replies.
+/// The state machine of a query to all peers: it schedules requests and handles replies.
 ///
 /// A request without a reply is sent again under the same number. So each reply counts once, even
 /// if the network repeats it. If a page says that there is another one, the query requests that
@@ -180,9 +180,9 @@ package struct PeerQuery: Sendable {
     /// How long to ask quickly after the leader is lost.
     private static let hurry = Duration.seconds(2)
 
-    /// Asks quickly for a while after the leader is lost, and calmly otherwise.
+    /// Polls quickly for a while after the leader is lost, and slowly otherwise.
     ///
-    /// Call this after each look at the replies.
+    /// Call this each time you have examined the replies.
     package mutating func change(toFindLeader isLost: Bool, at now: Instant) {
         lostAt = isLost ? lostAt ?? now : nil
         let isQuick = lostAt.map { now - $0 < Self.hurry } ?? false

@@ -29,7 +29,7 @@ package struct SignedRequests: Sendable {
             acceptsUnsigned: configuration.unsigned == .accepted, using: &generator)
     }
 
-    /// For these peers of the cluster with this name, with its keys if it has some.
+    /// Creates a session for each peer if the cluster has keys.
     package init(
         to peers: [NodeID], of cluster: String, _ keys: KeyRing?, acceptsUnsigned: Bool = false,
         using generator: inout some RandomNumberGenerator

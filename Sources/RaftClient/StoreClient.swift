@@ -38,8 +38,8 @@ package struct StoreClient: ~Copyable {
 
     /// Makes changes if the conditions are met.
     ///
-    /// The request takes effect once at most, and has one outcome, however often it is sent and to
-    /// whatever leader.
+    /// The request takes effect at most once and has one outcome, even if it is retried with
+    /// different leaders.
     package mutating func change(
         in term: Term?, if conditions: [StoreCondition], _ changes: [StoreChange]
     ) throws(Failure) -> StoreAnswer {

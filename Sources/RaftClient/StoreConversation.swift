@@ -1,10 +1,9 @@
 internal import Raft
 internal import RaftWire
 
-/// One question about the store, as a value: it decides when to send which datagram, and takes the
-/// replies.
+/// The state machine of one store question: it schedules datagrams and handles replies.
 ///
-/// A question and its answer may take many datagrams, of which only some are under way at a time.
+/// A question and its answer can span many datagrams, of which only some are in flight at a time.
 struct StoreConversation: Sendable {
     /// How a conversation ended.
     enum End: Hashable {
@@ -25,7 +24,7 @@ struct StoreConversation: Sendable {
         var refusal: StoreReply?
     }
 
-    /// The most datagrams under way at a time: a third of what fits into a socket's buffer.
+    /// The most datagrams in flight at a time: a third of what fits into a socket's buffer.
     private static let window = 32
 
     /// How long to wait before a peer that does not lead is asked again.
@@ -40,7 +39,7 @@ struct StoreConversation: Sendable {
     private var unsent = 0
     private var answer: JoinedPieces?
 
-    /// How it ended; `nil` while it goes on.
+    /// The result; `nil` while in progress.
     private(set) var end: End?
 
     /// The peer that has answered.
@@ -71,7 +70,7 @@ struct StoreConversation: Sendable {
     /// When to call ``requests(at:)`` next, if nothing comes in before.
     var deadline: Instant? { underWay.map { parts[$0].next }.min() }
 
-    /// Whether all of the question is under way or has arrived, so that the peer may act on it.
+    /// Whether the whole question has been sent, so that the peer might act on it.
     var isAsked: Bool { answer != nil || unsent == parts.count }
 
     /// The requests that are due.
@@ -116,7 +115,7 @@ struct StoreConversation: Sendable {
         case .incomplete:
             progressAt = now
             underWay.remove(at: place)
-            // All pieces have arrived, but some are missing: the peer has evicted them meanwhile.
+            // Every piece was acknowledged, yet the question is incomplete: the peer evicted some.
             if underWay.isEmpty, unsent == parts.count { end = .declined }
         case .pending: pendingAt = now
         case .notLeader, .busy, .unknownQuestion, .undecided, .forbidden, .noStore:

@@ -2,32 +2,29 @@ package import Raft
 package import RaftStore
 package import RaftWire
 
-/// A question about the store, or a change of it, until there is an answer: whatever peers have to be asked, and
-/// however often.
+/// A store read or change that is retried, across peers, until it has an answer.
 ///
-/// It is a value: it says what to send when, and is told what came back.
+/// It does no I/O: the caller sends its requests and passes it the replies.
 package struct StoreExchange: Sendable {
-    /// What a client wants.
     package enum Goal: Hashable, Sendable {
         /// The answer to a question that changes nothing.
         case answer(StoreQuestion)
         /// These changes, if the conditions are met, and only in this term if there is one.
         ///
-        /// However often the request is sent, to whatever leader, it takes effect once at most, and has one
-        /// outcome.
+        /// The request takes effect at most once and has one outcome, even if it is retried with
+        /// different leaders.
         case change(in: Term?, if: [StoreCondition], [StoreChange])
     }
 
-    /// How it ended.
     package enum End: Hashable, Sendable {
         case answer(StoreAnswer)
-        /// Peers reply that they will not answer.
+        /// The peers reject the request.
         case refused(StoreReply)
-        /// The time is up. If it is undecided, a change may have taken effect, or may do so later.
+        /// The time is up; if `isUndecided`, a change may have taken effect, or may still do so.
         case noAnswer(isUndecided: Bool)
     }
 
-    /// How long a leader may be silent before all are asked who leads.
+    /// How long the leader may be silent before the client asks all peers for the leader.
     private static let silence = Duration.milliseconds(500)
 
     private let goal: Goal
@@ -36,32 +33,32 @@ package struct StoreExchange: Sendable {
     private let silence: Duration
     private var generator: SplitMix64
 
-    /// The request for the changes, as soon as the position is known that it has to name.
+    /// The change request; `nil` until the log position that it must include is known.
     private var request: StoreRequest?
     private var isUndecided = false
 
-    /// What is being asked, which may only serve to find the leader.
+    /// The current question, which might serve only to find the leader.
     private var question: StoreQuestion
     private var conversation: StoreConversation
 
-    /// Until when the peers may be silent.
+    /// The deadline for hearing from the peers.
     private var silenceEnd: Instant
 
-    /// The peer that answered last, by its place in the file.
+    /// The index of the peer that answered last.
     package private(set) var leader: Int?
 
-    /// How it ended; `nil` while it goes on.
+    /// The result; `nil` while in progress.
     package private(set) var end: End?
 
-    /// Begins to ask.
+    /// Starts the exchange.
     ///
     /// - Parameters:
-    ///   - goal: What is wanted.
+    ///   - goal: The read or change to perform.
     ///   - peers: How many peers there are.
-    ///   - leader: The one that answered the last time, if it is known.
-    ///   - patience: How long to wait for an answer; with a long one, for its next piece.
+    ///   - leader: The index of the peer that answered last, if known.
+    ///   - patience: How long to wait for an answer, or for the next piece of a long one.
     ///   - now: The time.
-    ///   - generator: Where the numbers of requests are drawn from.
+    ///   - generator: The source of random request numbers.
     package init(
         _ goal: Goal, of peers: Int, leader: Int?, patience: Duration, at now: Instant,
         using generator: inout some RandomNumberGenerator
@@ -84,20 +81,21 @@ package struct StoreExchange: Sendable {
             conversation.progressAt + silence)
     }
 
-    /// What is to be sent now.
+    /// The requests that are due.
     package mutating func requests(at now: Instant) -> [PeerQuery.Request] {
         while end == nil, conversation.end != nil || now >= patienceEnd { conclude(at: now) }
         return end == nil ? conversation.requests(at: now) : []
     }
 
-    /// Takes what came in; a reply that nobody waits for changes nothing.
+    /// Handles an event; an unexpected reply is ignored.
     package mutating func handle(_ event: PeerQuery.Event, at now: Instant) {
         conversation.handle(event, at: now)
     }
 
-    /// Asks the peer that leads, as far as is known, or all of them.
+    /// Asks the known leader, or all peers if there is none.
     ///
-    /// A change, or a long question, goes to one peer only, which is found by a short one.
+    /// A change or a long question goes to one peer only, so a short question finds the leader
+    /// first.
     private static func conversation(
         about goal: Goal, _ request: StoreRequest?, _ leader: Int?, _ peers: Int,
         using generator: inout SplitMix64
@@ -116,7 +114,7 @@ package struct StoreExchange: Sendable {
         return (question, StoreConversation(bytes, to: receivers, using: &generator))
     }
 
-    /// Takes what the conversation has come to, and begins the next one unless that was the last.
+    /// Handles the result of the conversation, and starts another if needed.
     private mutating func conclude(at now: Instant) {
         leader = conversation.leader
         switch conversation.end {
