@@ -38,7 +38,7 @@ extension Command {
     }
 }
 
-/// Drains a peer, or ends that.
+/// Drains or undrains a peer.
 private struct Draining {
     let context: CommandContext
     let id: NodeID

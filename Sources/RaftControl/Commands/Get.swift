@@ -37,7 +37,7 @@ extension Command {
     }
 }
 
-/// Reads one key, once or again and again.
+/// Reads one key, once or repeatedly.
 private struct Reading {
     let context: CommandContext
     let key: StoreKey

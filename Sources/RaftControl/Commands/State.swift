@@ -20,8 +20,8 @@ extension Command {
             examples: ["raftctl state", "raftctl state --json --config /etc/raft/cluster.json"])
     ) { context in
         var client = try context.connect()
-        // A question about the lease makes a successor wait, so only a program asks it: it may rely
-        // on the lease.
+        // A lease query delays a successor, so send it only for programs, which may rely on the
+        // lease.
         var view = try client.view(
             asking: context.isJSON ? .lease : .state, until: context.deadline)
         view.patience = context.timeout

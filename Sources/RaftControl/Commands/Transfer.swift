@@ -58,8 +58,8 @@ private struct LeadershipTransfer {
 
     /// Asks the leader to hand off, once; a leader in a later term is never asked.
     ///
-    /// If the first reply is lost, the old leader may already follow another one, and reply so.
-    /// That is no rejection, and the request must not go on to the new leader.
+    /// If the first reply is lost, the retry can find the old leader already following its
+    /// successor. That is not a rejection, and the request must not go on to the new leader.
     private func request(_ old: Leadership, _ client: inout ClusterClient) throws {
         let report = try client.ask(.transfer(to: target), of: old.leader, context)
         let stillLeads = report.leader == old.leader && report.term == old.term
@@ -91,8 +91,7 @@ private struct LeadershipTransfer {
 }
 
 extension Leadership {
-    /// Why this leadership is not the wanted one, which is that of the target, or of any peer
-    /// except the old leader; `nil` if it is.
+    /// The error message if the old leader won again or a peer other than the target won.
     func complaint(after old: Leadership, wanted target: NodeID?) -> String? {
         if leader == old.leader { return "\(self) again: the transfer failed; see raftctl state" }
         guard let target, leader != target else { return nil }

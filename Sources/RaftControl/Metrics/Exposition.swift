@@ -1,7 +1,6 @@
 internal import Raft
 
-/// Metrics of several peers in the Prometheus text format, merged: all samples of a metric stand
-/// together, below one description.
+/// The merged metrics of several peers in the Prometheus text format, grouped by metric.
 struct Exposition {
     private struct Family {
         let name: String

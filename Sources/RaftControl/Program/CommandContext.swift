@@ -51,13 +51,13 @@ struct CommandContext {
         return try configuration.keyFile.flatMap { try KeyFile.loadIfReadable($0) }
     }
 
-    /// The id of a flag; an id that no peer has is an error.
+    /// The peer id given with a flag; an unknown id is an error.
     func id(_ flag: Flag, in configuration: ClusterConfiguration) throws(UsageError) -> NodeID? {
         guard let number = try arguments.number(flag, in: 0...Term.last.number) else { return nil }
         return try checked(NodeID(number), in: configuration)
     }
 
-    /// The id that a word stands for; an id that no peer has is an error.
+    /// Parses a peer id; an unknown id is an error.
     func id(_ word: String, in configuration: ClusterConfiguration) throws(UsageError) -> NodeID {
         guard let number = UInt64(word), number <= Term.last.number else {
             throw UsageError(

@@ -3,7 +3,7 @@ internal import POSIX
 internal import RaftConfiguration
 internal import RaftStore
 
-/// The program `raftctl`, except for the end of its process.
+/// The program `raftctl`, except for the call to `exit`.
 package enum Raftctl {
     /// The commands, in the order of the help.
     ///

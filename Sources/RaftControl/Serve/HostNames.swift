@@ -24,7 +24,7 @@ struct HostNames {
         return !address.isName
     }
 
-    /// Names are the same whatever their case, and with or without the dot of the root.
+    /// Removes differences in case and a trailing dot.
     private static func normalized(_ name: String) -> String {
         let name = name.lowercased()
         return name.hasSuffix(".") ? String(name.dropLast()) : name

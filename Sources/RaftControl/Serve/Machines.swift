@@ -24,7 +24,7 @@ struct Machines {
         return peer.address.host
     }
 
-    /// The same at the beginning of a sentence: `db-2`, `Peer 2`.
+    /// The machine's name at the beginning of a sentence: `db-2`, `Peer 2`.
     func subject(_ id: NodeID) -> String {
         areShared ? "Peer \(id)" : name(of: id)
     }

@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftClient
 internal import RaftWire
 
-/// Decides when to query the peers, as a value: once for all clients, and never without a client.
+/// Decides when to query the peers: once for all clients, and never without a client.
 struct Questions {
     /// The kinds of queries.
     enum Kind: Int, CaseIterable {

@@ -3,10 +3,11 @@ internal import Raft
 internal import RaftClient
 internal import RaftWire
 
-/// Tells where the service of a cluster runs, or how long it has been down.
+/// Determines where the service of a cluster runs, or how long it has been down.
 ///
-/// A normal failover is no alarm, and a silent peer proves nothing. So the service counts as down
-/// only if its leader says so, or if so many peers refuse connections that no majority is left.
+/// A normal failover is not an alarm, and a silent peer proves nothing. So the service counts as
+/// down only if its leader says so, or if so many peers refuse connections that no majority is
+/// left.
 struct ServiceWatch {
     /// How long the service may take to move to another machine before that is worth a warning.
     private static let patience = Duration.seconds(5)
@@ -124,8 +125,7 @@ struct ServiceWatch {
 }
 
 extension CommandReport {
-    /// Whether the last failure is still the news: a command that keeps failing also runs for a moment
-    /// between two crashes.
+    /// Whether to keep showing the last failure, because a crash-looping command also runs briefly.
     fileprivate var isStillFailing: Bool {
         switch state {
         case .starting: true

@@ -41,7 +41,7 @@ struct WebServer: ~Copyable {
         self.sockets = sockets
     }
 
-    /// Serves until it is told to stop.
+    /// Serves until `isOver` returns `true`.
     ///
     /// - Parameters:
     ///   - descriptor: A descriptor that becomes readable when it may be time to stop.
@@ -119,7 +119,7 @@ struct WebServer: ~Copyable {
             return
         }
         foundPeersHereAt = now
-        // If the system has no room for another file, this fails, and the last result counts.
+        // This fails if no file descriptor is available; the last result then stays in use.
         if let found = try? client.peersHere() { service.peersHere = found }
         if service.peersHere.isEmpty { try? client.lookUpNames() }
     }

@@ -6,15 +6,15 @@ internal import RaftConfiguration
 internal import RaftWire
 
 extension WebService {
-    /// How long an answer counts, and the shortest time between two queries: after a heartbeat, an
-    /// answer says nothing about the present.
+    /// How long an answer stays valid, which is also the shortest time between two queries.
+    ///
+    /// After one heartbeat interval, an answer is out of date.
     var freshness: Duration { configuration.timing.heartbeatInterval }
 
     /// Answers the requests about this machine's peers.
     ///
-    /// The responses do not tell how long the lease lasts. If a client relies on a peer's lease,
-    /// the peer is replaced later after a crash, and load balancers ask for the health all the
-    /// time.
+    /// The responses omit the lease's duration. A lease that a client relies on delays failover
+    /// after a crash, and load balancers poll constantly.
     mutating func answer(here query: PeerQuery, at now: Instant) {
         let leader = leaderHere(query, at: now)
         let report = leader ?? reportsHere(query, at: now).first

@@ -6,8 +6,7 @@ internal import RaftConfiguration
 internal import RaftPage
 internal import RaftWire
 
-/// The responses of `raftctl serve`, as a value: which response each path has, and which query that
-/// needs.
+/// The routes of `raftctl serve`: the response for each path, and the query that it needs.
 struct WebService {
     /// The connections.
     var server = HTTPServer()
@@ -21,7 +20,7 @@ struct WebService {
     private var lastView: ClusterView?
     private var lastVerdict: String?
     private var timersSentAt: Instant?
-    /// For each peer, when it was asked for the last answer that agrees with ``lastView``.
+    /// For each peer, the request time of its last answer that matches ``lastView``.
     private var confirmed: [Instant?] = []
     /// Tells where the guarded command runs, or how long it has been down.
     var watch: ServiceWatch
@@ -113,7 +112,7 @@ extension WebService {
     ///   - view: The states of the peers.
     ///   - asked: For each peer, when it was asked for its last answer.
     ///   - now: The time.
-    /// - Returns: Whether anything has changed that the peers may remember: entries of the log are not.
+    /// - Returns: Whether the peers' histories might have changed; new log entries do not count.
     mutating func answer(view: ClusterView, asked: [Instant?] = [], at now: Instant) -> Bool {
         respond(Response(.ok, .json, view.json), to: "/state", at: now)
         defer {
@@ -153,7 +152,7 @@ extension WebService {
         }
     }
 
-    /// Sends the election timers, and the verdict if its words have changed, once in a heartbeat.
+    /// Sends the election timers once per heartbeat, and the verdict if its text has changed.
     ///
     /// The timers change all the time; everything else is sent only when it changes.
     private mutating func publishTimers(

@@ -17,7 +17,7 @@ struct WebSockets: ~Copyable {
     /// The most bytes to read from a connection, and the most connections to accept, in one turn.
     private static let (readBytes, acceptances) = (4_096, 64)
 
-    /// How long to accept no connection after the system had no room for one.
+    /// How long to stop accepting connections after the system runs out of resources.
     private static let pause = Duration.milliseconds(100)
 
     private let listener: TCPListener
@@ -67,7 +67,7 @@ struct WebSockets: ~Copyable {
                 server.open(nextNumber, from: owner.stream.remoteHost.client, at: now.span)
                 nextNumber += 1
             } catch {
-                // The system has no room: evict another connection, and try again in the next turn.
+                // Out of resources: evict another connection, and try again in the next turn.
                 if server.makeRoom() { return }
                 acceptsFrom = now + Self.pause
                 return try ready.change(listener.descriptor, as: 0, to: [])
@@ -79,7 +79,7 @@ struct WebSockets: ~Copyable {
         from number: Int, into server: inout HTTPServer, at now: Instant
     ) {
         guard let owner = owners[number] else { return }
-        // If nothing is waited for, this event is the end of the connection.
+        // With no interest registered, an event can only mean that the connection has ended.
         guard !owner.interest.isEmpty else { return close(number, of: &server) }
         switch try? owner.stream.read(maximumBytes: Self.readBytes) {
         case .bytes(let bytes): server.receive(bytes, from: number, at: now.span)
@@ -129,10 +129,10 @@ struct WebSockets: ~Copyable {
 }
 
 extension SocketAddress.Host? {
-    /// The client with this address, for limits that count for each client.
+    /// The client with this address, for per-client limits.
     ///
-    /// One machine may have all IPv6 addresses of a network (64 bits). Only link-local addresses
-    /// are different machines.
+    /// One machine can own a whole IPv6 /64 network. Only link-local addresses count as separate
+    /// machines.
     var client: Client {
         switch self {
         case .ipv4(let bits): Client(0, UInt64(bits))

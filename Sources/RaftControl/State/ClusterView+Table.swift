@@ -7,8 +7,8 @@ internal import RaftWire
 extension ClusterView {
     /// The table of the peers, and the verdict below it, a line each.
     ///
-    /// To fit into 80 columns if possible, it leaves out columns that have nothing to tell. A
-    /// reason that all peers share stands below the table once.
+    /// To fit into 80 columns if possible, it omits empty columns. A reason that all peers share
+    /// appears once, below the table.
     func table(_ paint: Paint) -> [String] {
         // The last column is for reasons that differ.
         let columns = StateColumn.all.dropLast(sharedCause == nil ? 0 : 1).filter { column in

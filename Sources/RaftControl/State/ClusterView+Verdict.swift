@@ -3,8 +3,8 @@ internal import RaftClient
 internal import RaftWire
 
 extension ClusterView {
-    /// Whether a leader is agreed on, its service does its work, and the peers and this machine
-    /// agree on the part of the configuration that safety rests on.
+    /// Whether there is an agreed leader, its service works, and the safety-relevant configuration
+    /// is the same on all peers and this machine.
     var isHealthy: Bool { agreement.leadership != nil && serviceTrouble == nil && isOfOneFile }
 
     /// How good a verdict is, for colours; the words are those of the JSON.
@@ -28,8 +28,8 @@ extension ClusterView {
         agreement.leadership.flatMap { report(of: $0.leader) }?.holdsLease == true
     }
 
-    /// The state of the cluster in one line: the leader and how many more peers may be lost, or why
-    /// there is no leader and what to do about it.
+    /// A one-line summary: the leader and how many more peers the cluster can lose, or why there is
+    /// no leader and what to do.
     var verdict: String { ([outcome] + warnings).joined(separator: "; ") }
 
     /// Problems that exist although there is a leader.
@@ -62,7 +62,7 @@ extension ClusterView {
         return ids.isEmpty ? nil : "\(ids.asPeers) \(ids.count == 1 ? "is" : "are") drained"
     }
 
-    /// The problem that no term is left for an election; only a forged datagram can cause it.
+    /// The message if the terms are exhausted, which only a forged datagram can cause.
     private var usedUp: String? {
         let ids = reports.filter { $0.term == .last }.map(\.id)
         guard !ids.isEmpty else { return nil }
@@ -104,7 +104,7 @@ extension ClusterView {
             ? ", but its service \(trouble)" : ", but its service does not run: \(trouble)"
     }
 
-    /// The other peers, if they could not start the service while they led.
+    /// A warning about other peers that could not start the service while they led.
     private var withoutService: String? {
         let ids = reports.filter { report in
             report.command?.state == .cannotStart && report.id != agreement.leadership?.leader
@@ -196,8 +196,7 @@ extension ClusterView {
 }
 
 extension ClusterView {
-    /// A hint about silent peers whose machines do not report that no process listens there; empty
-    /// if there are none.
+    /// A hint about peers that neither answer nor refuse datagrams; empty if there are none.
     fileprivate var silentPeers: String {
         let ids = peers.filter { $0.status == .unreachable(.noAnswer) }.map(\.id)
         guard !ids.isEmpty else { return "" }

@@ -11,7 +11,7 @@ final class DatagramStore: StoreAccess {
     private let term: Term?
     private let patience: Duration
 
-    /// Makes an access whose changes take effect in this term only, or in any if it is `nil`.
+    /// Creates a store whose changes take effect only in `term`, or in any term if it is `nil`.
     init(_ client: consuming ClusterClient, in term: Term?, patience: Duration) {
         store = StoreClient(client, patience: patience)
         self.term = term

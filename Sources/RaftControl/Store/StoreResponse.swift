@@ -4,13 +4,11 @@ internal import RaftStore
 
 /// A response of the store's socket.
 struct StoreResponse {
-    /// The status code.
     let status: Int
 
     /// The revision in `ETag`; zero if there is none.
     let revision: LogIndex
 
-    /// The content.
     let body: [UInt8]
 
     /// Parses a response; `nil` if it is not complete.
@@ -69,7 +67,7 @@ extension JSONValue {
 }
 
 extension StoreListing {
-    /// Parses a listing; `nil` if the text is none.
+    /// Parses a listing; `nil` if the JSON is not a valid listing.
     init?(json: [UInt8]) {
         guard let object = try? JSONParser.value(of: json),
             let revision = object["revision"]?.number,
@@ -109,7 +107,7 @@ extension StoreRequest {
 }
 
 extension [UInt8] {
-    /// The bytes in the form for a path or a query (percent-encoding).
+    /// The bytes, percent-encoded for a path or a query.
     var percentEncoded: String {
         map { byte in
             let scalar = Unicode.Scalar(byte)

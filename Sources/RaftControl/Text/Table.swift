@@ -79,8 +79,8 @@ struct Screen {
     /// Whether there is anything on it.
     var isInUse: Bool { !shown.isEmpty }
 
-    /// The output that shows these lines at the bottom, and the others above them for good; empty
-    /// if nothing changes.
+    /// The output that redraws `lines` at the bottom and prints `others` permanently above them;
+    /// empty if nothing changes.
     ///
     /// A line that is wider than the terminal is cut off. If it were wrapped, the cursor would go
     /// back too few lines the next time.

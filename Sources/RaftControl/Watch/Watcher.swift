@@ -12,7 +12,7 @@ struct Watcher {
     /// short time.
     private static let patience = Duration.milliseconds(50)
 
-    /// The shortest time without a leader that is reported; less may just lie between two requests.
+    /// The shortest leaderless gap to report; a shorter one can be an artefact of polling.
     private static let blink = Duration.milliseconds(10)
 
     /// How long the peers may take to answer for the first time.
