@@ -7,7 +7,7 @@ extension Cluster {
     /// The states that the peers report, by their ids.
     package typealias Reports = [NodeID: StateReport]
 
-    /// Passes the peers' reports to a condition again and again, until it returns a result.
+    /// Polls the peers until the condition returns a result for their reports.
     ///
     /// Peers that do not answer are missing, and so are answers to questions from before the call.
     ///
@@ -35,8 +35,7 @@ extension Cluster {
         return nil
     }
 
-    /// When the query that a peer answered last was sent; `nil` if there is none, or outside a
-    /// wait.
+    /// When a peer's last answered query was sent; `nil` if there is none, or outside a wait.
     package func lastAsked(_ id: NodeID) -> Instant? {
         ids.firstIndex(of: id).flatMap { queries.first?.targets[$0].replies.last?.asked }
     }
@@ -145,7 +144,7 @@ extension Cluster {
             uniqueKeysWithValues: (view?.reports ?? []).map { report in (report.id, report) })
     }
 
-    /// The state of each peer and its last log line, to find the reason of a timeout.
+    /// The state of each peer and its last log line, for diagnosing a timeout.
     private func describe(_ reports: Reports) -> String {
         let states = peers.map { peer in
             let last = peer.logLines.last?.message ?? "nothing"

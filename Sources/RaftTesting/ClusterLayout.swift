@@ -2,8 +2,7 @@ internal import POSIX
 internal import Raft
 internal import RaftConfiguration
 
-/// The addresses of the peers of one run: on a loopback host that no other run has, and at ports
-/// that the system never chooses by itself.
+/// The peers' addresses for one run: a private loopback host, and non-ephemeral ports.
 struct ClusterLayout {
     let name = "test"
     let ids: [NodeID]
@@ -12,7 +11,7 @@ struct ClusterLayout {
     private let host: SocketAddress
     private let spelledHost: String
 
-    /// The first port, below the range from which Linux chooses ports by itself.
+    /// The first port, below Linux's ephemeral range.
     private let firstPort: UInt16
 
     init(_ plan: ClusterPlan) throws {

@@ -5,9 +5,9 @@ internal import RaftWire
 
 /// A network between the peers that can be cut, can lose and delay datagrams, and records them.
 ///
-/// For every two peers it has a socket that stands in for one of them towards the other. The other
-/// peer's `cluster.json` has the address of that socket, so that each datagram comes from where its
-/// receiver expects it. The proxy works only while its ``Cluster`` waits for something.
+/// For each ordered pair of peers, a socket stands in for the first peer. The second peer's
+/// `cluster.json` has the address of that socket, so each datagram comes from where its receiver
+/// expects it. The proxy works only while its ``Cluster`` waits for something.
 package final class DatagramProxy {
     /// The datagrams so far, in the order in which they were read.
     package private(set) var captured: [CapturedDatagram] = []

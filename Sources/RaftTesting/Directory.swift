@@ -7,9 +7,8 @@ package final class TemporaryDirectory {
 
     /// Creates an empty directory.
     ///
-    /// - Parameter isInMemory: Whether to create it in memory, if this machine has such a place. On
-    ///   a disk that others keep busy, a flush may take longer than a lease, and so may even the
-    ///   end of a process. Otherwise it is where this machine keeps temporary files.
+    /// - Parameter isInMemory: Whether to prefer a memory file system to the usual temporary
+    ///   directory. On a busy disk, a flush or even a process exit can take longer than a lease.
     /// - Throws: the error of the system.
     package init(isInMemory: Bool = true) throws {
         let name = "raft-\(ProcessID.current)-\(UInt64.random(in: 0 ..< 1 << 32))"

@@ -50,7 +50,7 @@ package struct Histogram: Hashable, Sendable {
 }
 
 extension Duration {
-    /// Milliseconds with one digit after the point, such as `61.3`; rounded.
+    /// Milliseconds, rounded to one decimal place, such as `61.3`.
     package var inMilliseconds: String {
         let tenths = (microseconds + 50) / 100
         return "\(tenths / 10).\(tenths % 10)"
@@ -83,7 +83,7 @@ package struct Sample: Hashable, Sendable {
 
     package var median: Duration { percentile(50) }
 
-    /// The shortest duration that this percentage of all do not exceed ("nearest rank").
+    /// The percentile by the nearest-rank method.
     ///
     /// The result is always a measured duration: of a hundred, the 99th percentile is the second
     /// longest.

@@ -30,7 +30,7 @@ package struct ProgramRun: Hashable, Sendable {
         exit = try process.wait()
     }
 
-    /// Starts the program, and closes this process's copies of its ends of the pipes.
+    /// Starts the program, and closes this process's copies of the pipes' write ends.
     private static func start(
         _ program: String, _ arguments: [String], _ outputs: inout Pipe, _ errors: inout Pipe
     ) throws -> ChildProcess {
