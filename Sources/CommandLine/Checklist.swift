@@ -2,21 +2,20 @@
 package struct Checklist: Hashable, Sendable {
     /// The result of one check.
     package enum Mark: String, Hashable, Sendable {
-        /// As it should be.
+        /// The check passed.
         case good = "✓"
-        /// Not as good as it could be.
+        /// The check passed with a warning.
         case doubtful = "!"
-        /// Something has to be done.
+        /// The check failed.
         case bad = "✗"
     }
 
     /// The lines so far.
     package private(set) var lines: [String] = []
 
-    /// Whether nothing has to be done.
+    /// Whether no check has failed.
     package private(set) var isGood = true
 
-    /// An empty list.
     package init() {}
 
     /// Adds a line; the text is made printable.

@@ -1,6 +1,6 @@
 /// The syntax and the help of one command.
 package struct CommandSyntax: Hashable, Sendable {
-    /// An argument that is no flag.
+    /// An argument that is not a flag.
     package struct Operand: Hashable, Sendable {
         /// Its name in the help.
         package let name: String

@@ -21,7 +21,7 @@ package struct Flag: Hashable, Sendable {
 
     package let value: Value
 
-    /// Its purpose, in a few words; the help breaks the line.
+    /// Its purpose, in a few words; the help wraps the text.
     package let summary: String
 
     /// Whether the help leaves it out, because only the program itself passes it.

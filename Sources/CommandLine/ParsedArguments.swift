@@ -9,7 +9,7 @@ package struct ParsedArguments: Hashable, Sendable {
     /// The words after `--`; `nil` if there is no `--`.
     package private(set) var rest: [String]?
 
-    /// How many words stand before the first operand, if there is one.
+    /// The number of words before the first operand, if there is one.
     private(set) var wordsBeforeOperands: Int?
 
     /// The values of each flag, by its name and in their order; an empty text for a flag without a

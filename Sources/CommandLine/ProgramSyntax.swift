@@ -95,7 +95,7 @@ package struct ProgramSyntax: Hashable, Sendable {
         ]
     }
 
-    /// Whether a word is one of these flags, or ends them.
+    /// Whether a word is one of the program's flags, or the `--` that ends them.
     func isOwn(_ word: String) -> Bool {
         let name = word.prefix { $0 != "=" }
         return word == "--" ? rest != nil : everyFlag.contains { $0.name == name }

@@ -86,8 +86,10 @@ extension Flag {
         "mapfile -t COMPREPLY < <(compgen \(action) -- \"$word\")"
     }
 
-    /// Only for paths: with this option, bash takes any word for a directory if there is one of
-    /// that name.
+    /// Completes a path.
+    ///
+    /// Only paths use `-o filenames`, because it makes bash treat any word as a directory if one
+    /// has that name.
     private func paths(_ action: String) -> String { "compopt -o filenames; \(compgen(action))" }
 }
 

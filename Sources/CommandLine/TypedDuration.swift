@@ -91,12 +91,11 @@ extension ParsedArguments {
 }
 
 extension String {
-    /// Why this is probably not the intended path, and what to write; `nil` if it may be the right
-    /// one.
+    /// Why this is probably not the intended path, and how to fix it; `nil` if it looks right.
     ///
-    /// No shell replaces `~` or `$HOME` after `--data-dir=`, in quotation marks, in a file, or
-    /// under systemd. Docker keeps the quotation marks in a file of variables. A script with
-    /// Windows line ends adds a carriage return to the last word of a line.
+    /// No shell expands `~` or `$HOME` after `--data-dir=`, in quotation marks, in a file, or under
+    /// systemd. Docker keeps the quotation marks in an environment file. A script with Windows line
+    /// endings adds a carriage return to the last word of a line.
     package var pathMistake: String? {
         if isKey { return "this is a key, not a path" }
         if let part = unreplacedPart { return "no shell replaced \(part); write the whole path" }
@@ -109,7 +108,7 @@ extension String {
             "white space at its \(last.isWhitespace ? "end" : "start") belongs to the name; leave it out"
     }
 
-    /// The part that a shell would have replaced: `~`, `~user`, `$HOME` or `${HOME}`.
+    /// The part that a shell would have expanded: `~`, `~user`, `$HOME` or `${HOME}`.
     private var unreplacedPart: String? {
         let parts = split(separator: "/", omittingEmptySubsequences: false)
         if let home = parts.first(where: { $0 == "~" }) { return String(home) }

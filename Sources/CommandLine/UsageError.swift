@@ -22,7 +22,7 @@ extension ProgramSyntax {
 extension String {
     /// The word that was probably meant, if one of these is similar.
     ///
-    /// The case does not matter, and the beginning of a word is similar to the word.
+    /// Case is ignored, and a prefix of a word counts as similar to the word.
     package func nearest(of words: [String]) -> String? {
         let one = lowercased()
         let distances = words.map { word in
@@ -36,8 +36,7 @@ extension String {
         return best.word
     }
 
-    /// The fewest characters to insert, delete or exchange to turn this text into the other one
-    /// (Levenshtein).
+    /// The Levenshtein distance to another string.
     private func distance(to other: String) -> Int {
         let letters = Array(other)
         var row = Array(0...letters.count)
