@@ -14,7 +14,7 @@ package enum QueryVerdict: Hashable, Sendable {
     case unsigned
     /// The query is signed, but may be old: good enough for an answer, but not for a change.
     case signed(Asker)
-    /// The query is signed, recent and no replay: good enough for a change.
+    /// The query is signed, recent and not a replay: good enough for a change.
     case fresh(Asker)
     /// The query was changed, or its signature comes from a key that is not in use here.
     case dropped(DropReason)
@@ -22,14 +22,14 @@ package enum QueryVerdict: Hashable, Sendable {
 
 /// Decides which queries of clients are fresh.
 ///
-/// A peer cannot know the address or the id of a client beforehand. So it challenges a client that
-/// wants to change something for the first time. After that, each counter is fresh once, as long as
-/// the client goes on. The peer keeps few challenges and sessions, and none for long.
+/// A peer cannot know the address or the id of a client beforehand. So it challenges a client's
+/// first request for a change. After that, it accepts each counter once while the client stays
+/// active. Challenges and sessions are limited in number, and expire quickly.
 struct ClientAuthenticator: Hashable, Sendable {
     /// The limit on open challenges.
     ///
-    /// An attacker may send recorded queries again. Even at the highest rate at which a peer looks
-    /// at strangers (2,000 a second), these evict no other challenge within an eighth of a second.
+    /// An attacker can replay recorded queries. Even at the rate limit for strangers (2,000 a
+    /// second), replays need more than an eighth of a second to evict another challenge.
     static let openCount = 256
     /// The limit on known clients; a client needs the key to become known.
     static let sessionCount = 256
@@ -54,8 +54,7 @@ struct ClientAuthenticator: Hashable, Sendable {
     private var keys: PairKeys
     /// The challenges that wait for an answer, the oldest first.
     private var open: [Open] = []
-    /// The sessions of clients that answered a challenge, the one that was silent for longest
-    /// first.
+    /// The sessions of clients that answered a challenge, least recently used first.
     private var sessions: [Open] = []
     private var limiter = ChallengeLimiter()
 

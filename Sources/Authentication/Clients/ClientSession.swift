@@ -1,7 +1,7 @@
 /// The signed conversation of a client with one peer.
 ///
-/// A reply counts only if it names this session, which is as old as this value, and the counter of
-/// one of the last queries.
+/// A reply counts only if it names this session and the counter of a recent query. The session
+/// begins when this value is created.
 package struct ClientSession: Hashable, Sendable {
     /// How far a datagram from the peer can be trusted.
     package enum Verdict: Hashable, Sendable {

@@ -2,9 +2,9 @@
 enum Compression {
     /// Mixes a block of 64 bytes into the state.
     ///
-    /// Sixteen rounds are written out, which is faster by a third than eight. The working variables
-    /// change their roles instead of their places. The message schedule keeps only its last sixteen
-    /// words, and no index into it has to be checked.
+    /// Sixteen rounds are unrolled, which is a third faster than eight. The working variables
+    /// rotate roles instead of being moved. The message schedule keeps only its last sixteen words,
+    /// and needs no bounds checks.
     static func compress(_ block: Span<UInt8>, _ state: inout SIMD8<UInt32>) {
         var schedule = InlineArray<16, UInt32>(repeating: 0)
         for index in 0..<16 { schedule[index] = word(block, index * 4) }

@@ -130,7 +130,7 @@ package struct KeyRing: Hashable, Sendable {
     /// The allowed number of keys.
     package static let counts = 1...4
 
-    /// All keys, the one that signs first.
+    /// All keys, starting with the signing key.
     package let keys: [Key]
 
     /// A ring of these keys.
@@ -143,7 +143,7 @@ package struct KeyRing: Hashable, Sendable {
 
     package var signing: Key { keys[0] }
 
-    /// The names of all keys, separated by commas, the one that signs first.
+    /// The names of all keys, separated by commas, starting with the signing key.
     package var names: String { keys.map { "\($0.id)" }.joined(separator: ", ") }
 
     /// Whether every key of another ring is in this one.
@@ -151,6 +151,6 @@ package struct KeyRing: Hashable, Sendable {
 }
 
 extension KeyRing: CustomStringConvertible {
-    /// The use of the keys, by their names.
+    /// Names the signing key and the verifying keys.
     package var description: String { "signs with key \(signing.id), verifies with \(names)" }
 }

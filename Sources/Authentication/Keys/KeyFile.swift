@@ -14,7 +14,7 @@ package enum KeyFile {
     ///   - text: The content of the file.
     ///   - mode: The permission bits of the file.
     /// - Returns: One to four keys.
-    /// - Throws: The first error in the file. The error repeats no byte of the file.
+    /// - Throws: The first error in the file. The error never quotes the file's content.
     package static func keys(in text: [UInt8], mode: UInt32) throws(KeyFileError) -> KeyRing {
         guard mode & 0o006 == 0 else {
             throw KeyFileError(
@@ -59,7 +59,7 @@ package enum KeyFile {
         )
     }
 
-    /// Describes a byte that is not a digit, without repeating it.
+    /// Describes a byte that is not a digit, without revealing it.
     private static func kind(of byte: UInt8) -> String {
         switch byte {
         case UInt8(ascii: "\""), UInt8(ascii: "'"): "a quotation mark"
@@ -91,9 +91,9 @@ package enum KeyFile {
     }
 }
 
-/// An error in a key file, in one line that repeats nothing of the file.
+/// A one-line error about a key file that never quotes the file's content.
 package struct KeyFileError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The number of the line, from 1 on; `nil` if the error concerns the whole file.
+    /// The line number, starting at 1; `nil` if the error concerns the whole file.
     package let line: Int?
 
     /// The correct content, and how to get it.

@@ -17,9 +17,8 @@ package enum UnsignedPolicy: Hashable, Sendable {
 
 /// Signs a peer's datagrams, and decides which incoming ones to accept.
 ///
-/// It is a value: bytes go in, a verdict and bytes to send come out. Time only limits how often
-/// challenges are sent, and what is sent again. Freshness depends on no clock and on nothing that
-/// is written to a disk.
+/// It does no I/O: it takes bytes, and returns a verdict and bytes to send. Time only limits
+/// challenges and retransmissions. Freshness depends on neither a clock nor the disk.
 ///
 /// The generator must be the system's source of randomness: a session name must be impossible to
 /// guess, and must never occur twice.

@@ -28,13 +28,13 @@ struct PeerSessions: Hashable, Sendable {
 
     /// The claims of a datagram that may be sent at some later time.
     ///
-    /// `nil` before the peer has told its name for the session.
+    /// `nil` until the peer has sent its name for the session.
     mutating func sendAhead(_ kind: Signature.Kind) -> Signature.Claims? {
         guard current.theirs != nil else { return nil }
         return claims(kind, current.nextCounterAhead())
     }
 
-    /// Forgets all sessions, but neither their number nor the times of the last challenges.
+    /// Forgets all sessions, but keeps their count and the times of the last challenges.
     mutating func forget(using generator: inout some RandomNumberGenerator) {
         replaceCurrent(by: Session(mine: .drawn(using: &generator), theirs: nil))
     }

@@ -111,8 +111,7 @@ struct ReplayWindow: Hashable, Sendable {
 struct SentDatagrams: Hashable, Sendable {
     /// How many are kept: as many as a peer may send before the first answer can arrive.
     static let count = 4
-    /// How long after its first sending a datagram may be sent again, because its receiver takes it
-    /// for news.
+    /// The maximum age for resending a datagram, because its receiver treats it as current.
     static let patience = Duration.seconds(1)
 
     /// A datagram without its signature.

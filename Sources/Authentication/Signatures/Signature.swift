@@ -143,7 +143,7 @@ private struct FieldReader {
     }
 }
 
-/// The signature of a datagram as it claims to be, before anybody has verified it.
+/// The unverified signature of a datagram.
 package struct ClaimedSignature: Hashable, Sendable {
     /// The name of the key.
     package let key: KeyID
