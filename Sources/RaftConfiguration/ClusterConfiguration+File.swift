@@ -79,8 +79,7 @@ extension ClusterConfiguration {
         return "\(groups.joined(separator: "; ")); \(consequence)"
     }
 
-    /// Why `"unsigned"` has no effect for a peer with this key file; `nil` if it has one, or if the
-    /// key is missing.
+    /// A warning if the file sets `"unsigned"` although there is no key file.
     package func unsignedAdvice(keyFile: String?) -> String? {
         guard saysUnsigned, keyFile == nil else { return nil }
         return "unsigned: has no effect without keys; nothing is signed"

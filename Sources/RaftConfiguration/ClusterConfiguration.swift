@@ -31,7 +31,7 @@ package struct ClusterConfiguration: Hashable, Sendable {
 
     /// The path of the key file; `nil` if the cluster has no keys.
     ///
-    /// A relative path begins at the directory of the configuration.
+    /// A relative path is resolved against the directory of the configuration.
     package let keyFile: String?
 
     /// Whether unsigned datagrams are accepted, if there are keys.
@@ -46,7 +46,7 @@ package struct ClusterConfiguration: Hashable, Sendable {
     /// The peers in the order of the file, 1 to 101, all with different ids and addresses.
     package let peers: [Peer]
 
-    /// Mistakes in the file with which a peer can still start, a sentence each.
+    /// Mistakes in the file that do not prevent a peer from starting, a sentence each.
     ///
     /// A cluster that already runs with such a file must start again after an upgrade. Only
     /// `--check` rejects the file.
@@ -100,8 +100,7 @@ extension ClusterConfiguration {
         }
     }
 
-    /// The keys that have other values in another configuration, and that a peer reads only at its
-    /// start.
+    /// The keys that differ in another configuration and take effect only after a restart.
     package func keysToRestartFor(in other: ClusterConfiguration) -> [String] {
         let isSame = [
             ("cluster", cluster == other.cluster),
@@ -126,7 +125,7 @@ extension Item {
         return name
     }
 
-    /// The path of the key file; a relative path begins at the directory of this file.
+    /// The path of the key file; a relative path is resolved against this file's directory.
     fileprivate func keyFile() throws(ConfigurationError) -> String? {
         if isDefault { return nil }
         let expected = "the path of a file with keys"

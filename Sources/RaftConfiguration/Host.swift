@@ -20,7 +20,7 @@ enum Host {
         }
     }
 
-    /// The canonical spelling of an address; `nil` if the text is none.
+    /// The canonical spelling of an address; `nil` if the text is not an address.
     ///
     /// An IPv6 address may have a zone (`fe80::1%eth0`), whose interface does not have to exist
     /// here.

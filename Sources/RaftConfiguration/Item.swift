@@ -33,8 +33,7 @@ struct Item {
         return ", with \(name) in it"
     }
 
-    /// The error for a text in place of a number or a Boolean value, which some programs write when
-    /// they fill in a template.
+    /// The error for a string in place of a number or a Boolean, as some template tools write it.
     private func refusalOfText(expecting expected: String) -> ConfigurationError {
         guard case .string(let text) = value, UInt64(text) != nil || Bool(text) != nil else {
             return refusal(expecting: expected)

@@ -1,7 +1,7 @@
 internal import CommandLine
 internal import JSON
 
-/// Explains to the author of a file why it is no valid JSON.
+/// Explains to the author of a file why it is not valid JSON.
 ///
 /// The parser also reads datagrams, and reports only the place. This type knows the mistakes that
 /// people make.
@@ -25,7 +25,7 @@ struct JSONMistake {
     }
 }
 
-/// A text, and the place where it is no valid JSON.
+/// A text, and the offset of its JSON syntax error.
 private struct JSONText {
     let bytes: [UInt8]
     let offset: Int
@@ -52,7 +52,7 @@ private struct JSONText {
         return (start, "{, because the file must be JSON", found(at: start))
     }
 
-    /// A character looks right in the editor, but is another one.
+    /// A character that looks right in an editor but is not.
     var wrongCharacter: Mistake? {
         if let invalid = bytes[offset...].firstInvalidUTF8,
             invalid == offset || expected == "text in UTF-8"
@@ -88,10 +88,10 @@ private struct JSONText {
 }
 
 extension JSONText {
-    /// The line and the column of an offset, both from 1 on, as editors count them.
+    /// The line and the column of an offset, both starting at 1, as editors count them.
     func place(of offset: Int) -> String {
         let ends = bytes.indices.prefix(offset).filter { index in
-            // A carriage return and a line feed are one end of a line.
+            // CRLF counts as one line ending.
             bytes[index] == UInt8(ascii: "\n")
                 || bytes[index] == UInt8(ascii: "\r")
                     && bytes[(index + 1)...].first != UInt8(ascii: "\n")
@@ -148,7 +148,7 @@ package struct ConfigurationError: Error, Hashable, Sendable {
 
     /// The place in the file; `nil` for the whole file.
     ///
-    /// It is a key such as `peers[1].address`, or a line and a column if the file is no valid JSON.
+    /// It is a key such as `peers[1].address`, or a line and a column if the JSON is invalid.
     package let key: String?
 
     /// The text that should be there; `nil` if the file cannot be read.
@@ -168,7 +168,7 @@ extension ConfigurationError: CustomStringConvertible {
 }
 
 extension ConfigurationError {
-    /// The error for a file that is no valid JSON.
+    /// The error for a file that is not valid JSON.
     init(file: String, _ problem: JSONProblem, in json: [UInt8]) {
         let mistake = JSONMistake(problem, in: json)
         self.init(

@@ -16,13 +16,13 @@ package struct PeerAddress: Sendable {
     /// The host in a spelling that all equal addresses share.
     private let canonicalHost: String
 
-    /// The error for a text that is no address.
+    /// The error for a text that is not an address.
     package struct Refusal: Error, Hashable, Sendable {
         /// The text that should be there.
         package let expected: String
     }
 
-    /// Parses the address of a peer, `HOST:PORT` with a port from 1 on.
+    /// Parses the address of a peer, `HOST:PORT` with a nonzero port.
     package init(_ text: String) throws(Refusal) {
         try self.init(text, ports: 1...65_535)
     }

@@ -1,8 +1,7 @@
 internal import CommandLine
 internal import POSIX
 
-/// A file that people write, in any encoding of their editors: a byte-order mark is removed, and
-/// UTF-16 is converted.
+/// A hand-edited text file: a byte-order mark is removed, and UTF-16 is converted.
 struct TextFile {
     /// The text in UTF-8.
     let bytes: [UInt8]
