@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Runs a cluster of raftd peers on this machine: see usage below, or run-cluster.sh help.
 #
-# All that it makes is in .run beside this script: a log, a process id and a data directory for each
-# peer. A process id counts only while that process is the raftd with that data directory, so that
-# one left behind, or given to another process since, needs no hand.
+# Its files are in .run beside this script: a log, a pid file and a data directory for each peer. A
+# pid counts only while that process is the raftd with that data directory, so stale or reused pids
+# need no manual clean-up.
 set -euo pipefail
 export LC_ALL=C
 
@@ -39,7 +39,7 @@ fi
 
 say() { printf '%s\n' "$*"; }
 
-# Ends with a status, after a line that says why and what to do.
+# Prints the reason and the remedy, and exits with status `$1`.
 refuse() {
     local status=$1
     shift
@@ -48,19 +48,19 @@ refuse() {
 }
 
 misused() {
-    # A script with the line ends of Windows adds a carriage return to what it passes on.
+    # A script with Windows line endings adds a carriage return to its arguments.
     local reason=${*//$'\r'/\\r}
     printf '%s%s: %s%s\n' "$red" "${me##*/}" "${reason//[[:cntrl:]]/?}" "$plain" >&2
     usage >&2
     exit 64
 }
 
-# A path as one types it here: relative where it can be, quoted where it must be.
+# Prints a path as you would type it: relative if possible, quoted if necessary.
 typed() { printf '%q' "$(realpath --no-symlinks --relative-base="$PWD" -- "$1")"; }
 
 # The programs ----------------------------------------------------------------------------------
 
-# Whether both programs are there and no source is newer than `$2`, or than either of them.
+# Whether both programs exist and no source is newer than `$2` (by default, than either program).
 is_built() {
     local bin=$1 stamp=${2:-}
     [[ -x $bin/raftd && -x $bin/raftctl ]] || return 1
@@ -72,7 +72,7 @@ is_built() {
     done
 }
 
-# Finds the programs, and builds them if need be: a debug build, which is the quicker one to make.
+# Finds the programs, or builds them in debug mode, which compiles faster.
 build() {
     bin=$top/.build/release
     if is_built "$bin"; then return; fi
@@ -94,7 +94,7 @@ ctl() { "$bin/raftctl" --config "$config" "$@"; }
 
 # The cluster -----------------------------------------------------------------------------------
 
-# The values of a key in a JSON file, one a line: enough for the flat file that cluster.json is.
+# Prints the values of a key in a JSON file, one per line; good enough for the flat cluster.json.
 values() {
     tr '\n' ' ' <"$2" | grep -oE "\"$1\"[[:space:]]*:[[:space:]]*(\"[^\"]*\"|[0-9]+)" |
         sed -E 's/^"[^"]*"[[:space:]]*:[[:space:]]*"?//; s/"$//'
@@ -120,7 +120,7 @@ derive() {
     mv "$run/cluster-$size.json.new" "$run/cluster-$size.json"
 }
 
-# Sets what the other functions know of the cluster of this size.
+# Sets `size`, `config`, `ids` and `data` for a cluster of this size.
 choose() {
     size=$1
     config=$top/cluster.json
@@ -135,7 +135,7 @@ choose() {
     data=$run/data/$(values cluster "$config")-$size
 }
 
-# The cluster that was started last, if it was not stopped.
+# Selects the most recently started cluster; fails if it was stopped.
 recall() {
     [[ -r $run/size ]] || return 1
     local recorded
@@ -171,8 +171,7 @@ is_peer() {
     return 1
 }
 
-# Prints the process id of a peer that runs: the one in its file or, where that was overwritten or
-# lost, the one that is found among all processes.
+# Prints the pid of a running peer. Searches all processes if the pid file is wrong or missing.
 pid_of() {
     local pid=''
     { read -r pid <"$run/$1.pid"; } 2>/dev/null || true
@@ -197,8 +196,8 @@ running() {
     done
 }
 
-# Starts peers, each in a session of its own, so that what is typed here reaches only this script,
-# and returns when they listen. Ends the script when one does not.
+# Starts peers and waits until they listen; exits if one fails to start. Each peer gets its own
+# session, so that the terminal's input and signals reach only this script.
 launch() {
     local id
     local -A child=()
@@ -226,7 +225,7 @@ listens() {
     return 1
 }
 
-# Says why a peer did not start, and ends with the status that tells what kind of reason it was.
+# Prints why a peer did not start, and exits with the matching status.
 explain() {
     local line address holder
     line=$(tail -n 1 "$run/$1.log")
@@ -249,8 +248,8 @@ address_of() {
     done
 }
 
-# The numbers of the sockets that have the UDP port of an address, one a line; of an IPv4 address only those that have
-# it at this address or at all.
+# Prints the inodes of the sockets bound to an address's UDP port, one per line. For an IPv4
+# address, only sockets bound to that address or to the wildcard count.
 sockets_at() {
     local host=${1%:*} place='' part
     if [[ $host =~ ^[0-9.]+$ ]]; then
@@ -263,7 +262,7 @@ sockets_at() {
         /proc/net/udp /proc/net/udp6 2>/dev/null
 }
 
-# The process that has the UDP port of an address, in words; nothing if nobody has it.
+# Describes the process that holds an address's UDP port; prints nothing if the port is free.
 holder_of() {
     local inode descriptor pid command
     read -r inode < <(sockets_at "$1") || return 0
@@ -302,7 +301,7 @@ end() {
     done
 }
 
-# One at a time: waits a moment for another command of this script, then refuses.
+# Takes the script's lock; exits if another command does not release it soon.
 lock() {
     mkdir -p "$run" || refuse 73 "$run cannot be made"
     exec 9>>"$run/lock"
@@ -321,7 +320,7 @@ learn_leader() {
     read -r term leader <<<"$answer" && [[ -n $leader ]]
 }
 
-# How many peers follow, or are, the leader that was learned.
+# Prints how many peers, including the leader, name `leader` as their leader.
 agreeing() { ctl state --json | grep -oE "\"leader\":${leader}[,}]" | wc -l; }
 
 await_agreement() {
@@ -342,7 +341,7 @@ refuse_if_running() {
     fi
 }
 
-# Ends what was begun, whatever ends the script.
+# Stops everything that the script started, however the script exits.
 clean_up() {
     trap '' INT TERM HUP PIPE
     if [[ -n $page ]]; then kill "$page" 2>/dev/null || true; fi
@@ -350,8 +349,8 @@ clean_up() {
     rm -f "$run/size"
 }
 
-# Starts all peers and waits for their leader; until that is done, or for good if the caller wants
-# it so, nothing outlives the script.
+# Starts all peers and waits for a leader. The peers are stopped when the script exits, unless the
+# caller clears the EXIT trap.
 start_all() {
     refuse_if_running
     mkdir -p "$run" || refuse 73 "$run cannot be made"
@@ -455,8 +454,8 @@ logs() {
     sort -m -s -k 1,1 "${files[@]}"
 }
 
-# Kills the leader, at any moment between two heartbeats, and waits for the next one; sets `span` to
-# the milliseconds that took.
+# Kills the leader at a random moment between two heartbeats, and waits for the next leader; sets
+# `span` to the milliseconds that took.
 fail_over() {
     local old=$leader pid begun
     pid=$(pid_of "$old") || refuse 1 "peer $old is gone before it was killed; see $me logs"
@@ -474,7 +473,7 @@ fail_over() {
     say "   peer $old is back and follows peer $leader"
 }
 
-# Serves the live page until the script ends, and says where.
+# Serves the live page until the script exits, and prints its URL.
 serve_page() {
     local patience=500
     "$bin/raftctl" serve --json --config "$config" --listen 127.0.0.1:0 \
@@ -489,7 +488,7 @@ serve_page() {
     say "${bold}Open $(values url "$run/page")$plain and watch."
 }
 
-# Waits until somebody has looked, where somebody is there.
+# Waits for Enter on a terminal, and otherwise for one second.
 await_viewer() {
     if [[ -t 0 ]]; then
         read -rp "Press Enter to $1. "
