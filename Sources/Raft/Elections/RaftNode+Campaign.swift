@@ -4,8 +4,8 @@ extension RaftNode {
         guard let follower = role.follower else {
             preconditionFailure("only a follower asks for pre-votes")
         }
-        role.follower?.electionDeadline = step.now + step.draw(from: timing.electionTimeout)
-        role.follower?.turn = nil
+        role.follower?.timer.deadline = step.now + step.draw(from: timing.electionTimeout)
+        role.follower?.timer.turn = nil
         guard isWilling(at: step.now) else { return }
         var campaign = Campaign(
             at: step.now,
@@ -59,24 +59,24 @@ extension RaftNode {
     /// round trips, or after an election timeout. It then yields to nobody until there is a new
     /// leader or a new term.
     mutating func yield(to request: RequestVote, _ step: inout Step) {
-        guard let follower = role.follower, follower.yieldedUntil == nil else { return }
+        guard let follower = role.follower, follower.timer.yieldedUntil == nil else { return }
         let span = (follower.roundTrip ?? .zero) * 2 + Timing.stagger * 2
         let until = step.now + min(span, timing.electionTimeout.upperBound)
-        guard follower.preVote != nil || follower.standsAt < until else { return }
+        guard follower.preVote != nil || follower.timer.standsAt < until else { return }
         let lost = lostLeader(of: follower)
         let isFirst =
             request.lastLog == log.last
             && membership.rank(of: id, after: lost)
                 < membership.rank(of: request.candidate, after: lost)
         guard follower.preVote == nil || !isFirst else { return }
-        role.follower?.yieldedUntil = until
-        role.follower?.turn = max(until, follower.turn ?? until)
+        role.follower?.timer.yieldedUntil = until
+        role.follower?.timer.turn = max(until, follower.timer.turn ?? until)
         role.follower?.preVote = nil
     }
 
     /// The leader that is gone; a peer that restarted most likely heard the one it voted for.
     private func lostLeader(of follower: Follower) -> NodeID? {
-        follower.leader ?? follower.suspectedLeader
+        follower.leader ?? follower.lost.suspected
             ?? (follower.lastContact == nil ? nil : durable.vote)
     }
 
@@ -185,7 +185,7 @@ extension RaftNode {
             shortest * (4 << min(failedElections, 8)), timing.electionTimeout.upperBound)
         failedElections += 1
         becomeFollower(&step)
-        role.follower?.turn = step.now + step.draw(from: shortest...longest)
+        role.follower?.timer.turn = step.now + step.draw(from: shortest...longest)
     }
 }
 

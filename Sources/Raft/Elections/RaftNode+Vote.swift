@@ -21,11 +21,8 @@ extension RaftNode {
         guard durable.vote == nil else { return }
         step.observe(.voteGranted(candidate, durable.term))
         durable.cast(voteFor: candidate)
-        role.follower?.electionDeadline = step.now + step.draw(from: timing.electionTimeout)
-        role.follower?.preVote = nil
-        role.follower?.turn = nil
-        role.follower?.yieldedUntil = nil
-        role.follower?.unheardLeader = nil
+        role.follower?.resetTimer(timing, &step)
+        role.follower?.lost.unheard = nil
     }
 
     /// Tells a candidate whether this peer would vote for it in that term.
@@ -58,9 +55,9 @@ extension RaftNode {
         else { return }
         role.follower?.isNeeded = true
         // After a lost election the random pause stays: a fixed turn would repeat a split vote.
-        guard mayVoteForItself, failedElections == 0 || follower.turn == nil else { return }
+        guard mayVoteForItself, failedElections == 0 || follower.timer.turn == nil else { return }
         let turn = turn(after: request.candidate, &step)
-        role.follower?.turn = min(follower.turn ?? turn, turn)
+        role.follower?.timer.turn = min(follower.timer.turn ?? turn, turn)
     }
 
     private func refusal(of request: RequestVote, at now: Instant) -> VoteRefusal? {

@@ -3,7 +3,7 @@ package enum InstantUse: Hashable, Sendable {
     /// Something is due from then on; compared with the clock.
     case deadline
     /// A follower's election timer, its turn, or the end of its yielding; only their combination
-    /// `Follower.standsAt` is compared with the clock.
+    /// `ElectionTimer.standsAt` is compared with the clock.
     case stand
     /// Something is sent again from then on: a request without a reply, or a heartbeat.
     case repetition
@@ -48,12 +48,13 @@ extension Instant {
 
 extension Follower {
     fileprivate mutating func date(_ dating: Dating) {
-        (cause, roundTrip, jitter) = (nil, nil, .zero)
+        (roundTrip, jitter) = (nil, .zero)
+        following?.cause = nil
         lastContact?.date(.lastContact, dating)
-        electionDeadline.date(.stand, dating)
+        timer.deadline.date(.stand, dating)
         failureDetector.date(dating)
-        turn?.date(.stand, dating)
-        yieldedUntil?.date(.stand, dating)
+        timer.turn?.date(.stand, dating)
+        timer.yieldedUntil?.date(.stand, dating)
         preVote?.date(dating)
         inquiry?.requests.date(dating)
     }

@@ -96,17 +96,14 @@ extension Follower {
     private var patientRoundTrip: Duration { (roundTrip ?? .zero) * 9 / 8 }
 
     /// The peer that is not expected to vote: the suspected leader, or one of an earlier term.
-    var suspect: NodeID? { failureDetector.suspicion == nil ? suspectedLeader : leader }
+    var suspect: NodeID? { failureDetector.suspicion == nil ? lost.suspected : leader }
 
-    /// Notes a sign of life of the leader, and no longer plans an election.
+    /// Notes a sign of life of the leader.
     mutating func hear(at now: Instant, _ timing: Timing) {
         if let lastContact { learnJitter(from: now - lastContact, timing.heartbeatPeriod) }
         lastContact = now
         inquiry = nil
         isNeeded = false
-        preVote = nil
-        turn = nil
-        yieldedUntil = nil
         failureDetector = timing.isProbing ? .trusting(until: dueAt(timing, after: now)) : .off
     }
 

@@ -27,7 +27,7 @@ extension RaftNode {
         }
         // The former leader confirms that it no longer leads. The later term came from another
         // peer, perhaps from a witness, which does not stand for election.
-        if !reply.isLeader, follower.unheardLeader == peer, follower.turn == nil {
+        if !reply.isLeader, follower.lost.unheard == peer, follower.timer.turn == nil {
             return stand(after: peer, &step)
         }
         hearReply(of: peer, isLeader: reply.isLeader, asked: asked, &step)
@@ -41,7 +41,9 @@ extension RaftNode {
             let lastContact = follower.lastContact, asked >= lastContact
         else { return }
         guard isLeader else { return suspect(.deposed, &step) }
-        if case .refused = follower.failureDetector { role.follower?.isRefusalDoubted = true }
+        if case .refused = follower.failureDetector {
+            role.follower?.following?.isRefusalDoubted = true
+        }
         hearLeader(&step)
     }
 
@@ -79,7 +81,7 @@ extension RaftNode {
         excludeVoter(peer, &step)
         noteAfterRestart(peer, isLeaderless: true, asked: step.now, &step)
         guard timing.isProbing, let follower = role.follower, follower.leader == peer,
-            follower.failureDetector.suspicion == nil, !follower.isRefusalDoubted
+            follower.failureDetector.suspicion == nil, follower.following?.isRefusalDoubted == false
         else { return }
         suspect(.refused, &step)
         probe(peer, &step)
@@ -92,7 +94,7 @@ extension RaftNode {
             let leader = follower.leader, follower.failureDetector.suspicion == nil
         else { return }
         let turn = turn(after: leader, &step)
-        role.follower?.turn = turn
+        role.follower?.timer.turn = turn
         role.follower?.failureDetector =
             cause == .refused ? follower.refusal(at: step.now) : .suspecting(cause)
         step.observe(.leaderSuspected(leader, cause))

@@ -66,7 +66,7 @@ extension Invariants {
         from old: RaftNode, to new: RaftNode, by event: Event, _ isSameTerm: Bool
     ) {
         guard case .follower(let before) = old.role, case .follower(let after) = new.role,
-            after.electionDeadline > before.electionDeadline
+            after.timer.deadline > before.timer.deadline
         else { return }
         // The follower stood for election and lost, all within this step.
         let hasStood = !isSameTerm && new.durable.vote == new.id
@@ -83,10 +83,10 @@ extension Invariants {
         switch node.role {
         case .follower(let follower):
             expect(
-                follower.electionDeadline <= longest,
+                follower.timer.deadline <= longest,
                 "no follower waits for longer than the longest election timeout (§5.2)")
             expect(
-                follower.standsAt <= longest,
+                follower.timer.standsAt <= longest,
                 "no follower yields for longer than the longest election timeout")
             expect(follower.lastContact ?? now <= now, "nobody has heard a leader in the future")
         case .candidate(let candidate):

@@ -36,7 +36,7 @@ extension RaftNode {
         switch role {
         case .follower:
             role.follower?.preVote = nil
-            role.follower?.turn = nil
+            role.follower?.timer.turn = nil
         case .candidate: loseElection(&step)
         case .leader: break
         }

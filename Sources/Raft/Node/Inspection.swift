@@ -86,7 +86,7 @@ package struct Inspection: Hashable, Sendable {
 extension RaftNode {
     /// When a follower or a candidate stands for election, if nothing happens before.
     package var electionDeadline: Instant? {
-        role.follower?.standsAt ?? role.candidate?.electionDeadline
+        role.follower?.timer.standsAt ?? role.candidate?.electionDeadline
     }
 
     /// Figure 2's matchIndex[], in the order of ``others``; empty, unless this peer leads.

@@ -11,21 +11,17 @@ extension RaftNode {
     }
 
     private mutating func advanceFollower(_ follower: Follower, _ step: inout Step) {
-        guard step.now < follower.standsAt else {
-            return isSavingVote ? postponeElection(&step) : startPreVote(&step)
+        guard step.now < follower.timer.standsAt else {
+            guard isSavingVote else { return startPreVote(&step) }
+            // The candidate that gets this peer's vote may still win.
+            role.follower?.resetTimer(timing, &step)
+            return
         }
         if let due = follower.failureDetector.deadline, step.now >= due { watchLeader(&step) }
         // The call above may have ended the pre-vote by winning it.
         if let preVote = role.follower?.preVote, step.now >= preVote.requests.next {
             askForPreVotes(&step)
         }
-    }
-
-    /// Waits for another election timeout, because the candidate that gets this peer's vote may win.
-    private mutating func postponeElection(_ step: inout Step) {
-        role.follower?.turn = nil
-        role.follower?.yieldedUntil = nil
-        role.follower?.electionDeadline = step.now + step.draw(from: timing.electionTimeout)
     }
 
     private mutating func watchLeader(_ step: inout Step) {

@@ -76,8 +76,8 @@ extension RaftNode {
             ? step.now + step.draw(from: Timing.turnJitter)
             : turn(after: leader, &step) + Timing.stagger + (role.follower?.roundTrip ?? .zero)
         role.follower?.failureDetector = .suspecting(.deposed)
-        role.follower?.unheardLeader = nil
-        role.follower?.turn = turn
+        role.follower?.lost.unheard = nil
+        role.follower?.timer.turn = turn
     }
 
     /// Becomes a follower without a leader; a follower's election timer runs on.
@@ -85,18 +85,17 @@ extension RaftNode {
         var follower = Follower(electionDeadline: step.now)
         switch role {
         case .follower(let before):
-            follower.electionDeadline = before.electionDeadline
-            follower.turn = before.turn
-            follower.suspectedLeader = before.suspect
-            if timing.isProbing { follower.unheardLeader = before.leader ?? before.unheardLeader }
+            follower.timer = ElectionTimer(deadline: before.timer.deadline, turn: before.timer.turn)
+            follower.lost.suspected = before.suspect
+            if timing.isProbing { follower.lost.unheard = before.leader ?? before.lost.unheard }
             // The distance between the peers hardly changes from term to term.
             follower.roundTrip = before.roundTrip
         case .candidate(let before):
-            follower.electionDeadline = step.now + step.draw(from: timing.electionTimeout)
-            follower.suspectedLeader = before.campaign.silentSuspect
+            follower.resetTimer(timing, &step)
+            follower.lost.suspected = before.campaign.silentSuspect
             follower.roundTrip = before.slowestRoundTrip
         case .leader:
-            follower.electionDeadline = step.now + step.draw(from: timing.electionTimeout)
+            follower.resetTimer(timing, &step)
             lastAcknowledged = step.now
         }
         role = .follower(follower)

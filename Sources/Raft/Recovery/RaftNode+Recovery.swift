@@ -123,7 +123,7 @@ extension RaftNode {
             if recovery?.replies.count == others.count {
                 recovery = nil
                 let turn = turn(after: nil, &step)
-                role.follower?.turn = turn
+                role.follower?.timer.turn = turn
             }
         } else if let votingRights {
             recovery = nil

@@ -46,7 +46,7 @@ extension RaftNode {
         let turn = turn(after: nil, &step) + distance * membership.rank(of: id, after: nil)
         role.follower?.inquiry = nil
         role.follower?.failureDetector = .suspecting(.firstStart)
-        role.follower?.turn = turn
+        role.follower?.timer.turn = turn
     }
 
     /// Whether this peer neither leads nor hears a leader.

@@ -28,8 +28,8 @@ extension RaftNode {
         }
         let request = joiningEarlyEntries(request)
         let isNew = store(request.entries, &step)
-        let agreed = max(role.follower?.agreed ?? .zero, request.last)
-        role.follower?.agreed = agreed
+        let agreed = max(role.follower?.following?.agreed ?? .zero, request.last)
+        role.follower?.following?.agreed = agreed
         // "5. If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new
         // entry)."
         let settled = min(request.commit, request.last)
@@ -44,23 +44,23 @@ extension RaftNode {
     /// Keeps a request that overtook the entries before its own; the third in a row is refused,
     /// because those entries are lost and not late.
     private mutating func awaitsGap(before request: AppendEntries) -> Bool {
-        guard let follower = role.follower, follower.agreed > .zero,
-            follower.agreed == log.last.index, request.previous.index > log.last.index,
-            !request.entries.isEmpty, follower.early.count < Progress.longestWindow
+        guard let following = role.follower?.following, following.agreed > .zero,
+            following.agreed == log.last.index, request.previous.index > log.last.index,
+            !request.entries.isEmpty, following.early.count < Progress.longestWindow
         else { return false }
-        role.follower?.early.append(request)
-        return follower.early.count < 2
+        role.follower?.following?.early.append(request)
+        return following.early.count < 2
     }
 
     /// The request with the entries of those that came before it and continue it.
     private mutating func joiningEarlyEntries(_ request: AppendEntries) -> AppendEntries {
-        guard var early = role.follower?.early, !early.isEmpty else { return request }
+        guard var early = role.follower?.following?.early, !early.isEmpty else { return request }
         var request = request
         while let next = early.first(where: { $0.previous == request.entries.last?.position }) {
             request.entries += next.entries
             early.removeAll { $0.previous.index <= next.previous.index }
         }
-        role.follower?.early = early.filter { $0.previous.index > request.last }
+        role.follower?.following?.early = early.filter { $0.previous.index > request.last }
         return request
     }
 
@@ -82,7 +82,7 @@ extension RaftNode {
             role.follower?.follow(peer)
             step.observe(.following(peer, durable.term, cause))
         }
-        role.follower?.cause = cause
+        role.follower?.following?.cause = cause
         hearLeader(&step)
     }
 
@@ -99,7 +99,7 @@ extension RaftNode {
         }
         failedElections = 0
         role.follower?.hear(at: step.now, timing)
-        role.follower?.electionDeadline = step.now + step.draw(from: timing.electionTimeout)
+        role.follower?.resetTimer(timing, &step)
     }
 
     /// Stores the entries that are missing, and returns whether there were any.

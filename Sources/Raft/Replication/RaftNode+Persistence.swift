@@ -48,8 +48,8 @@ extension RaftNode {
         switch role {
         case .follower(let follower):
             // The vote leaves only now, and its candidate gets the time to win.
-            role.follower?.electionDeadline = max(
-                follower.electionDeadline, step.now + timing.electionTimeout.lowerBound)
+            role.follower?.timer.deadline = max(
+                follower.timer.deadline, step.now + timing.electionTimeout.lowerBound)
         case .candidate:
             role.candidate?.hasSavedVote = true
             settleElection(&step)
@@ -60,28 +60,27 @@ extension RaftNode {
     /// Plans to acknowledge new entries when they are on the disk, with one reply for each flush,
     /// or earlier if the leader would lose its lease.
     mutating func oweReply(upTo last: LogIndex, _ step: inout Step) {
-        guard let follower = role.follower, let leader = follower.leader else { return }
-        let since = follower.owed?.since ?? step.now
+        guard let following = role.follower?.following else { return }
+        let since = following.owed?.since ?? step.now
         let isLate = step.now - since >= timing.heartbeatInterval / 2
-        role.follower?.owed = OwedReply(
-            sequence: step.sequence, last: max(last, follower.owed?.last ?? last),
+        role.follower?.following?.owed = OwedReply(
+            sequence: step.sequence, last: max(last, following.owed?.last ?? last),
             since: isLate ? step.now : since)
-        if isLate { acknowledge(upTo: last, to: leader, &step) }
+        if isLate { acknowledge(upTo: last, to: following.leader, &step) }
     }
 
     private mutating func sendOwedReply(_ step: inout Step) {
-        guard let follower = role.follower, let leader = follower.leader, let owed = follower.owed
-        else { return }
-        if persisted >= owed.last { role.follower?.owed = nil }
+        guard let following = role.follower?.following, let owed = following.owed else { return }
+        if persisted >= owed.last { role.follower?.following?.owed = nil }
         step.sequence = owed.sequence
-        acknowledge(upTo: owed.last, to: leader, &step)
+        acknowledge(upTo: owed.last, to: following.leader, &step)
     }
 
     /// Tells the leader up to which entry this peer's disk matches the leader's log.
     ///
     /// To an earlier version, a success means that the disk has everything that was sent.
     mutating func acknowledge(upTo last: LogIndex, to peer: NodeID, _ step: inout Step) {
-        let match = min(persisted, max(last, role.follower?.agreed ?? last))
+        let match = min(persisted, max(last, role.follower?.following?.agreed ?? last))
         let known = max(log.last, votingRights?.log ?? .zero)
         answer(
             match >= last, conflict: match >= last ? nil : match.next, match: match,

@@ -24,17 +24,21 @@ public enum Role: Hashable, Sendable {
 
 /// "Respond to RPCs from candidates and leaders" (Figure 2, Followers).
 public struct Follower: Hashable, Sendable {
-    /// The leader of the current term, once this peer has heard it.
-    public internal(set) var leader: NodeID?
+    /// Whom a follower follows, or has lost.
+    enum Allegiance: Hashable, Sendable {
+        case following(Following)
 
-    /// Why that leader was elected, if it says so.
-    public internal(set) var cause: ElectionCause?
+        /// No leader of this term is known.
+        ///
+        /// No vote is expected from an earlier leader that is `suspected`. One that is `unheard`
+        /// may still say that it no longer leads.
+        case leaderless(suspected: NodeID?, unheard: NodeID?)
+    }
 
-    /// A leader of an earlier term from which no vote is expected.
-    var suspectedLeader: NodeID?
-
-    /// A leader of an earlier term that may still say that it no longer leads.
-    var unheardLeader: NodeID?
+    var allegiance = Allegiance.leaderless(suspected: nil, unheard: nil)
+    var timer: ElectionTimer
+    var failureDetector = FailureDetector.off
+    var preVote: Campaign?
 
     /// The newest sign of life of a leader; after a restart, the start counts as one.
     var lastContact: Instant?
@@ -44,31 +48,68 @@ public struct Follower: Hashable, Sendable {
     /// After a lost election or a restart, it is the round trip to the slowest peer that answered.
     var roundTrip: Duration?
 
-    /// Whether the leader has contradicted a refusal of its host, so that others do not count.
-    var isRefusalDoubted = false
-
-    /// When the election timer runs out "without receiving AppendEntries RPC from current leader or
-    /// granting vote to candidate" (Figure 2, Followers).
-    var electionDeadline: Instant
-
-    /// This peer's turn to stand earlier, because the leader is gone or the cluster is new.
-    var turn: Instant?
-
-    /// Until when this peer lets another candidate go first; `nil` if it has not yielded yet.
-    var yieldedUntil: Instant?
+    /// How much later than usual recent heartbeats came.
+    var jitter: Duration = .zero
 
     /// The question of a peer that has restarted, until it hears a leader.
     var inquiry: RestartInquiry?
 
-    var failureDetector = FailureDetector.off
-
-    /// How much later than usual recent heartbeats came.
-    var jitter: Duration = .zero
-
-    var preVote: Campaign?
-
     /// Whether this peer has to stand, because a candidate lacks entries that it has.
     var isNeeded = false
+
+    init(electionDeadline: Instant) { timer = ElectionTimer(deadline: electionDeadline) }
+
+    /// The leader of the current term, once this peer has heard it.
+    public var leader: NodeID? { following?.leader }
+
+    /// Why that leader was elected, if it says so.
+    public var cause: ElectionCause? { following?.cause }
+
+    var following: Following? {
+        get { if case .following(let following) = allegiance { following } else { nil } }
+        set { allegiance = newValue.map(Allegiance.following) ?? allegiance }
+    }
+
+    /// The earlier leaders, as long as no leader of this term is known.
+    var lost: (suspected: NodeID?, unheard: NodeID?) {
+        get {
+            if case .leaderless(let one, let other) = allegiance {
+                (one, other)
+            } else {
+                (nil, nil)
+            }
+        }
+        set {
+            guard leader == nil else { return }
+            allegiance = .leaderless(suspected: newValue.suspected, unheard: newValue.unheard)
+        }
+    }
+
+    /// Follows the leader of the current term, and forgets the earlier ones.
+    mutating func follow(_ leader: NodeID) {
+        (following, lastContact, roundTrip) = (Following(leader: leader), nil, nil)
+    }
+
+    /// Resets the election timer, and drops every plan to stand earlier.
+    mutating func resetTimer(_ timing: Timing, _ step: inout Step) {
+        timer = ElectionTimer(deadline: step.now + step.draw(from: timing.electionTimeout))
+        preVote = nil
+    }
+
+    /// The next instant at which there is something to do.
+    var deadline: Instant {
+        timer.standsAt.orEarlier(failureDetector.deadline).orEarlier(preVote?.requests.next)
+            .orEarlier(inquiry?.requests.next)
+    }
+}
+
+/// The state of a follower that ends with the term of its leader.
+struct Following: Hashable, Sendable {
+    let leader: NodeID
+    var cause: ElectionCause?
+
+    /// Whether the leader has contradicted a refusal of its host, so that others do not count.
+    var isRefusalDoubted = false
 
     /// The last entry that the leader is known to have as well.
     var agreed = LogIndex.zero
@@ -78,23 +119,21 @@ public struct Follower: Hashable, Sendable {
 
     /// The reply to the leader that waits for the disk.
     var owed: OwedReply?
+}
 
-    /// Follows the leader of the current term, and forgets the earlier ones.
-    mutating func follow(_ leader: NodeID) {
-        self.leader = leader
-        (suspectedLeader, unheardLeader, lastContact, roundTrip) = (nil, nil, nil, nil)
-    }
+/// When a follower stands for election.
+struct ElectionTimer: Hashable, Sendable {
+    /// When the timer runs out "without receiving AppendEntries RPC from current leader or granting
+    /// vote to candidate" (Figure 2, Followers).
+    var deadline: Instant
 
-    /// When it stands for election, if nothing happens before.
-    var standsAt: Instant {
-        max(min(electionDeadline, turn ?? electionDeadline), yieldedUntil ?? .zero)
-    }
+    /// This peer's turn to stand earlier, because the leader is gone or the cluster is new.
+    var turn: Instant?
 
-    /// The next instant at which there is something to do.
-    var deadline: Instant {
-        standsAt.orEarlier(failureDetector.deadline).orEarlier(preVote?.requests.next).orEarlier(
-            inquiry?.requests.next)
-    }
+    /// Until when this peer lets another candidate go first; `nil` if it has not yielded yet.
+    var yieldedUntil: Instant?
+
+    var standsAt: Instant { max(deadline.orEarlier(turn), yieldedUntil ?? .zero) }
 }
 
 /// "On conversion to candidate, start election" (Figure 2, Candidates).
