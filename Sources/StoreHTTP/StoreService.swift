@@ -69,8 +69,8 @@ package struct StoreService: Sendable {
     /// When to go on even if nothing comes in.
     package var deadline: Duration? {
         if hasNews { return .zero }
-        return requests.values.lazy.compactMap(\.until).reduce(server.deadline) { first, next in
-            min(first ?? next, next)
+        return requests.values.reduce(server.deadline) { first, request in
+            request.until.map { min(first ?? $0, $0) } ?? first
         }
     }
 

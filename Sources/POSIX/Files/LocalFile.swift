@@ -5,6 +5,12 @@ package final class LocalFile: File {
     private let descriptor: FileDescriptor
     private let path: String
 
+    /// The most bytes in one write.
+    ///
+    /// Linux caches a longer write in one large unit (a folio), and every later flush of a few bytes
+    /// in that unit has to examine all of it.
+    private static let pageSize = 4096
+
     init(_ descriptor: consuming FileDescriptor, path: String) {
         self.descriptor = descriptor
         self.path = path
@@ -23,7 +29,8 @@ package final class LocalFile: File {
     package func write(_ bytes: [UInt8], at offset: Int) throws(SystemError) {
         var rest = bytes[...]
         while !rest.isEmpty {
-            let written = try writePart(rest, at: offset + bytes.count - rest.count)
+            let part = rest.prefix(Self.pageSize)
+            let written = try writePart(part, at: offset + bytes.count - rest.count)
             // Linux never writes 0 bytes of several; on a file system that did, this loop would not
             // end.
             guard written > 0 else {

@@ -38,11 +38,11 @@ extension RaftNode {
     }
 
     private func successors(of leader: Leader, _ now: Instant) -> [NodeID] {
-        let willing = liveFollowers(of: leader, leader.present(at: now)).lazy.filter { follower in
+        let willing = liveFollowers(of: leader, leader.present(at: now)).filter { follower in
             follower.isWilling && membership.priority(of: follower.peer) > 0
         }
         // A follower that did not answer one of the last two rounds may have died.
-        let recent = leader.present(at: now) - timing.heartbeatPeriod * 3 / 2
+        let recent = leader.present(at: now) - timing.lastTwoRounds
         let ranks = willing.map { follower in
             let isRecent = follower.answered ?? .zero >= recent
             return (

@@ -15,6 +15,9 @@ public struct Timing: Hashable, Sendable {
     /// The actual interval: 2 % longer, so that a peer gets at most ten heartbeats a second.
     let heartbeatPeriod: Duration
 
+    /// The span in which a leader sends its last two rounds of heartbeats.
+    let lastTwoRounds: Duration
+
     /// How long a leader may rely on a round that a majority answered, counted from the sending.
     ///
     /// This is the minimum election timeout less 1 %, because the leader's clock may run slow.
@@ -35,6 +38,7 @@ public struct Timing: Hashable, Sendable {
         self.isProbing = isProbing
         // Stored, because every step needs them and the division of a duration is slow.
         heartbeatPeriod = heartbeatInterval + heartbeatInterval / 50
+        lastTwoRounds = heartbeatPeriod * 3 / 2
         leaseDuration = electionTimeout.lowerBound * 99 / 100
         leaseWait = electionTimeout.lowerBound * 101 / 100
     }
