@@ -314,10 +314,8 @@ lock() {
 # Sets `leader` and `term` to those that a majority agrees on.
 learn_leader() {
     local answer
-    answer=$(ctl state --json) || return 1
-    answer=$(grep -oE '\{[^{}]*"isLeader":true[^{}]*\}' <<<"$answer" | sed -E \
-        's/.*"id":([0-9]+).*"term":([0-9]+).*/\2 \1/' | sort -n | tail -n 1)
-    read -r term leader <<<"$answer" && [[ -n $leader ]]
+    answer=$(ctl leader --json 2>/dev/null) || return 1
+    leader=$(values id <(say "$answer")) && term=$(values term <(say "$answer"))
 }
 
 # Prints how many peers, including the leader, name `leader` as their leader.

@@ -139,6 +139,9 @@ def main():
             browser.open(f"http://127.0.0.1:{port}/")
         wait(lambda: events.leaders, "the stream has a leader")
         check(events.leaders[0][1] == first, f"peer {first} leads, not {events.leaders}")
+        # A store that is in use adds nested objects to the peers' state.
+        subprocess.run([sys.argv[2], "--config", os.path.join(directory, "cluster.json"), "--timeout", "10000",
+                        "put", "a", "1"], check=True)
         watches(demo, events, browser)
         terms = [term for term, _ in events.leaders]
         check(terms == sorted(set(terms)) and len(terms) >= 4, f"four leaders: {events.leaders}")
