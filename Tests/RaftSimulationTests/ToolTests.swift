@@ -68,6 +68,15 @@ struct ToolTests {
         }
     }
 
+    @Test("a run that requires the adversary has no old peers, because they do not sign")
+    func adversaryWithoutOldPeers() {
+        var settings = Settings(peers: 3, seed: 1)
+        settings.oldPeers = 2
+        settings.require(.adversary)
+        #expect(settings.hasKeys)
+        #expect(settings.oldPeers == 0)
+    }
+
     @Test("a clock deviates from true time by its drift")
     func clock() {
         let clock = SimulatedClock(reading: 5, partsPerMillion: 4_000)

@@ -60,7 +60,10 @@ extension Settings {
         let isDrawn = mix[kind] > 0
         mix[kind] = max(mix[kind], FaultMix.greatestStrength / 2)
         switch kind {
-        case .adversary: hasKeys = true
+        case .adversary:
+            hasKeys = true
+            // The simulated old peers do not sign their datagrams.
+            oldPeers = 0
         case .priority where !isDrawn: drawPriorities()
         case .check: requireCommand(hasCheck: true)
         case .guardCrash, .guardPause, .commandEnd: requireCommand(hasCheck: false)
