@@ -39,9 +39,15 @@ struct ToolTests {
         #expect(
             shrunk.run().violations.first?.text
                 == "it sends peer 2 more than ten heartbeats within a second")
-        #expect(shrunk.settings.mix == .none)
-        #expect(shrunk.settings.proposalsPerSecond == 0)
+        var faultless = hasty.settings
+        faultless.mix = .none
+        #expect(shrunk.settings == faultless)
         #expect(shrunk.faultyMilliseconds < 1_000)
+    }
+
+    @Test("a duration that is printed in seconds gives the same milliseconds again")
+    func printedSeconds() {
+        #expect(Simulation(peers: 3, seed: 1, seconds: 1.001).faultyMilliseconds == 1_001)
     }
 
     @Test("shrinking keeps the faults that the failure needs")

@@ -13,7 +13,7 @@ package struct Simulation: Hashable, Sendable {
     ///   - seconds: For how long faults strike.
     package init(peers: Int, seed: UInt64, seconds: Double = 20) {
         settings = .swarm(peers: peers, seed: seed)
-        faultyMilliseconds = Int64(seconds * 1_000)
+        faultyMilliseconds = Int64((seconds * 1_000).rounded())
     }
 
     /// Runs to the end, or to the first violation.
@@ -32,7 +32,7 @@ package struct Simulation: Hashable, Sendable {
 }
 
 extension Simulation {
-    /// Shrinks the run to the shortest and simplest one that still has the same kind of violation.
+    /// Shrinks the run to the shortest and simplest one that still has a violation, of any kind.
     ///
     /// Kinds of faults are switched off one by one and the time with faults is cut, as long as a
     /// violation remains. Each attempt is a separate run with the same seed.
@@ -58,6 +58,8 @@ extension Simulation {
     private var isBroken: Bool { !run().violations.isEmpty }
 
     /// The runs that are one step simpler than this one.
+    ///
+    /// They differ only in what the flags of `raftsim` can express, so a command reproduces each.
     private var simpler: [Simulation] {
         var candidates: [Simulation] = []
         for share in [Int64(2), 4, 8] where faultyMilliseconds >= share {
@@ -70,9 +72,6 @@ extension Simulation {
             calmer.settings.mix[kind] = 0
             candidates.append(calmer)
         }
-        guard settings.proposalsPerSecond > 0 else { return candidates }
-        var silent = self
-        silent.settings.proposalsPerSecond = 0
-        return candidates + [silent]
+        return candidates
     }
 }
