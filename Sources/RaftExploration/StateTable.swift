@@ -17,7 +17,7 @@ extension Explorer {
         init(like cluster: Cluster) {
             template = cluster
             peers = cluster.states.count
-            stride = (peers + 3) / 4 + 2 + cluster.messages.count
+            stride = (peers + 1) / 2 + 2 + cluster.messages.count
         }
 
         var count: Int { parents.count }
@@ -43,10 +43,10 @@ extension Explorer {
             var cluster = template
             let first = number * stride
             for peer in 0..<peers {
-                let word = words[first + peer / 4]
-                cluster.states[peer] = Int(word >> UInt64(peer % 4 * 16) & 0xFFFF)
+                let word = words[first + peer / 2]
+                cluster.states[peer] = Int(word >> UInt64(peer % 2 * 32) & 0xFFFF_FFFF)
             }
-            let rest = first + (peers + 3) / 4
+            let rest = first + (peers + 1) / 2
             cluster.crashes = Int(words[rest] >> 56 & 15)
             cluster.wipes = Int(words[rest] >> 60)
             cluster.leaders = words[rest] & (1 << 56 - 1)
@@ -60,9 +60,9 @@ extension Explorer {
         private func pack(_ cluster: Cluster) -> [UInt64] {
             var packed = Array(repeating: UInt64(0), count: stride)
             for (peer, state) in cluster.states.enumerated() {
-                packed[peer / 4] |= UInt64(state) << UInt64(peer % 4 * 16)
+                packed[peer / 2] |= UInt64(UInt32(state)) << UInt64(peer % 2 * 32)
             }
-            let rest = (peers + 3) / 4
+            let rest = (peers + 1) / 2
             packed[rest] =
                 UInt64(cluster.wipes) << 60 | UInt64(cluster.crashes) << 56 | cluster.leaders
             packed[rest + 1] = cluster.committed

@@ -11,6 +11,16 @@ struct ExplorerTests {
         #expect(report.progress.waiting == 0)
     }
 
+    @Test("the table keeps states apart even if there are more than 65,536 classes")
+    func manyClasses() {
+        let one = Explorer.Cluster(states: [65_536, 0, 70_000], messageClasses: 1)
+        let other = Explorer.Cluster(states: [0, 1, 70_000], messageClasses: 1)
+        var table = Explorer.StateTable(like: one)
+        let areNew = [table.insert(one, parent: 0), table.insert(other, parent: 0)]
+        #expect(areNew == [true, true])
+        #expect(table[0] == one)
+    }
+
     @Test("two peers with empty disks elect one leader at most, whenever one of them crashes")
     func freshPeers() {
         let report = Explorer.explore(
