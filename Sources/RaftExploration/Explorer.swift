@@ -113,11 +113,13 @@ package enum Explorer {
 extension Explorer.Bounds: CustomStringConvertible {
     /// The bounds in one line.
     package var description: String {
-        let more =
-            (wipes > 0 ? ", a lost disk" : "")
-            + (entries > 0 ? ", entries up to \(entries)" : "")
-            + (isProbing ? ", probing" : "") + (transfersLeadership ? ", handing over" : "")
-            + (startsFresh ? ", with empty disks" : "") + (isThorough ? ", all dates" : "")
+        let options: [(isOn: Bool, text: String)] = [
+            (wipes > 0, "a lost disk"), (entries > 0, "entries up to \(entries)"),
+            (takesSnapshots, "snapshots"), (isProbing, "probing"),
+            (transfersLeadership, "handing over"), (startsFresh, "with empty disks"),
+            (isThorough, "all dates"),
+        ]
+        let more: String = options.filter { $0.isOn }.map { ", \($0.text)" }.joined()
         return "\(peers) peers, terms up to \(terms), crashes up to \(crashes)\(more)"
     }
 }

@@ -21,6 +21,13 @@ struct ExplorerTests {
         #expect(table[0] == one)
     }
 
+    @Test("the description of the bounds mentions snapshots")
+    func describesSnapshots() {
+        var bounds = Explorer.Bounds(peers: 2, terms: 1)
+        bounds.takesSnapshots = true
+        #expect(bounds.description == "2 peers, terms up to 1, crashes up to 0, snapshots")
+    }
+
     @Test("two peers with empty disks elect one leader at most, whenever one of them crashes")
     func freshPeers() {
         let report = Explorer.explore(
