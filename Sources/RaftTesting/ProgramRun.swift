@@ -25,8 +25,9 @@ package struct ProgramRun: Hashable, Sendable {
         let outputReader = outputs.takeReader()
         let errorReader = errors.takeReader()
         var process = try Self.start(program, arguments, &outputs, &errors)
-        output = try readToEnd(outputReader, until: end)
-        error = try readToEnd(errorReader, until: end)
+        let texts = try readToEnd(outputReader, errorReader, until: end)
+        output = texts.output
+        error = texts.error
         exit = try process.wait()
     }
 
@@ -36,6 +37,9 @@ package struct ProgramRun: Hashable, Sendable {
     ) throws -> ChildProcess {
         let output = outputs.takeWriter()
         let error = errors.takeWriter()
+        // Most programs fail if a write to a full pipe does not block.
+        try output.letCallsWait()
+        try error.letCallsWait()
         return try ChildProcess(
             Launch(
                 program, arguments, standardOutput: output.rawValue, standardError: error.rawValue,
@@ -43,15 +47,38 @@ package struct ProgramRun: Hashable, Sendable {
     }
 }
 
-/// Reads everything from a pipe until the other end is closed.
-private func readToEnd(_ reader: borrowing FileDescriptor, until end: Instant) throws -> String {
+/// Reads both pipes at once until they are closed, so that the program never waits on a full one.
+private func readToEnd(
+    _ outputReader: borrowing FileDescriptor, _ errorReader: borrowing FileDescriptor,
+    until end: Instant
+) throws -> (output: String, error: String) {
+    var output = PipeContent()
+    var error = PipeContent()
+    while Instant.now < end {
+        var descriptors: [CInt] = []
+        if output.isOpen { descriptors.append(outputReader.rawValue) }
+        if error.isOpen { descriptors.append(errorReader.rawValue) }
+        _ = try Poll.wait(for: descriptors, until: end.microseconds)
+        try output.read(from: outputReader)
+        try error.read(from: errorReader)
+        if !output.isOpen, !error.isOpen { return (output.text, error.text) }
+    }
+    throw Timeout("a program is still running, and has printed: \(output.text)\(error.text)")
+}
+
+/// The bytes that were read from a pipe so far.
+private struct PipeContent {
     var bytes: [UInt8] = []
-    while try !Poll.wait(for: [reader.rawValue], until: end.microseconds)[0].isEmpty {
-        switch try reader.read(maximumBytes: 4_096) {
+    var isOpen = true
+
+    var text: String { String(decoding: bytes, as: UTF8.self) }
+
+    /// Reads the available bytes without waiting.
+    mutating func read(from reader: borrowing FileDescriptor) throws {
+        switch try reader.read(maximumBytes: 65_536) {
         case .bytes(let more): bytes += more
-        case .wouldBlock: continue
-        case .ended: return String(decoding: bytes, as: UTF8.self)
+        case .wouldBlock: break
+        case .ended: isOpen = false
         }
     }
-    throw Timeout("a program goes on, and has said: \(String(decoding: bytes, as: UTF8.self))")
 }
