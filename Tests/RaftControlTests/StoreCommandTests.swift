@@ -157,6 +157,15 @@ struct StoreCommandTests {
         }
     }
 
+    @Test("an import rejects a file that is too long instead of truncating it")
+    func longImport() throws {
+        try with { peers in
+            let rejected = peers.run("import /dev/zero")
+            #expect(rejected.status == .usage)
+            #expect(rejected.error.hasPrefix("/dev/zero: the file is longer than 64 MiB"))
+        }
+    }
+
     @Test("a batch of an import is within the limits of a request")
     func batches() throws {
         let entries = try (0..<300).map { index in

@@ -6,9 +6,6 @@ internal import RaftClient
 internal import RaftStore
 
 extension Command {
-    /// The most bytes to read from a file: many times the size of a full store.
-    private static let longestFile = 1 << 26
-
     /// Restores the output of `export`.
     static let `import` = Command(
         syntax: CommandSyntax(
@@ -27,8 +24,8 @@ extension Command {
             let path = context.arguments.operands[0]
             let content =
                 try path == "-"
-                ? context.standardInput(atMost: Self.longestFile)
-                : WholeFile.read(path, atMost: Self.longestFile)
+                ? context.standardInput(atMost: StoreImport.longestFile)
+                : WholeFile.read(path, atMost: StoreImport.longestFile + 1)
             let entries = try StoreImport.entries(in: content, of: path)
             try StoreImport(entries: entries, store: try context.store()).run()
         }
@@ -43,13 +40,20 @@ struct StoreImport {
         let value: [UInt8]
     }
 
+    /// The most bytes that a file may have: many times the size of a full store.
+    static let longestFile = 1 << 26
+
     let entries: [Entry]
     let store: any StoreAccess
 
     /// Parses the lines of a file.
     ///
-    /// - Throws: the problem of the first line that is not valid.
+    /// - Throws: a problem if the file is too long, or that of the first invalid line.
     static func entries(in content: [UInt8], of path: String) throws -> [Entry] {
+        guard content.count <= longestFile else {
+            throw StoreProblem(
+                .tooLarge, "\(path.printable): the file is longer than \(longestFile >> 20) MiB")
+        }
         var keys: Set<StoreKey> = []
         return try content.split(separator: 0x0A, omittingEmptySubsequences: false).enumerated()
             .compactMap { index, line in
