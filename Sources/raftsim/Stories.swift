@@ -6,7 +6,7 @@ extension Options {
     /// Writes a page for each lesson and an index page; returns `false` if a lesson has a gap.
     func writeLessons(to directory: String) throws -> Bool {
         let lessons = Lesson.all
-        try LocalFiles().makeDirectory(directory)
+        try makeDirectories(directory)
         for lesson in lessons {
             try write(Page(playing: lesson.runs.json).html, to: "\(directory)/\(lesson.name).html")
         }
@@ -14,6 +14,14 @@ extension Options {
         let gaps = lessons.flatMap { lesson in lesson.gaps.map { "\(lesson.name): \($0)" } }
         for gap in gaps { StandardStream.error.write("raftsim: a lesson is wrong: \(gap)\n") }
         return gaps.isEmpty
+    }
+
+    /// Creates a directory and its missing parents.
+    private func makeDirectories(_ path: String) throws {
+        for slash in path.indices.dropFirst() where path[slash] == "/" {
+            try LocalFiles().makeDirectory(String(path[..<slash]))
+        }
+        try LocalFiles().makeDirectory(path)
     }
 
     private func write(_ page: String, to path: String) throws {

@@ -652,7 +652,8 @@ def main():
     if not find_browser():
         print("skipped: there is no Chromium here")
         return 0
-    with tempfile.TemporaryDirectory() as directory:
+    with tempfile.TemporaryDirectory() as top:
+        directory = os.path.join(top, "missing/parents/stories")
         run = os.path.join(directory, "run.html")
         subprocess.run([raftsim, "--stories", directory], check=True, stdout=subprocess.DEVNULL)
         with Browser() as browser:
