@@ -24,7 +24,7 @@ struct Options {
     /// How many programs use the store; `nil` if each seed draws that.
     let clients: Int?
 
-    /// The most commands to propose at once; `nil` if each seed draws that.
+    /// The most commands to propose at once; `nil` proposes one at a time.
     let burst: Int?
 
     let showsTrace: Bool

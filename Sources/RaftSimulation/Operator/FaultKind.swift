@@ -54,7 +54,7 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
     case signal
     /// A host gets another address; its peers look its name up.
     case move
-    /// A peer gets a status query from another machine, or a malformed one.
+    /// Another machine asks a peer for its state, lease, history or metrics.
     case query
     /// A host outside the cluster sends peer messages.
     case stranger

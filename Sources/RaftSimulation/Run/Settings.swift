@@ -89,7 +89,7 @@ package struct Settings: Hashable, Sendable {
     /// The trial to run after the cluster is healed.
     package var trial: Trial?
 
-    /// Whether the clocks of the peers differ, and datagrams to a dead process may be refused.
+    /// Whether the peers' clocks have random readings and rates, drawn again after a power loss.
     package var hasRoughEdges = true
 
     /// Whether the peers start seconds apart; some might not start until the faults end.
