@@ -26,7 +26,7 @@ struct Explore {
             stop = look(at: progress)
             return stop == nil
         }
-        clearProgress()
+        ProgressLine.clear()
         StandardStream.output.write(table(report))
         switch report.end {
         case .exhausted:
@@ -62,14 +62,9 @@ struct Explore {
     }
 
     private func showProgress(_ progress: Explorer.Progress) {
-        guard StandardStream.error.isTerminal else { return }
-        StandardStream.error.write(
-            "\r\(progress.states) states, \(progress.waiting) of them to be left, "
+        ProgressLine.show(
+            "\(progress.states) states, \(progress.waiting) of them to be left, "
                 + "depth \(progress.depth) ")
-    }
-
-    private func clearProgress() {
-        if StandardStream.error.isTerminal { StandardStream.error.write("\r\u{1B}[K") }
     }
 
     private func table(_ report: Explorer.Report) -> String {

@@ -29,7 +29,7 @@ struct ManyRuns {
             showProgress()
         }
         for worker in workers { failures += [try worker.finish()].compactMap { $0 } }
-        clearProgress()
+        ProgressLine.clear()
         let isKept = summarise()
         guard isComplete else { throw Incomplete(reasons: failures) }
         return isKept
@@ -58,16 +58,11 @@ struct ManyRuns {
     private var seconds: Double { Double(MonotonicClock.now - start) / 1_000_000 }
 
     private func showProgress() {
-        guard StandardStream.error.isTerminal else { return }
         let rate = Int(Double(done) / max(seconds, 0.001))
         let share = done * 100 / max(1, seeds.count)
-        StandardStream.error.write(
-            "\r\(done) of \(seeds.count) runs (\(share) %), \(rate) a second, "
+        ProgressLine.show(
+            "\(done) of \(seeds.count) runs (\(share) %), \(rate) a second, "
                 + "\(failed.count) violations ")
-    }
-
-    private func clearProgress() {
-        if StandardStream.error.isTerminal { StandardStream.error.write("\r\u{1B}[K") }
     }
 
     /// Prints the statistics and the first few failed runs.

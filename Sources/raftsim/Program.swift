@@ -49,3 +49,12 @@ enum Program {
         }
     }
 }
+
+/// The line that shows progress on standard error, if that is a terminal.
+enum ProgressLine {
+    static func show(_ text: String) {
+        if StandardStream.error.isTerminal { StandardStream.error.write("\r\(text)") }
+    }
+
+    static func clear() { show("\u{1B}[K") }
+}
