@@ -75,7 +75,7 @@ let package = Package(
             "POSIX", "RaftStore", "RaftClient", "CommandLine", "HTTP", "RaftPage"),
         module(
             "RaftTesting", "Raft", "JSON", "SafetyChecker", "RaftWire", "RaftConfiguration",
-            "RaftClient", "POSIX"),
+            "RaftClient", "POSIX", "CommandLine"),
 
         program(
             "raftd", "Raft", "Authentication", "RaftConfiguration", "POSIX", "RaftStorage",
@@ -120,7 +120,7 @@ let package = Package(
         tests(
             of: "RaftControl", "Raft", "Authentication", "JSON", "RaftWire", "RaftConfiguration",
             "POSIX", "RaftStore", "RaftClient", "CommandLine", "HTTP", "RaftControl"),
-        tests(of: "RaftTesting", "Raft", "RaftWire", "POSIX", "RaftTesting"),
+        tests(of: "RaftTesting", "Raft", "RaftWire", "POSIX", "CommandLine", "RaftTesting"),
         tests(
             of: "EndToEnd", "Raft", "Authentication", "JSON", "RaftWire", "RaftConfiguration",
             "POSIX",

@@ -14,6 +14,12 @@ extension String {
         }.joined()
     }
 
+    /// The text right-aligned in this width, or left-aligned if the width is negative.
+    package func padded(to width: Int) -> String {
+        let gap = String(repeating: " ", count: max(0, abs(width) - count))
+        return width < 0 ? self + gap : gap + self
+    }
+
     /// Whether this is a key of the cluster, or most of one, and nothing else.
     ///
     /// People copy keys with spaces, colons, hyphens and quotation marks.

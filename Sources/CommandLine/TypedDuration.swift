@@ -125,3 +125,12 @@ extension String {
         return nil
     }
 }
+
+extension Duration {
+    /// Milliseconds, rounded to one decimal place, such as `61.3`.
+    package var inMilliseconds: String {
+        let rounded: Duration = self + .microseconds(50)
+        let tenths = rounded.attoseconds / Duration.microseconds(100).attoseconds
+        return "\(tenths / 10).\(tenths % 10)"
+    }
+}

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import Raft
 
 /// The distribution of measured durations.
@@ -46,21 +47,6 @@ package struct Histogram: Hashable, Sendable {
             let bar = String(repeating: "█", count: (count * room + most - 1) / most)
             return "\(begin.inMilliseconds.padded(to: 10)) ms  \(bar) \(count)"
         }
-    }
-}
-
-extension Duration {
-    /// Milliseconds, rounded to one decimal place, such as `61.3`.
-    package var inMilliseconds: String {
-        let tenths = (microseconds + 50) / 100
-        return "\(tenths / 10).\(tenths % 10)"
-    }
-}
-
-extension String {
-    /// The text, right-aligned in a column of this width.
-    package func padded(to columns: Int) -> String {
-        String(repeating: " ", count: max(0, columns - count)) + self
     }
 }
 

@@ -131,16 +131,5 @@ extension TrialStudy {
 
 extension Int64 {
     /// Microseconds as milliseconds, with one decimal place.
-    fileprivate var milliseconds: String {
-        let tenths = (self + 50) / 100
-        return "\(tenths / 10).\(tenths % 10)"
-    }
-}
-
-extension String {
-    /// The text right-aligned in this width, or left-aligned if the width is negative.
-    fileprivate func padded(to width: Int) -> String {
-        let gap = String(repeating: " ", count: max(0, abs(width) - count))
-        return width < 0 ? self + gap : gap + self
-    }
+    fileprivate var milliseconds: String { Duration.microseconds(self).inMilliseconds }
 }
