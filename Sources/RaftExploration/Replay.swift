@@ -37,7 +37,7 @@ extension Explorer {
                 lines.append(Counterexample.line(state.node.id, action, outcome))
                 return
             }
-            preconditionFailure("what classes can do their members can do")
+            preconditionFailure("every state can take the steps of its class")
         }
 
         /// The concrete actions that the step could stand for.

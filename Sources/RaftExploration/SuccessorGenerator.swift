@@ -180,7 +180,7 @@ extension Explorer {
             let (before, after) = (old.node.durable, outcome.state.node.durable)
             if after.term < before.term {
                 outcome.violations.append(
-                    "the term goes down, from \(before.term) to \(after.term)")
+                    "the term decreases from \(before.term) to \(after.term)")
             }
             let own = before.vote.map { Vote(term: before.term, candidate: $0) }
             guard let cast = old.forgottenVote ?? own, after.term <= cast.term else { return }

@@ -68,7 +68,7 @@ extension Explorer {
                 guard own != entry.term else { return nil }
                 let lost = "entry \(index) of term \(entry.term), which is committed"
                 if index <= automaton.commitIndex[move.target] {
-                    return "peer \(peer + 1) commits another entry than \(lost)"
+                    return "peer \(peer + 1) commits an entry that differs from \(lost)"
                 }
                 guard automaton.leads[move.target], term > entry.leader else { return nil }
                 return "peer \(peer + 1) leads term \(term) without \(lost)"

@@ -84,7 +84,7 @@ package struct ElectionChecker: Sendable {
     package mutating func note(term: Term, of peer: NodeID) -> [String] {
         let before = terms[peer] ?? .zero
         terms[peer] = max(before, term)
-        return term < before ? ["peer \(peer)'s term goes down from \(before) to \(term)"] : []
+        return term < before ? ["peer \(peer)'s term decreases from \(before) to \(term)"] : []
     }
 
     /// Records that a candidate died before saving its candidacy, so votes for it do not count.

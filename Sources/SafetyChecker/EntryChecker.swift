@@ -84,15 +84,15 @@ package struct EntryChecker: Sendable {
         while applied.count <= index { applied.append(.zero) }
         if let base {
             guard committedTerm(at: base.index) == base.term else {
-                return ["it begins anew after \(base), which is not committed (§7)"]
+                return ["it restores a snapshot up to \(base), which is not committed (§7)"]
             }
             applied[index] = base.index
         }
         var broken = entries.flatMap { noteApplied($0, by: index, in: node.durable.term) }
         if applied[index] != node.commitIndex {
             broken.append(
-                "it has handed out entries up to \(applied[index]), and knows those up to "
-                    + "\(node.commitIndex) to be committed (Figure 2)")
+                "it has applied entries up to \(applied[index]), but its commit index is "
+                    + "\(node.commitIndex) (Figure 2)")
         }
         return broken
     }
@@ -103,7 +103,7 @@ package struct EntryChecker: Sendable {
         let last = applied[index]
         applied[index] = entry.index
         guard entry.index == last.next else {
-            return ["it hands out entry \(entry.index) after entry \(last) (Figure 2)"]
+            return ["it applies entry \(entry.index) after entry \(last) (Figure 2)"]
         }
         let known = committed.dropFirst(Int(last.number)).first
         if known == nil {
@@ -111,7 +111,7 @@ package struct EntryChecker: Sendable {
             terms.append(term)
         }
         return known == nil || known == entry
-            ? [] : ["entry \(entry.index) is committed as two different ones (Figure 3)"]
+            ? [] : ["entry \(entry.index) is committed with two different contents (Figure 3)"]
     }
 
     /// The term of a committed entry.
@@ -158,6 +158,6 @@ package struct EntryChecker: Sendable {
         guard disk.term == leader.durable.term, wipes[peer].map({ $0 < disk.term }) ?? true,
             term(in: log) != term(in: leader.log)
         else { return [] }
-        return ["it believes entry \(match) to be on peer \(peer)'s disk, which has not got it"]
+        return ["it assumes that entry \(match) is on peer \(peer)'s disk, but it is not"]
     }
 }

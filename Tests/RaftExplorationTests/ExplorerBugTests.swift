@@ -64,7 +64,7 @@ struct ExplorerBugTests {
         #expect(
             story.suffix(2) == [
                 "peer 2 crashes: starts again in term 0, in which it has not voted",
-                "the term goes down, from 1 to 0",
+                "the term decreases from 1 to 0",
             ])
     }
 

@@ -24,7 +24,7 @@ struct CheckerTests {
         let (cluster, peer) = try settled()
         let (leader, now) = (peer.node, peer.clock.instant(at: cluster.now))
         var checker = PriorityChecker([0, 1])
-        let lease = "it has a lease, and was elected as a witness or a drained peer"
+        let lease = "it has a lease although it was elected as a witness or a drained peer"
         #expect(checker.note(leader, 0, at: now) == [lease])
         #expect(checker.note(leader, 1, at: now) == [])
         checker.noteDrained(true, 1)
@@ -35,7 +35,7 @@ struct CheckerTests {
                 campaign: Campaign(
                     at: .zero, cause: .firstStart, suspectedLeader: nil, of: leader.id),
                 electionDeadline: .zero, transfer: nil, leaseFreeFrom: .zero, roundTrip: .zero))
-        let stands = "it stands for election, and is drained or a witness"
+        let stands = "it stands for election although it is drained or a witness"
         #expect(checker.note(candidate, 1, at: now) == [stands])
         checker.noteDrained(false, 1)
         #expect(checker.note(candidate, 1, at: now) == [])
@@ -51,11 +51,11 @@ struct CheckerTests {
         }
         #expect(
             checker.note(record(2), of: 0, at: instant(29_999))
-                == ["it gives way to a peer that it cannot know for long enough"])
+                == ["it yields to a peer before it has led for long enough"])
         #expect(checker.note(record(2), of: 0, at: instant(30_000)) == [])
         #expect(
             checker.note(record(3), of: 0, at: instant(30_000))
-                == ["it gives way to a peer of no higher priority"])
+                == ["it yields to a peer whose priority is not higher"])
     }
 }
 
@@ -183,18 +183,18 @@ struct BeliefCheckerTests {
         var checker = BeliefChecker(settings(peers: 3, hasKeys: false))
         #expect(checker.note(steps(), of: 0, in: 0, from: flight(serial: 1)) == [])
         #expect(checker.note(steps(), of: 0, in: 0, from: flight(serial: 1)) == [], "no keys")
-        let forged = "it believes what peer 2 did not say to it"
+        let forged = "it accepts a message that peer 2 did not send to it"
         #expect(
             checker.note(steps(sequence: 8), of: 0, in: 0, from: flight(serial: 2)) == [forged])
         #expect(checker.note(steps(), of: 0, in: 0, from: flight(from: 2, serial: 3)) == [forged])
         #expect(
             checker.note(steps(), of: 0, in: 0, from: flight(from: -1, serial: 4))
-                == ["a stranger's datagram changes something", forged])
+                == ["it acts on a stranger's datagram", forged])
         #expect(checker.note([], of: 0, in: 0, from: flight(from: -1, serial: 5)) == [])
         checker.noteStart(of: 1, in: 3, isStale: true)
         #expect(
             checker.note(steps(), of: 0, in: 0, from: flight(serial: 6, of: 3))
-                == ["it believes peer 2, that has another configuration"])
+                == ["it accepts a message from peer 2, whose configuration differs"])
     }
 
     @Test("with keys, a peer must not accept replays, or messages to or from a past incarnation")
@@ -203,14 +203,14 @@ struct BeliefCheckerTests {
         #expect(checker.note(steps(), of: 0, in: 0, from: flight(serial: 1)) == [])
         #expect(
             checker.note(steps(), of: 0, in: 0, from: flight(serial: 1))
-                == ["it believes a datagram twice"])
+                == ["it accepts a datagram twice"])
         #expect(
             checker.note(steps(), of: 0, in: 1, from: flight(serial: 2))
-                == ["it believes what was said to an earlier life of it"])
+                == ["it accepts a datagram that was sent before it restarted"])
         #expect(checker.note(steps(), of: 0, in: 0, from: flight(serial: 3, of: 2)) == [])
         #expect(
             checker.note(steps(), of: 0, in: 0, from: flight(serial: 4, of: 1))
-                == ["it believes an earlier life of peer 2 after a later one"])
+                == ["it accepts a datagram from an earlier life of peer 2 after a later one"])
         checker.noteStart(of: 0, in: 1, isStale: false)
         #expect(checker.note(steps(), of: 0, in: 0, from: flight(serial: 5, of: 1)) == [])
     }

@@ -120,14 +120,14 @@ struct HealthCheckerTests {
     @Test("a command must be stopped after exactly the configured number of failures in a row")
     func failures() {
         var checker = running()
-        let early = "its check ends a command that has not failed so often in a row"
+        let early = "its command is stopped before enough checks in a row have failed"
         #expect(checker.note(failure, [ended], of: 0, at: instant(1)) == [early])
         #expect(checker.note(.taskEnded(.check, .status(0)), [], of: 0, at: instant(2)) == [])
         #expect(checker.note(failure, [], of: 0, at: instant(3)) == [], "one since it was well")
         let last = checker
         #expect(
             checker.note(failure, [], of: 0, at: instant(4))
-                == ["its check failed 2 times in a row, and its command runs on"])
+                == ["its check failed 2 times in a row, but its command still runs"])
         checker = last
         #expect(checker.note(failure, [.terminateAll, ended], of: 0, at: instant(4)) == [])
     }
@@ -138,7 +138,7 @@ struct HealthCheckerTests {
         let sound = checker
         #expect(
             checker.note(failure, [], of: 0, at: instant(1_101))
-                == ["a check of its command takes 1101 ms, and is let"])
+                == ["a check of its command takes 1101 ms without timing out"])
         checker = sound
         checker.excuse(0)
         #expect(checker.note(failure, [], of: 0, at: instant(1_101)) == [])
@@ -177,7 +177,7 @@ struct HookCheckerTests {
         var wrong = checker
         #expect(
             note(&wrong, .hookEnded, telling: 4)
-                == ["its hook is told of term 4, and that is not what comes next"])
+                == ["its hook is notified of term 4 out of order"])
         #expect(note(&checker, .hookEnded, telling: 2) == [])
         #expect(note(&checker, .hookEnded, telling: 4) == [])
     }
@@ -186,7 +186,8 @@ struct HookCheckerTests {
     func oneAtATime() {
         var checker = HookChecker(peers: 1, isOn: true)
         #expect(checker.noteRun(of: 0, at: .zero) == [])
-        #expect(checker.noteRun(of: 0, at: .zero) == ["its hook is started beside another one"])
+        #expect(
+            checker.noteRun(of: 0, at: .zero) == ["its hook starts while another hook is running"])
         #expect(checker.noteEnd(of: 0, at: instant(10_201)) == ["its hook runs for 10201 ms"])
     }
 
@@ -194,9 +195,13 @@ struct HookCheckerTests {
     func untold() {
         var checker = HookChecker(peers: 1, isOn: true)
         #expect(
-            note(&checker, changeIn: 1) == ["a change of leader is not told, though no hook runs"])
+            note(&checker, changeIn: 1) == [
+                "its hook is idle, but is not notified of a leader change"
+            ])
         #expect(
-            note(&checker, exitStatus: 0) == ["it ends, and has not told a change of leader"])
+            note(&checker, exitStatus: 0) == [
+                "it exits without notifying its hook of a leader change"
+            ])
         #expect(note(&checker, telling: 1) == [])
         #expect(note(&checker, .hookEnded, exitStatus: 0) == [])
     }

@@ -57,7 +57,7 @@ struct StoreClientTests {
         _ = checker.note(.found(known(5, "7")), of: read(at: 1), at: TrueTime(microseconds: 2))
         #expect(
             checker.note(.found(known(5, "8")), of: read(at: 3), at: TrueTime(microseconds: 4))
-                == ["revision 5 is that of two values"])
+                == ["revision 5 has two different values"])
     }
 
     @Test("a change that takes effect in a later term is detected")

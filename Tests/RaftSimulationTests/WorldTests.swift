@@ -232,6 +232,6 @@ struct ProcessTests {
         var run = Operator(settings)
         run.proveLiveness()
         let text = run.violations.first?.text
-        #expect(text?.contains(" are healed and have no leader with a lease for good ") == true)
+        #expect(text?.contains(" are healed but have no stable leader with a lease ") == true)
     }
 }

@@ -79,7 +79,7 @@ struct EntryCheckerTests {
         let other = node(entries(1, 3), committed: 2)
         #expect(
             checker.noteApplied(entries(1, 3), by: 1, other)
-                == ["entry 2 is committed as two different ones (Figure 3)"])
+                == ["entry 2 is committed with two different contents (Figure 3)"])
     }
 
     @Test("a peer applies all committed entries in order (Figure 2)")
@@ -89,8 +89,8 @@ struct EntryCheckerTests {
         let peer = node(log, committed: 3)
         #expect(
             checker.noteApplied([log[2]], by: 0, peer)
-                == ["it hands out entry 3 after entry 1 (Figure 2)"])
-        let behind = "it has handed out entries up to 2, and knows those up to 3 to be committed"
+                == ["it applies entry 3 after entry 1 (Figure 2)"])
+        let behind = "it has applied entries up to 2, but its commit index is 3"
         #expect(
             checker.noteApplied(Array(log.prefix(2)), by: 1, peer) == ["\(behind) (Figure 2)"])
         #expect(checker.noteApplied([log[2]], by: 1, peer) == [])
@@ -129,7 +129,7 @@ struct EntryCheckerTests {
         var checker = EntryChecker()
         let leader = node(entries(9, 9))
         let state = leader.durable
-        let broken = "it believes entry 2 to be on peer 1's disk, which has not got it"
+        let broken = "it assumes that entry 2 is on peer 1's disk, but it is not"
         func check(_ log: [LogEntry], _ state: DurableState) -> [String] {
             checker.check(LogIndex(2), of: NodeID(1), by: leader, state, Log(log))
         }

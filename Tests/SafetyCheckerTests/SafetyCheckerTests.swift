@@ -78,12 +78,12 @@ struct SafetyCheckerTests {
         var checker = ElectionChecker()
         #expect(checker.note(term: Term(5), of: one) == [])
         #expect(
-            checker.note(term: Term(4), of: one) == ["peer 1's term goes down from 5 to 4"])
+            checker.note(term: Term(4), of: one) == ["peer 1's term decreases from 5 to 4"])
         checker.noteWipe(of: one)
         #expect(checker.note(term: Term(1), of: one) == [])
         _ = checker.note(vote: two, of: one, in: Term(3))
         #expect(
-            checker.note(term: Term(2), of: one) == ["peer 1's term goes down from 3 to 2"],
+            checker.note(term: Term(2), of: one) == ["peer 1's term decreases from 3 to 2"],
             "who votes in a term is in it")
     }
 }

@@ -28,7 +28,7 @@ struct BeliefChecker: Sendable {
         guard case .datagram = flight.input else { return [] }
         var broken: [String] = []
         if flight.sender < 0, !steps.isEmpty {
-            broken.append("a stranger's datagram changes something")
+            broken.append("it acts on a stranger's datagram")
         }
         for step in steps {
             guard case .received(let message, let sender, let sequence) = step.event else {
@@ -36,12 +36,13 @@ struct BeliefChecker: Sendable {
             }
             let said = Envelope(to: NodeID(at: index), sequence: sequence, message: message)
             guard sender.index == flight.sender, said == flight.envelope else {
-                broken.append("it believes what peer \(sender) did not say to it")
+                broken.append("it accepts a message that peer \(sender) did not send to it")
                 continue
             }
             let isStale = staleLives[index].contains(life)
             if isStale != staleLives[flight.sender].contains(flight.senderLife) {
-                broken.append("it believes peer \(sender), that has another configuration")
+                broken.append(
+                    "it accepts a message from peer \(sender), whose configuration differs")
             }
             if settings.hasKeys { broken += noteSigned(flight, of: index, in: life) }
         }
@@ -52,14 +53,15 @@ struct BeliefChecker: Sendable {
         let sender = flight.sender
         var broken: [String] = []
         if !believed.insert(flight.serial).inserted {
-            broken.append("it believes a datagram twice")
+            broken.append("it accepts a datagram twice")
         }
         if flight.receiverLife != life {
-            broken.append("it believes what was said to an earlier life of it")
+            broken.append("it accepts a datagram that was sent before it restarted")
         }
         if flight.senderLife < lives[index][sender] {
             broken.append(
-                "it believes an earlier life of peer \(NodeID(at: sender)) after a later one")
+                "it accepts a datagram from an earlier life of peer \(NodeID(at: sender)) after a later one"
+            )
         }
         lives[index][sender] = max(lives[index][sender], flight.senderLife)
         return broken

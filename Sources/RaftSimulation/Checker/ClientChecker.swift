@@ -65,7 +65,7 @@ struct ClientChecker: Sendable {
             if states.updateValue(command.response, forKey: index) ?? command.response
                 != command.response
             {
-                broken.append("after entry \(index) it is in another state than others")
+                broken.append("after entry \(index) its state differs from that of other peers")
             }
             let number = Array(command.command.prefix(4))
             if places.updateValue(index, forKey: number) ?? index != index {

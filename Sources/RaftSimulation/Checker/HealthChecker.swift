@@ -45,7 +45,7 @@ struct HealthChecker: Sendable {
         var broken = take(input, of: index, at: now, plan)
         for action in actions { broken += take(action, of: index, at: now, plan) }
         if let failures = runs[index]?.failures, failures >= plan.failures {
-            broken.append("its check failed \(failures) times in a row, and its command runs on")
+            broken.append("its check failed \(failures) times in a row, but its command still runs")
         }
         return broken
     }
@@ -85,7 +85,7 @@ struct HealthChecker: Sendable {
             defer { runs[index] = nil }
             return lateness(of: index, at: now, plan)
         case .report(.ended(_, let end)) where end.reason == .check && !areFailed[index]:
-            return ["its check ends a command that has not failed so often in a row"]
+            return ["its command is stopped before enough checks in a row have failed"]
         case .spawn, .kill, .look, .report, .send, .closeSocket, .exit: break
         }
         return []
@@ -101,6 +101,8 @@ struct HealthChecker: Sendable {
         guard let check = runs[index]?.check, !check.isExcused, !check.isKilled,
             now > check.since + plan.timeout + Self.patience
         else { return [] }
-        return ["a check of its command takes \((now - check.since).milliseconds) ms, and is let"]
+        return [
+            "a check of its command takes \((now - check.since).milliseconds) ms without timing out"
+        ]
     }
 }

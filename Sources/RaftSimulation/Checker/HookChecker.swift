@@ -78,7 +78,7 @@ struct HookChecker: Sendable {
         let change = Change(term: notice.term, leader: notice.leader)
         guard !peers[index].isToldOfStop else { return [] }
         guard let due = peers[index].untold.first, due == change else {
-            return ["its hook is told of term \(notice.term), and that is not what comes next"]
+            return ["its hook is notified of term \(notice.term) out of order"]
         }
         peers[index].untold.removeFirst()
         return []
@@ -89,7 +89,7 @@ struct HookChecker: Sendable {
         let wasRunning = peers[index].runsSince != nil
         peers[index].runsSince = now
         peers[index].isExcused = false
-        return wasRunning ? ["its hook is started beside another one"] : []
+        return wasRunning ? ["its hook starts while another hook is running"] : []
     }
 
     /// A hook has ended.
@@ -112,8 +112,8 @@ struct HookChecker: Sendable {
         else { return [] }
         return [
             actions.exitStatus == nil
-                ? "a change of leader is not told, though no hook runs"
-                : "it ends, and has not told a change of leader"
+                ? "its hook is idle, but is not notified of a leader change"
+                : "it exits without notifying its hook of a leader change"
         ]
     }
 }

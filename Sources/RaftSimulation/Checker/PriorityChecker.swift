@@ -37,7 +37,7 @@ struct PriorityChecker: Sendable {
     mutating func note(_ node: RaftNode, _ index: Int, at now: Instant) -> [String] {
         let isReluctant = isDrained[index] || priorities[index] == 0
         if case .candidate = node.role, isReluctant, node.log.last == .zero {
-            return ["it stands for election, and is drained or a witness"]
+            return ["it stands for election although it is drained or a witness"]
         }
         guard node.isLeader else {
             leaderships[index] = nil
@@ -48,7 +48,7 @@ struct PriorityChecker: Sendable {
         }
         guard leaderships[index]?.isReluctant == true, isReluctant, node.lease(at: now) != nil
         else { return [] }
-        return ["it has a lease, and was elected as a witness or a drained peer"]
+        return ["it has a lease although it was elected as a witness or a drained peer"]
     }
 
     /// Checks a server's log record against the priorities.
@@ -58,11 +58,11 @@ struct PriorityChecker: Sendable {
             guard field.name == "other", case .number(let other) = field.value else { return false }
             return priorities[NodeID(other).index] > priorities[index]
         }
-        guard isHigher else { return ["it gives way to a peer of no higher priority"] }
+        guard isHigher else { return ["it yields to a peer whose priority is not higher"] }
         guard let since = leaderships[index]?.since,
             now >= since + Self.patience || priorities[index] == 0
         else {
-            return ["it gives way to a peer that it cannot know for long enough"]
+            return ["it yields to a peer before it has led for long enough"]
         }
         return []
     }

@@ -58,7 +58,7 @@ struct StoreChecker: Sendable {
     private mutating func note(_ value: String?, at revision: LogIndex) -> [String] {
         guard let value else { return [] }
         let other = values.updateValue(value, forKey: revision) ?? value
-        return other == value ? [] : ["revision \(revision) is that of two values"]
+        return other == value ? [] : ["revision \(revision) has two different values"]
     }
 
     /// Checks a peer's applied commands against the other peers and the requests' terms.
@@ -74,7 +74,8 @@ struct StoreChecker: Sendable {
         }
         let entries = contents.updateValue(store.entries, forKey: store.position) ?? store.entries
         if entries != store.entries {
-            broken.append("after entry \(store.position) its store differs from that of others")
+            broken.append(
+                "after entry \(store.position) its store differs from that of other peers")
         }
         return broken
     }

@@ -66,7 +66,7 @@ extension SimulatedCluster {
         case .answer(.outcome(.forgotten)): return .unknown
         case .noAnswer(let isUndecided): return isUndecided ? .unknown : .refused
         case .answer(.position), .answer(.unchanged), .answer(.keys), .answer(.notUnderstood):
-            report(["raftctl gets an answer to another question: \(end)"])
+            report(["raftctl gets the answer to a different question: \(end)"])
             return .unknown
         }
     }

@@ -185,7 +185,7 @@ extension SimulatedCluster {
             guard cluster.peers[index].hindrances == hindrances,
                 cluster.peers[index].process == .running
             else { return }
-            cluster.report(["peer \(NodeID(at: index)) is to stop, and does not"])
+            cluster.report(["peer \(NodeID(at: index)) does not stop when asked to"])
         }
     }
 }

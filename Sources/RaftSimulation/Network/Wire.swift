@@ -66,7 +66,7 @@ struct Wire: Sendable {
         do {
             return try codec.encode(datagram, maximumBytes: maximumBytes)
         } catch {
-            preconditionFailure("what the simulator says fits a datagram: \(error)")
+            preconditionFailure("a simulated message must fit in a datagram: \(error)")
         }
     }
 }

@@ -77,7 +77,7 @@ extension Operator {
         guard violations.isEmpty else { return }
         cluster.report(
             [
-                "\(list(healed)) are healed and have no leader with a lease for good within "
+                "\(list(healed)) are healed but have no stable leader with a lease within "
                     + "\(bound / 1_000) ms"
             ])
     }

@@ -23,7 +23,7 @@ extension Operator {
             advance()
         }
         if violations.isEmpty, cluster.settings.oldPeers == 0 {
-            cluster.report(["the logs are not alike within \(Self.leveling / 1_000) ms"])
+            cluster.report(["the logs do not converge within \(Self.leveling / 1_000) ms"])
         }
         return false
     }
@@ -48,7 +48,8 @@ extension Operator {
             cluster.peers[leader].node.commitIndex <= before
         else { return }
         cluster.report(
-            ["it leads, took a command of \(length) bytes and does not commit it"], by: leader)
+            ["as leader, it accepted a command of \(length) bytes but does not commit it"],
+            by: leader)
     }
 
     /// Reads each key once more in the healed cluster, then checks the history of all operations.

@@ -38,7 +38,8 @@ extension Operator {
         while violations.isEmpty, cluster.now < end {
             advance()
             for index in returning where cluster.peers[index].isLeading {
-                cluster.report(["it leads under the file of before the cluster grew"], by: index)
+                cluster.report(
+                    ["it leads with the configuration from before the cluster grew"], by: index)
             }
         }
         healEverybody()
@@ -68,7 +69,7 @@ extension Operator {
         run(for: .microseconds(Self.patience))
         if violations.isEmpty, !cluster.peers[victim].server.isRolledBack {
             cluster.report(
-                ["its disk went back to an earlier term, and it does not notice"], by: victim)
+                ["it does not notice that its disk went back to an earlier term"], by: victim)
         }
         healEverybody()
     }

@@ -53,7 +53,7 @@ extension Operator {
             [
                 """
                 the leadership moved from peer \(old) of priority \(priority(of: old)) to peer \(new) \
-                of priority \(priority(of: new)), and all was well
+                of priority \(priority(of: new)) in a healthy cluster
                 """
             ])
     }
@@ -62,10 +62,11 @@ extension Operator {
         guard violations.isEmpty else { return }
         if priority(of: leader) != highestPriority {
             cluster.report(
-                ["peer \(leader) leads on, and its priority is \(priority(of: leader))"])
+                ["peer \(leader) still leads although its priority is only \(priority(of: leader))"]
+            )
         } else if terms > moves * TrialLimit(.transfer, cluster.settings).terms {
             cluster.report(
-                ["the leadership moved \(moves) times for a priority, in \(terms) terms"])
+                ["the leadership moved \(moves) times because of priorities, in \(terms) terms"])
         }
     }
 }

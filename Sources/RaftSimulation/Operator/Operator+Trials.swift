@@ -125,7 +125,7 @@ extension Operator {
         guard violations.isEmpty, cluster.checker.commands.lateRenewals > before,
             timing.fits(roundTrip: .microseconds(cluster.settings.longestRoundTrip))
         else { return }
-        cluster.report(["a command is ended for its lease, and nothing is wrong"])
+        cluster.report(["a command is stopped because of its lease in a healthy cluster"])
     }
 
     /// Runs the seed's trial on the healed cluster, and checks the result against its limit.
@@ -145,12 +145,12 @@ extension Operator {
         let limit = TrialLimit(trial, cluster.settings)
         guard violations.isEmpty else { return }
         if result.terms > limit.terms || result.vacancy ?? .max > limit.vacancy {
-            let vacancy = result.vacancy.map { "\($0 / 1_000) ms" } ?? "for ever"
+            let vacancy = result.vacancy.map { "for \($0 / 1_000) ms" } ?? "at the end"
             cluster.report(
                 [
                     """
-                    the trial \(trial) took \(result.terms) terms, nobody led \(vacancy); \
-                    at most \(limit.terms) and \(limit.vacancy / 1_000) ms at this distance
+                    the trial \(trial) took \(result.terms) terms, and there was no leader \(vacancy); \
+                    the limits are \(limit.terms) terms and \(limit.vacancy / 1_000) ms at this distance
                     """
                 ])
         }
