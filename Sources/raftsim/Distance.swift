@@ -8,16 +8,16 @@ private enum DistanceFlags {
         "--peers", .required("N,..."), "how many peers, 1 to 101 (default 3,5,7)")
     static let trial = Flag(
         "--trial", .required("NAME,..."),
-        "what happens (default kill,silence,first-start), of "
+        "the trials to run (default kill,silence,first-start); choose from "
             + Trial.allCases.map(\.description).joined(separator: ", "))
     static let roundTrip = Flag(
         "--round-trip", .required("MS,..."),
-        "what a datagram and its reply take (default 0.1,1,10,20,50,100,200)")
+        "the round-trip time between peers (default 0.1,1,10,20,50,100,200)")
     static let flush = Flag(
-        "--flush", .required("MS"), "what it takes to save a vote (default 0)")
+        "--flush", .required("MS"), "the time to save a vote (default 0)")
     static let datagramCost = Flag(
         "--datagram-cost", .required("MS"),
-        "what a machine needs to send or to receive one datagram (default 0)")
+        "the time to send or receive one datagram (default 0)")
     static let runs = Flag(
         "--runs", .required("N"), "how many clusters for each line (default 300)")
 }
@@ -33,7 +33,7 @@ struct Distance {
 
     /// The command line of `raftsim distance`.
     static let syntax = CommandSyntax(
-        "distance", "measure elections by the distance of the peers",
+        "distance", "measure elections at different round-trip times",
         explanation: """
             Measures how long healthy clusters have no leader after a fault of the leader, and how many
             elections they need, on simulated time. Exits with 1 if a cluster never elects another
@@ -86,7 +86,7 @@ extension ParsedArguments {
         let words = text.split { ", ".contains($0) }
         let values = words.compactMap { read(String($0)) }
         guard values.count == words.count, !values.isEmpty else {
-            throw refusal(flag, "values such as in its default, separated by commas", text)
+            throw refusal(flag, "values like its default, separated by commas", text)
         }
         return values
     }

@@ -47,8 +47,9 @@ struct Explore {
         lastLook = MonotonicClock.now
         showProgress(progress)
         mostGibibytes = max(mostGibibytes, residentGibibytes)
-        if seconds > options.seconds { return "\(options.seconds) s are over" }
-        return mostGibibytes > options.gibibytes ? "\(options.gibibytes) GiB are in use" : nil
+        if seconds > options.seconds { return "reached the limit of \(options.seconds) s" }
+        return mostGibibytes > options.gibibytes
+            ? "reached the limit of \(options.gibibytes) GiB" : nil
     }
 
     /// The peak of the sampled memory use.
@@ -63,7 +64,7 @@ struct Explore {
 
     private func showProgress(_ progress: Explorer.Progress) {
         ProgressLine.show(
-            "\(progress.states) states, \(progress.waiting) of them to be left, "
+            "\(progress.states) states, \(progress.waiting) still to explore, "
                 + "depth \(progress.depth) ")
     }
 
@@ -71,8 +72,8 @@ struct Explore {
         let (peer, messages) = (report.peerStates, report.messages)
         return """
             \(options.bounds)
-            peer states  \(peer.all), of which \(peer.distinct) differ in what can follow
-            messages     \(messages.all), of which \(messages.distinct) differ in what can follow
+            peer states  \(peer.all), of which \(peer.distinct) behave differently
+            messages     \(messages.all), of which \(messages.distinct) behave differently
             states       \(report.progress.states)
             transitions  \(report.progress.transitions)
             depth        \(report.progress.depth)

@@ -6,21 +6,21 @@ private enum ExploreFlags {
     static let peers = Flag("--peers", .required("N"), "how many peers, 1 to 7 (default 3)")
     static let terms = Flag("--terms", .required("N"), "the highest term, 1 to 12 (default 2)")
     static let crashes = Flag(
-        "--crashes", .required("N"), "how many crashes and restarts in all, 0 to 15 (default 0)")
+        "--crashes", .required("N"), "how many crashes and restarts in total, 0 to 15 (default 0)")
     static let wipes = Flag(
         "--wipes", .required("N"), "how many disks are lost and replaced, 0 or 1 (default 0)")
     static let entries = Flag(
         "--entries", .required("N"), "how many entries a log may have, 0 to 4 (default 0)")
     static let snapshots = Flag("--snapshots", .none, "peers take snapshots, at any time")
     static let probing = Flag(
-        "--probing", .none, "followers probe a late leader and hear of refused connections")
+        "--probing", .none, "followers probe a late leader and detect refused connections")
     static let transfers = Flag(
         "--transfers", .none, "leaders are asked to hand over, at any time, to any follower")
     /// The name of `--transfers` in earlier releases.
     static let handOver = Flag("--hand-over", .none, "", isHidden: true)
     static let fresh = Flag("--fresh", .none, "the peers start with empty disks")
     static let thorough = Flag(
-        "--thorough", .none, "each timer runs out by itself: slower, and as many states")
+        "--thorough", .none, "expire each timer separately: slower, with the same number of states")
     static let seconds = Flag(
         "--seconds", .required("TIME"), "stop after this time, such as 90 or 2m (default 600)")
     static let memory = Flag(

@@ -3,17 +3,19 @@ import RaftSimulation
 
 extension Flag {
     static let seed = Flag(
-        "--seed", .required("N"), "one run; prints what was counted, and with --trace the story")
+        "--seed", .required("N"),
+        "run one seed and print its statistics, or its events with --trace")
     static let seeds = Flag(
         "--seeds", .required("A..B"),
-        "many runs, A to B-1 (A-B includes B), with progress and a summary")
+        "run the seeds A to B-1 (A-B includes B), with progress and a summary")
     static let shrink = Flag(
         "--shrink", .required("N"),
         "find a shorter run, with fewer faults, that still breaks a promise")
     static let speed = Flag(
-        "--speed", .none, "how fast a healthy cluster of five peers is simulated")
+        "--speed", .none, "measure how fast a healthy cluster is simulated")
     static let stories = Flag(
-        "--stories", .directory, "pages that teach: a first election, a split vote, and so on")
+        "--stories", .directory,
+        "write lessons as web pages: a first election, a split vote, and so on")
     static let worker = Flag(
         "--worker", .required("A..B"), "many runs, reported to a pipe",
         isHidden: true)
@@ -21,10 +23,10 @@ extension Flag {
         "--peers", .required("N"), "how many peers, 1 to 101 (default 5); all: 1 to 7, in turn")
     static let seconds = Flag(
         "--seconds", .required("TIME"),
-        "how long faults strike before a majority is healed (default 20, in seconds); with "
+        "how long to inject faults before a majority is healed (default 20, in seconds); with "
             + "--speed, how long to measure")
     static let pace = Flag(
-        "--pace", .required("N"), "have faults strike N times as often, 1 to 64 (default 1)")
+        "--pace", .required("N"), "inject faults N times as often, 1 to 64 (default 1)")
     static let clients = Flag(
         "--clients", .required("N"),
         "how many programs use the store, 0 to 64 (default: half of the runs have some)")
@@ -34,12 +36,13 @@ extension Flag {
     static let jobs = Flag(
         "--jobs", .required("N"), "how many processes share the work of --seeds (default 1)")
     static let with = Flag(
-        "--with", .required("F,G"), "have these kinds of faults in every run, and what they need")
-    static let without = Flag("--without", .required("F,G"), "switch kinds of faults off")
-    static let trace = Flag("--trace", .none, "print the story, in the words of the daemon's log")
+        "--with", .required("F,G"),
+        "enable these kinds of faults and their prerequisites in every run")
+    static let without = Flag("--without", .required("F,G"), "disable these kinds of faults")
+    static let trace = Flag("--trace", .none, "print the events as the daemon logs them")
     static let details = Flag("--details", .none, "with --trace: also the debug-level events")
     static let page = Flag("--page", .file, "write a page that plays the run, for a browser")
-    static let picture = Flag("--svg", .file, "draw the run")
+    static let picture = Flag("--svg", .file, "draw the run as an SVG image")
 
     /// Ignored; accepted for compatibility with earlier releases.
     static let noBytes = Flag("--no-bytes", .none, "", isHidden: true)

@@ -77,7 +77,7 @@ struct ManyRuns {
             """
             seeds \(seeds.lowerBound)..<\(seeds.upperBound), \(options.sizesText) peers: \
             \(Int(seconds)) s, \(rate) runs a second
-            violations: \(isComplete ? "" : "NOT ALL WERE RUN; at least ")\(failed.count)\(list)
+            violations: \(isComplete ? "" : "INCOMPLETE; at least ")\(failed.count)\(list)
 
             """)
         return failed.isEmpty
@@ -89,7 +89,7 @@ struct ManyRuns {
     private struct Incomplete: Error, CustomStringConvertible {
         let reasons: [String]
 
-        var description: String { "not all were run: \(reasons.joined(separator: "; "))" }
+        var description: String { "some seeds were not run: \(reasons.joined(separator: "; "))" }
     }
 
     private var list: String {

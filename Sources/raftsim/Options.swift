@@ -63,7 +63,7 @@ extension ParsedArguments {
         if let seed = try number(.shrink, in: 0...UInt64.max) { return .shrink(seed: seed) }
         if let directory = value(.stories) { return .stories(directory: directory) }
         guard has(.speed) else {
-            throw UsageError("one of --seed, --seeds, --shrink, --stories and --speed is missing")
+            throw UsageError("one of --seed, --seeds, --shrink, --stories and --speed is required")
         }
         return .speed
     }

@@ -29,7 +29,7 @@ extension Options {
     func shrink(_ seed: UInt64) -> Bool {
         let simplest = simulation(of: seed).shrunk { simpler in
             let span = Double(simpler.faultyMilliseconds) / 1_000
-            StandardStream.error.write("still broken: \(span) s, \(simpler.settings.mix)\n")
+            StandardStream.error.write("still fails: \(span) s, \(simpler.settings.mix)\n")
         }
         let cluster = simplest.run()
         let isKept = cluster.violations.isEmpty
@@ -67,7 +67,7 @@ extension Options {
             return span * 1_000_000 / Double(max(1, used))
         }
         StandardStream.output.write(
-            "\(Int(speeds.max() ?? 0)) simulated seconds of \(peers) healthy peers in a second of a core\n"
+            "\(Int(speeds.max() ?? 0)) simulated seconds of \(peers) healthy peers per CPU second\n"
         )
     }
 
@@ -77,7 +77,7 @@ extension Options {
         var lines = ["", "seed \(simulation.settings.seed) breaks a promise; its faults: \(mix)"]
         if !showsTrace { lines += cluster.trace.lines.suffix(60).map { "\($0)" } }
         lines += cluster.violations.map { "VIOLATION \($0)" }
-        lines += ["to see it again: \(command(for: simulation)) --trace", ""]
+        lines += ["to reproduce it: \(command(for: simulation)) --trace", ""]
         return lines.map { $0 + "\n" }.joined()
     }
 }

@@ -52,12 +52,12 @@ final class WorkerProcess {
     func finish() throws(SystemError) -> String? {
         switch try child.wait() {
         case .status(0): nil
-        case .status(let status): "a process ended with status \(status)\(inSeed)"
-        case .signal(let number): "a process was ended by signal \(number)\(inSeed)"
+        case .status(let status): "a worker exited with status \(status)\(inSeed)"
+        case .signal(let number): "a worker was killed by signal \(number)\(inSeed)"
         }
     }
 
-    private var inSeed: String { lastBegun.map { ", in the run of seed \($0)" } ?? "" }
+    private var inSeed: String { lastBegun.map { " while running seed \($0)" } ?? "" }
 }
 
 extension Options {
