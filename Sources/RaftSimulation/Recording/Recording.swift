@@ -119,3 +119,77 @@ extension SimulatedCluster {
         return recording
     }
 }
+
+extension Recording.Cause {
+    /// The kind of a cause, by the name that the page uses.
+    package enum Kind: String, Hashable, Sendable, CaseIterable {
+        case datagram, clock, transfer, proposal, told
+        case started, killed, lostPower, paused, resumed, wiped, diskFailed
+        case linkFault, partition, linksCut, linksMended
+        case forgedRefusal, willSent
+        case written, fenced
+        case command, guardFault, stopRequest, move, configuration, healing, trial
+    }
+
+    package var kind: Kind {
+        switch self {
+        case .datagram: .datagram
+        case .clock: .clock
+        case .transferRequested: .transfer
+        case .proposal: .proposal
+        case .told: .told
+        case .world(let event): event.account.kind
+        }
+    }
+}
+
+extension Observation {
+    /// The `reason` field of the log record, if any.
+    var reason: String? {
+        for case .text(let word) in fields.filter({ $0.name == "reason" }).map(\.value) {
+            return word
+        }
+        return nil
+    }
+}
+
+/// The content of one page: one or more runs and their narration.
+package struct RecordedRuns: Hashable, Sendable {
+    package var recordings: [Recording]
+
+    /// A sentence about a moment.
+    package struct Passage: Hashable, Sendable {
+        /// The run, and the event in it, by their indices.
+        package let recording, event: Int
+
+        /// The sentence.
+        package let text: String
+
+        /// Further explanation, shown on request.
+        package let details: String?
+
+        /// The moments that the sentence refers to, which must be visible.
+        package let sights: [TrueTime]
+
+        /// The verified facts, in their fixed wording.
+        package let facts: [String]
+    }
+
+    /// Another page, which is best read after this one.
+    package struct Successor: Hashable, Sendable {
+        /// Its file name without the extension, and its title.
+        package let name, title: String
+    }
+
+    package var title: String?
+
+    package var introduction: String?
+
+    /// The narration, in order.
+    package var passages: [Passage] = []
+
+    /// The next page; `nil` if this is the last one.
+    package var next: Successor?
+
+    package init(of recordings: [Recording]) { self.recordings = recordings }
+}
