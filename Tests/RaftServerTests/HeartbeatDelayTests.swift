@@ -45,12 +45,14 @@ struct HeartbeatDelayTests {
         }
     }
 
-    @Test("a slow flush is not blamed on the CPU")
+    @Test("flushes do not hide a delay, because they run on another thread")
     func flush() {
-        var delay = HeartbeatDelay()
-        delay.noteFlush(taking: .seconds(2))
-        #expect(delay.note(due: instant(0), at: instant(2_005)) == nil)
-        #expect(delay.note(due: instant(3_000), at: instant(5_005)) != nil, "it counts once")
+        var rig = Rig()
+        rig.lead()
+        rig.server.noteFlush(taking: .milliseconds(100))
+        rig.now = rig.server.deadline + .milliseconds(30)
+        rig.take(.tick)
+        #expect(rig.metric("raft_heartbeat_delay_seconds_total") == "0.030000")
     }
 
     @Test("only a leader accumulates heartbeat delay")

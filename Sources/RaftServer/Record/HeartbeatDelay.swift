@@ -7,7 +7,6 @@ struct HeartbeatDelay: Hashable, Sendable {
     /// The total of all delays since the start.
     private(set) var total = Duration.zero
 
-    private var flushes = Duration.zero
     private var recent = Duration.zero
     private var recentSince = Instant.zero
     private var silentUntil = Instant.zero
@@ -19,13 +18,9 @@ struct HeartbeatDelay: Hashable, Sendable {
     private static let (limit, window) = (Duration.seconds(1), Duration.seconds(10))
     private static let pause = Duration.seconds(60)
 
-    /// Notes a flush: it delays the process, too, but that is not a lack of processor time.
-    mutating func noteFlush(taking time: Duration) { flushes += time }
-
     /// Notes that a heartbeat is late, and returns a line for the log if the delays add up.
     mutating func note(due: Instant, at now: Instant) -> LogRecord? {
-        let delay = now - due - flushes
-        flushes = .zero
+        let delay = now - due
         guard delay >= Self.harmless else { return nil }
         total += delay
         if now >= recentSince + Self.window { (recentSince, recent) = (now, .zero) }

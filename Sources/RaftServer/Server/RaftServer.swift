@@ -85,7 +85,6 @@ package struct RaftServer: Hashable, Sendable {
     package mutating func noteFlush(taking time: Duration) {
         counters.flushes += 1
         counters.flushTime += time
-        heartbeatDelay.noteFlush(taking: time)
     }
 
     /// Takes one step with a single input.
