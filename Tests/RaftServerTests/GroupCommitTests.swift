@@ -1,5 +1,6 @@
 import Raft
 import RaftGuard
+import RaftWire
 import Testing
 
 @testable import RaftServer
@@ -122,5 +123,24 @@ struct GroupCommitTests {
         #expect(
             commit.beginWrite()
                 == DurableChange(state: nil, snapshot: snapshot, log: entries(4...6).log))
+    }
+
+    @Test(
+        "of all replies to a candidate, only the grant of a pre-vote does not wait for the disk",
+        arguments: [true, false], [true, false])
+    func preVote(isPreVote: Bool, isGranted: Bool) throws {
+        var rig = Rig()
+        let request = RequestVote(
+            term: Term(isGranted ? 5 : 3), candidate: NodeID(2), lastLog: .zero,
+            isPreVote: isPreVote)
+        let bytes = try Rig.codec.encode(
+            .peer(from: NodeID(2), to: NodeID(1), sequence: 7, .requestVote(request)))
+        let output = rig.server.handle(
+            .datagram(ArrivedDatagram(bytes, from: Rig.endpoint(2))), at: rig.now + .seconds(1),
+            using: &rig.generator)
+        let replies = [output.requests, output.actions.datagrams].map { datagrams in
+            datagrams.count { $0.envelope?.message.isReply == true }
+        }
+        #expect(replies == (isPreVote && isGranted ? [1, 0] : [0, 1]))
     }
 }

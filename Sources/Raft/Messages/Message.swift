@@ -29,6 +29,15 @@ public enum Message: Hashable, Sendable {
     /// Whether this answers a request.
     public var isReply: Bool { payload.kind == .reply }
 
+    /// Whether this grants a pre-vote: no peer relies on such a reply, or adopts its term.
+    package var grantsPreVote: Bool {
+        if case .requestVoteReply(let reply) = self {
+            reply.isPreVote && reply.isGranted
+        } else {
+            false
+        }
+    }
+
     /// The candidate or leader that the message names; it must be the sender.
     public var claimedSender: NodeID? { payload.claimedSender }
 }

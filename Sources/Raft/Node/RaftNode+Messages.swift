@@ -30,11 +30,8 @@ extension RaftNode {
     /// A request for a pre-vote and its grant name a term that no peer has to be in yet. A vote
     /// request has no effect while a leader is alive.
     private func isBindingTerm(of message: Message, _ now: Instant) -> Bool {
-        if case .requestVote(let request) = message {
-            return !request.isPreVote && !isProtected(from: request, at: now)
-        }
-        guard case .requestVoteReply(let reply) = message else { return true }
-        return !(reply.isPreVote && reply.isGranted)
+        guard case .requestVote(let request) = message else { return !message.grantsPreVote }
+        return !request.isPreVote && !isProtected(from: request, at: now)
     }
 
     /// "If RPC request or response contains term T > currentTerm: set currentTerm = T, convert to

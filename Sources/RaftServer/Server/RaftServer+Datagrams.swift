@@ -160,13 +160,16 @@ extension RaftServer {
     }
 
     /// Queues a datagram: a request to a peer leaves at once, everything else after the save.
+    ///
+    /// The grant of a pre-vote promises nothing, and leaves at once as well. Grants that a slow disk
+    /// held back would reach several candidates together, which then split the votes.
     mutating func post(
         _ bytes: [UInt8], to endpoint: SocketAddress, carrying envelope: Envelope? = nil,
         _ turn: inout Turn
     ) {
         let datagram = OutgoingDatagram(bytes: bytes, destination: endpoint, envelope: envelope)
         counters.datagramsSent += 1
-        if let envelope, !envelope.message.isReply {
+        if let envelope, !envelope.message.isReply || envelope.message.grantsPreVote {
             turn.output.requests.append(datagram)
         } else {
             turn.output.actions.datagrams.append(datagram)

@@ -9,7 +9,7 @@ package struct ServerOutput: Hashable, Sendable {
     var durableChange: DurableChange?
     var actions = ServerActions()
 
-    /// The requests to other peers, which leave before anything is saved.
+    /// The requests to other peers and the grants of pre-votes, which leave before anything is saved.
     package internal(set) var requests: [OutgoingDatagram] = []
 
     package internal(set) var log: [LogRecord] = []

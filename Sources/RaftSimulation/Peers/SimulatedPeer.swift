@@ -111,10 +111,10 @@ package struct SimulatedPeer: Sendable {
 
     /// Whether the term, vote and entries that this message acknowledges are on disk.
     func hasSaved(before message: Message, to receiver: NodeID) -> Bool {
-        guard message.payload.kind != .request else { return true }
+        guard message.payload.kind != .request, !message.grantsPreVote else { return true }
         guard disk.state.term >= message.term else { return false }
         switch message {
-        case .requestVoteReply(let reply) where reply.isGranted && !reply.isPreVote:
+        case .requestVoteReply(let reply) where reply.isGranted:
             return disk.state.term > reply.term || disk.state.vote == receiver
         case .appendEntriesReply(let reply):
             return disk.state.term > reply.term || reply.match ?? .zero <= disk.log.last.index
