@@ -24,6 +24,12 @@ struct CommandChecker: Sendable {
     private let hasCleanup: Bool
     private var isUncleaned: [Bool]
 
+    /// The peers whose clean-up is late, because no guard could be started for it.
+    ///
+    /// They hand over without it. Otherwise, a machine without room for a process would keep the
+    /// service down.
+    var lateCleanups: Set<Int> = []
+
     /// How many commands have had to end because their lease was not renewed in time.
     private(set) var lateRenewals = 0
 
@@ -98,6 +104,7 @@ struct CommandChecker: Sendable {
             broken.append("its command starts before anybody has cleaned up after the last one")
         }
         isUncleaned[index] = hasCleanup
+        lateCleanups.remove(index)
         if let token, term < token.term || term == token.term && index != token.peer {
             let other = NodeID(at: token.peer)
             broken.append("its command gets term \(term) after peer \(other)'s got \(token.term)")

@@ -3,11 +3,11 @@ internal import RaftGuard
 internal import RaftServer
 internal import SafetyChecker
 
-// What a cluster does, held against what the checker remembers.
+// The checks of each step.
 extension SimulationChecker {
-    /// Holds a step of a server against ``Invariants``: what its node was told, and what it became.
+    /// Checks a step of a server against ``Invariants``.
     ///
-    /// A node that was told nothing is what it was: a stranger's datagram changes nothing.
+    /// A node that got no event must not change, for example after a stranger's datagram.
     mutating func noteStep(
         of index: Int, from old: RaftNode, by event: Event?, _ peers: [SimulatedPeer],
         at now: TrueTime
@@ -30,7 +30,7 @@ extension SimulationChecker {
         }
     }
 
-    /// A peer reads its files again: that moves no term and no leadership, and ends nothing.
+    /// Checks that a reload changes neither the term nor the leader, and does not stop the peer.
     mutating func noteReload(
         of index: Int, from old: RaftNode, _ log: [LogRecord], _ peers: [SimulatedPeer],
         at now: TrueTime
@@ -42,7 +42,7 @@ extension SimulationChecker {
         report(["it reads its files, and does not go on as before"], by: index, at: now)
     }
 
-    /// What a server writes into its log says nothing that can only be its own mistake.
+    /// Checks that the log reports no mistake of the server itself.
     mutating func noteLog(
         _ records: [LogRecord], of index: Int, _ peers: [SimulatedPeer], at now: TrueTime
     ) {
@@ -51,13 +51,13 @@ extension SimulationChecker {
                 priorities.note(record, of: index, at: peers[index].clock.instant(at: now)),
                 by: index, at: now)
         }
-        for record in records where record.event == "unencodable" {
-            report([record.message], by: index, at: now)
+        for record in records where record.level == .error {
+            if record.event == "unencodable" { report([record.message], by: index, at: now) }
+            if record.event == "guardFailed" { commands.lateCleanups.insert(index) }
         }
     }
 
-    /// What a client is told of its command is true: it stands there in the leader's log, or it is
-    /// not in the log.
+    /// Checks that an accepted command is in the leader's log, and that a refused one is not.
     mutating func noteProposal(
         _ step: NodeStep, of index: Int, from old: RaftNode, _ peers: [SimulatedPeer],
         at now: TrueTime
@@ -84,7 +84,7 @@ extension SimulationChecker {
         }
     }
 
-    /// What a peer promises in its steps is so, whenever it leaves: its replies, and what it commits.
+    /// Checks a peer's replies and committed entries, even if they still wait for the disk.
     mutating func notePromises(
         _ steps: [NodeStep], of index: Int, _ peers: [SimulatedPeer], at now: TrueTime
     ) {
@@ -103,7 +103,7 @@ extension SimulationChecker {
         report(entries.noteApplied(committed, by: index, node, after: base), by: index, at: now)
     }
 
-    /// What is on the disk counts: a candidate's own vote, and who leads.
+    /// Records a candidate's own vote and a new leader, once they are on the disk.
     mutating func noteSaved(_ index: Int, _ peers: [SimulatedPeer], at now: TrueTime) {
         let node = peers[index].node
         let term = node.durable.term
@@ -119,7 +119,7 @@ extension SimulationChecker {
         noteLease(of: index, peers, at: now)
     }
 
-    /// Holds what a leader believes of its followers against their disks.
+    /// Compares a leader's matchIndex with its followers' disks.
     private mutating func noteMatches(of index: Int, _ peers: [SimulatedPeer], at now: TrueTime) {
         let leader = peers[index].node
         guard leader.log.last.index > .zero else { return }
@@ -131,13 +131,13 @@ extension SimulationChecker {
         }
     }
 
-    /// Looks at the lease of a peer, if it has one just now; leases rely on the same timing everywhere.
+    /// Checks a peer's current lease, unless the peers have different timings.
     mutating func noteLease(of index: Int, _ peers: [SimulatedPeer], at now: TrueTime) {
         guard settings.timings.isEmpty else { return }
         report(leases.note(index, peers, at: now), by: index, at: now)
     }
 
-    /// A message leaves: by now the disk must have all that it tells or promises.
+    /// Checks that the disk has everything that an outgoing message depends on.
     mutating func noteMessage(
         _ envelope: Envelope, from index: Int, _ peers: [SimulatedPeer], at now: TrueTime
     ) {
@@ -160,7 +160,9 @@ extension SimulationChecker {
         case .timeoutNow:
             report(commands.noteTransfer(index), by: index, at: now)
             let isCleaningUp = peers[index].guardian?.shell?.task == .cleanup
-            guard isCleaningUp, !peers[index].server.hasStuckCommand else { return }
+            guard isCleaningUp, !peers[index].server.hasStuckCommand,
+                !commands.lateCleanups.contains(index)
+            else { return }
             report(["it hands over while its clean-up runs"], by: index, at: now)
         default: break
         }
@@ -188,23 +190,23 @@ extension SimulationChecker {
         priorities.noteDrained(peer.disk.isDrained, index)
     }
 
-    /// The guard of a dead peer orders another one to take over: what it says of the lease is true.
+    /// Checks that a dead leader's will tells the truth about its lease.
     mutating func noteWill(
         _ order: TimeoutNow, of index: Int, _ peers: [SimulatedPeer], at now: TrueTime
     ) {
         guard order.lease != nil else { return }
-        // What an earlier guard could not kill, this one knows nothing of.
+        // A guard does not know of a command that an earlier guard could not kill.
         if let command = peers[index].command, command.guardian == peers[index].guardian?.life {
             report(["its will says when its lease ends, but its command runs"], by: index, at: now)
         }
         leases.noteWill(of: index, in: order.term, at: now)
     }
 
-    /// A command is started; what ran before is still in its peer's place.
+    /// Checks the start of a command, before it replaces the previous one in its peer.
     mutating func noteCommandStart(
         of index: Int, in term: Term, _ peers: [SimulatedPeer], at now: TrueTime
     ) {
-        // What an earlier process of the peer could not kill, this one knows nothing of.
+        // A process does not know of a command that an earlier process could not kill.
         if peers[index].command?.peerLife == peers[index].incarnation {
             report(
                 ["its command starts beside its last one, which is not gone"], by: index, at: now)
@@ -217,7 +219,7 @@ extension SimulationChecker {
             by: index, at: now)
     }
 
-    /// Nothing is left of a command, or all was done to end one that the system does not end at once.
+    /// Checks the end of a command, or the kill of one that the system cannot end at once.
     mutating func noteCommandEnd(of index: Int, _ peers: [SimulatedPeer], at now: TrueTime) {
         report(
             commands.noteEnd(of: index, at: peers[index].clock.instant(at: now)), by: index, at: now
