@@ -161,6 +161,16 @@ struct AcknowledgementTests {
         #expect(saved?.log?.entries.map(\.index) == [2, 3, 4])
     }
 
+    @Test("a follower reports the missing entries if the same early request comes again")
+    func repeatedEarly() {
+        var follower = Scenario.following(1)
+        _ = hear(entries(1...1), &follower)
+        let replies = (0..<2).map { _ in
+            hear(entries(3...3, after: .at(2, term: 5)), &follower).messages.map(\.message)
+        }
+        #expect(replies == [[], [.appended(false, 5, conflict: 2)]])
+    }
+
     @Test("after three out-of-order requests, a follower reports the missing entries")
     func lost() {
         var follower = Scenario.following(1)

@@ -41,26 +41,26 @@ extension RaftNode {
         }
     }
 
-    /// Keeps a request that overtook the entries before its own; the third in a row is refused,
-    /// because those entries are lost and not late.
+    /// Keeps a request that overtook the entries before its own; the third in a row is refused, and
+    /// so is a repeated one, because those entries are lost and not late.
     private mutating func awaitsGap(before request: AppendEntries) -> Bool {
         guard let following = role.follower?.following, following.agreed > .zero,
             following.agreed == log.last.index, request.previous.index > log.last.index,
-            !request.entries.isEmpty, following.early.count < Progress.longestWindow
+            !request.entries.isEmpty, following.early[request.previous] == nil,
+            following.early.count < Progress.longestWindow
         else { return false }
-        role.follower?.following?.early.append(request)
+        role.follower?.following?.early[request.previous] = request.entries
         return following.early.count < 2
     }
 
     /// The request with the entries of those that came before it and continue it.
     private mutating func joiningEarlyEntries(_ request: AppendEntries) -> AppendEntries {
-        guard var early = role.follower?.following?.early, !early.isEmpty else { return request }
+        guard let early = role.follower?.following?.early, !early.isEmpty else { return request }
         var request = request
-        while let next = early.first(where: { $0.previous == request.entries.last?.position }) {
-            request.entries += next.entries
-            early.removeAll { $0.previous.index <= next.previous.index }
+        while let last = request.entries.last, let next = early[last.position] {
+            request.entries += next
         }
-        role.follower?.following?.early = early.filter { $0.previous.index > request.last }
+        role.follower?.following?.early = early.filter { $0.key.index > request.last }
         return request
     }
 

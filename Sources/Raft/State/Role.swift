@@ -114,8 +114,8 @@ struct Following: Hashable, Sendable {
     /// The last entry that the leader is known to have as well.
     var agreed = LogIndex.zero
 
-    /// Requests that overtook the entries before theirs.
-    var early: [AppendEntries] = []
+    /// Entries that overtook earlier ones, by the position that they follow.
+    var early: [LogPosition: [LogEntry]] = [:]
 
     /// The reply to the leader that waits for the disk.
     var owed: OwedReply?
