@@ -97,7 +97,7 @@ extension Explorer {
                     node: timeAbstraction.undated(node), disk: disk, life: state.life),
                 messages: envelopes.map {
                     InFlightMessage(
-                        from: node.id, to: $0.to, content: $0.message.withoutCause,
+                        from: node.id, to: $0.to, content: $0.message.undated,
                         life: $0.message.isReply ? request?.life ?? 0 : state.life)
                 },
                 observations: observations, violations: invariants.broken)
@@ -195,13 +195,13 @@ extension Explorer {
 }
 
 extension Message {
-    /// The message without the reason for its sender's election, which is only informational.
-    fileprivate var withoutCause: Message {
+    /// The message without its cause and its round trip, which the receiver's state leaves out too.
+    fileprivate var undated: Message {
         guard case .appendEntries(let request) = self else { return self }
         return .appendEntries(
             AppendEntries(
                 term: request.term, leader: request.leader, previous: request.previous,
-                entries: request.entries, commit: request.commit, roundTrip: request.roundTrip,
+                entries: request.entries, commit: request.commit,
                 snapshot: request.snapshot))
     }
 }
