@@ -56,4 +56,11 @@ struct TrialTests {
         #expect(study.quantile(1) == study.vacancies.max())
         #expect(study.quantile(0.5) == study.vacancies.sorted()[9])
     }
+
+    @Test("if a successor dies, peers with slow disks replace it in one more election")
+    func deadSuccessor() {
+        var study = TrialStudy(.higherTerm, peers: 4, roundTrip: 1_000, flush: 1_000_000)
+        for seed in UInt64(0)..<3 { study.run(seed: seed) }
+        #expect(study.elections == [2, 2, 2])
+    }
 }

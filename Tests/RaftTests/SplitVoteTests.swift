@@ -111,4 +111,15 @@ struct SplitVoteTests {
         candidate.receive(.voted(true, 5), from: 2)
         #expect(candidate.node.isLeader)
     }
+
+    @Test("a candidate refuses pre-votes until its own vote is saved")
+    func savingVote() throws {
+        var peer = Scenario.following(1)
+        let order = Event.received(.timeoutNow(5, from: 1), from: 1, sequence: 3)
+        let change = try #require(peer.stepWithoutDisk(order).saved)
+        let refusal = Observation.preVoteRefused(2, 7, .alreadyVoted(for: 0))
+        #expect(peer.receive(.preVote(7, for: 2), from: 2).observations == [refusal])
+        _ = peer.step(.persisted(change))
+        #expect(peer.receive(.preVote(7, for: 2), from: 2).observations == [])
+    }
 }

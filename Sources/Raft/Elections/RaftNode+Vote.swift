@@ -74,6 +74,8 @@ extension RaftNode {
         guard !isLeader, isLeaderSuspected || !isProtected(from: request, at: now) else {
             return .leaderIsAlive(leader)
         }
+        // That election may still be won, and another one would have to wait for the same disk.
+        if isSavingVote, let vote = durable.vote { return .alreadyVoted(for: vote) }
         return refusalByRight(of: request)
     }
 

@@ -4,10 +4,9 @@ internal import RaftServer
 internal import RaftStore
 internal import SafetyChecker
 
-/// What is remembered of the whole history, across crashes, to hold what happens against it: what Raft
-/// promises at any time, to anybody, whatever goes wrong (§5.2, Figure 3).
+/// Remembers the whole history, across crashes, and checks Raft's promises (§5.2, Figure 3).
 package struct SimulationChecker: Sendable {
-    /// What was found to be broken, in order.
+    /// The violations, in order.
     package internal(set) var violations: [Violation] = []
 
     var elections = ElectionChecker()
@@ -42,12 +41,12 @@ package struct SimulationChecker: Sendable {
     /// How many entries are known to be committed.
     var committedEntries: Int { entries.committed.count }
 
-    /// Notes what is wrong with what a peer does, or with the whole cluster.
+    /// Records violations of one peer, or of the whole cluster.
     mutating func report(_ broken: [String], by peer: Int? = nil, at now: TrueTime) {
         violations += broken.map { Violation(time: now, peer: peer, text: $0) }
     }
 
-    /// Holds what clients see of a peer against what they know.
+    /// Compares a peer's answers with the clients' history.
     mutating func noteClients(
         _ actions: ServerActions, of index: Int, _ machine: (any StateMachine)?, at now: TrueTime
     ) {
@@ -65,7 +64,7 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
     /// When that was noticed.
     package let time: TrueTime
 
-    /// Who broke it, if it was one peer.
+    /// The peer that broke it; `nil` for the whole cluster.
     package let peer: Int?
 
     /// The promise, and what happened instead.
@@ -77,7 +76,7 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// When each peer sent AppendEntries to each other one lately: never more than ten in a second.
+/// Checks that no peer sends another one more than ten heartbeats a second.
 struct HeartbeatChecker: Sendable {
     private static let limit = 10
     private static let span: Int64 = 1_000_000
