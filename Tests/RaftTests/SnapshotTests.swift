@@ -1,5 +1,6 @@
-import Raft
 import Testing
+
+@testable import Raft
 
 /// "Although servers normally take snapshots independently, the leader must occasionally send
 /// snapshots to followers that lag behind" (§7).
@@ -52,6 +53,25 @@ struct SnapshotTests {
         #expect(follower.node.snapshot == snapshot)
         #expect(follower.node.commitIndex == 3)
         #expect(follower.toldMatch == 3)
+    }
+
+    @Test("a follower frees half a snapshot when the term ends")
+    func abandoned() {
+        var follower = Scenario.following(1)
+        #expect(received([0..<400], by: &follower) == [400])
+        follower.receive(.append(6, by: 2), from: 2)
+        #expect(follower.node.incoming == nil)
+    }
+
+    @Test("a late piece from the middle of another snapshot does not restart the transfer")
+    func latePiece() {
+        var follower = Scenario.following(1)
+        #expect(received([0..<400], by: &follower) == [400])
+        let late = AppendEntries(
+            term: 5, leader: 1, previous: .at(2, term: 2), commit: 2,
+            snapshot: SnapshotPiece(offset: 400, total: 401, bytes: [1]))
+        follower.receive(.appendEntries(late), from: 1)
+        #expect(received([400..<800], by: &follower) == [800])
     }
 
     @Test("a follower that has the snapshot's last entry skips the snapshot and keeps its log")

@@ -31,7 +31,7 @@ public struct RaftNode: Hashable, Sendable {
     /// The newest snapshot that this peer has (§7).
     public internal(set) var snapshot: Snapshot?
 
-    /// A snapshot that the leader is sending.
+    /// A snapshot that this term's leader is sending; another leader may have other bytes for it.
     var incoming: IncomingSnapshot?
 
     /// The changes that this peer asked to save and that may not be on the disk yet, in order.

@@ -147,7 +147,7 @@ extension RaftNode {
         return durable.votingRights ?? (isBootstrapping ? .unlimited : nil)
     }
 
-    /// Enters a later term, which ends a bootstrap.
+    /// Enters a later term, which ends a bootstrap and the transfer of a snapshot.
     mutating func advance(to term: Term) {
         if isBootstrapping {
             durable.grantVotingRights(.unlimited)
@@ -156,6 +156,7 @@ extension RaftNode {
             // A bootstrapping peer has not acknowledged any leader so far.
             lastAcknowledged = nil
         }
+        incoming = nil
         durable.advance(to: term)
     }
 }

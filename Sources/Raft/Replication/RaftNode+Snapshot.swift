@@ -1,8 +1,5 @@
 /// A snapshot that arrives piece by piece.
 struct IncomingSnapshot: Hashable, Sendable {
-    /// The term of its leader: another leader may have other bytes for the same state.
-    let term: Term
-
     let last: LogPosition
     var data: [UInt8] = []
 }
@@ -40,8 +37,9 @@ extension RaftNode {
     mutating func take(
         _ piece: SnapshotPiece, of last: LogPosition, from peer: NodeID, _ step: inout Step
     ) {
-        if incoming?.term != durable.term || incoming?.last != last {
-            incoming = IncomingSnapshot(term: durable.term, last: last)
+        if incoming?.last != last {
+            guard piece.offset == 0 else { return answer(false, received: 0, to: peer, &step) }
+            incoming = IncomingSnapshot(last: last)
         }
         if incoming?.data.count == piece.offset { incoming?.data += piece.bytes }
         let count = incoming?.data.count ?? 0
