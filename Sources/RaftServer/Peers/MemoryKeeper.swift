@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 
 /// Keeps this peer's memory of the others, and compares it with what they do and say.
 ///
@@ -133,4 +133,46 @@ extension Message {
         if case .requestVoteReply(let reply) = self, reply.isPreVote { return false }
         return payload.kind != .request
     }
+}
+
+// The peers' memory of each other, and its consequences.
+extension RaftServer {
+    /// Asks the others what they remember of this peer, unless the algorithm asks them.
+    mutating func requestMemory(_ turn: inout Turn) {
+        guard !node.timing.isProbing, node.mayVote else { return }
+        for peer in node.others { probe(peer, &turn) }
+    }
+
+    /// Asks a peer that was just heard what it remembers of this one, if it has not told that yet.
+    mutating func requestMemory(by peer: NodeID, _ turn: inout Turn) {
+        if !node.isAsking(peer), memory.mustAsk(peer, at: turn.now) { probe(peer, &turn) }
+    }
+
+    private mutating func probe(_ peer: NodeID, _ turn: inout Turn) {
+        let probe = Message.probe(Probe(term: node.durable.term))
+        send(Envelope(to: peer, sequence: node.sequence(at: turn.now), message: probe), &turn)
+    }
+
+    /// Continues as if the disk were empty, if another peer has shown that the disk went back.
+    ///
+    /// A leader hands over first, so that the next fencing token is a new one. Returns whether the
+    /// algorithm has taken its step for this.
+    mutating func forgetPromises(_ turn: inout Turn) -> Bool {
+        guard memory.isUnsettled else { return false }
+        guard !node.isLeader else {
+            guard lifecycle == .running, canHandOver(at: turn.now) else { return false }
+            lifecycle = .transferring(to: nil)
+            command?.stop(&turn)
+            return false
+        }
+        memory.settle()
+        step(.promisesForgotten, &turn)
+        return true
+    }
+
+    /// Whether this peer has learned that its disk went back to an earlier state.
+    package var isRolledBack: Bool { memory.isDisproved }
+
+    /// How long no leader should hand over to this peer for its priority alone.
+    package func unpreferred(at now: Instant) -> Duration { max(.zero, unpreferredUntil - now) }
 }
