@@ -51,7 +51,7 @@ extension FileDescriptor {
     /// Makes reads and writes block, as programs expect of their streams.
     ///
     /// - Throws: ``SystemError``, which no open descriptor causes.
-    package borrowing func letCallsWait() throws(SystemError) {
+    package borrowing func makeBlocking() throws(SystemError) {
         let flags = try retrying("fcntl") { fcntl(rawValue, F_GETFL) }
         try retrying("fcntl") { fcntl(rawValue, F_SETFL, flags & ~O_NONBLOCK) }
     }

@@ -117,7 +117,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
                 with: change.snapshot ?? snapshot, log.saving(change), after: logFile.end,
                 of: owner)
         } catch {
-            guard error.isLackOfRoom else { throw error }
+            guard error.isOutOfSpace else { throw error }
             // Nobody reads this file, so it is enough to give its room back.
             try? directory.open(FileName.unfinishedLog.rawValue)?.truncate(to: 0)
             return error

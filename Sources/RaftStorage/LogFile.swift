@@ -65,7 +65,7 @@ struct LogFile<Handle: File> {
         do throws(SystemError) {
             try handle.write(bytes, at: size)
         } catch {
-            guard error.isLackOfRoom else { throw error }
+            guard error.isOutOfSpace else { throw error }
             try removeRest(of: bytes.count)
             return error
         }

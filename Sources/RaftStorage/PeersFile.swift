@@ -84,7 +84,7 @@ struct PeersImage {
         let members = Int(slot.number(at: 128) as UInt32)
         let answers = Int(slot.number(at: 132) as UInt32)
         let end = Self.headSize + 8 * members + 16 * answers
-        guard end + 4 <= slot.count, slot.prefix(end + 4).endsInItsChecksum else { return nil }
+        guard end + 4 <= slot.count, slot.prefix(end + 4).hasValidChecksum else { return nil }
         func id(_ offset: Int) -> NodeID { NodeID(slot.number(at: offset)) }
         let answersStart = Self.headSize + 8 * members
         let memory = ClusterMemory(

@@ -56,7 +56,7 @@ struct StateRecord: Hashable {
 
     /// Reads a copy; `nil` if it is damaged, or if no other record can follow it.
     init?(copy: ArraySlice<UInt8>) {
-        guard copy.count == Self.size, copy.endsInItsChecksum else { return nil }
+        guard copy.count == Self.size, copy.hasValidChecksum else { return nil }
         sequence = copy.number(at: 96)
         guard sequence < .max else { return nil }
         let flags: UInt32 = copy.number(at: 152)

@@ -96,7 +96,7 @@ extension StorageError.Damage: CustomStringConvertible {
 
 extension SystemError {
     /// Whether the disk is full, or this user's share of it.
-    var isLackOfRoom: Bool { number == .noSpace || number == .quotaExceeded }
+    var isOutOfSpace: Bool { number == .noSpace || number == .quotaExceeded }
 }
 
 /// Runs system calls, and returns their result.

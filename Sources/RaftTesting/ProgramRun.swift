@@ -38,8 +38,8 @@ package struct ProgramRun: Hashable, Sendable {
         let output = outputs.takeWriter()
         let error = errors.takeWriter()
         // Most programs fail if a write to a full pipe does not block.
-        try output.letCallsWait()
-        try error.letCallsWait()
+        try output.makeBlocking()
+        try error.makeBlocking()
         return try ChildProcess(
             Launch(
                 program, arguments, standardOutput: output.rawValue, standardError: error.rawValue,

@@ -15,7 +15,7 @@ final class HTTPClient {
     /// - Throws: `SystemError`, if nothing listens at this path.
     init(at path: String) throws {
         connection = try FileDescriptor(connectedTo: path)
-        try connection.letCallsWait()
+        try connection.makeBlocking()
     }
 
     static func request(_ method: String, _ target: String, _ body: String = "") -> [UInt8] {

@@ -121,7 +121,7 @@ private final class LabPeer {
         var back = try Pipe()
         let reader = there.takeReader()
         let writer = back.takeWriter()
-        try writer.letCallsWait()
+        try writer.makeBlocking()
         process = try ChildProcess(
             Launch(
                 "/bin/sh",

@@ -29,7 +29,7 @@ extension UDPSocket {
             let attempt = attemptToReceive(maximumBytes: maximumBytes)
             switch attempt {
             case .success(let datagram): return datagram
-            case .failure(let number) where number.isPassingLack: return nil
+            case .failure(let number) where number.isTemporaryShortage: return nil
             case .failure(let number) where number.mayBeOfAnEarlierDatagram: continue
             case .failure(let number): throw SystemError(call: "recvfrom", number: number)
             }

@@ -66,7 +66,7 @@ extension UDPSocket {
 extension SendOutcome {
     init(_ number: ErrorNumber) {
         switch number.rawValue {
-        case _ where number.isPassingLack: self = .wouldBlock
+        case _ where number.isTemporaryShortage: self = .wouldBlock
         case EMSGSIZE: self = .tooLong
         case ENETUNREACH, EHOSTUNREACH, ENETDOWN, EHOSTDOWN, EACCES, EPERM: self = .unreachable
         default: self = .failed(number)
@@ -76,7 +76,7 @@ extension SendOutcome {
 
 extension ErrorNumber {
     /// Whether the same call may succeed a moment later.
-    var isPassingLack: Bool {
+    var isTemporaryShortage: Bool {
         switch rawValue {
         case EAGAIN, ENOBUFS, ENOMEM: true
         default: false

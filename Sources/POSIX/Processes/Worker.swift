@@ -19,7 +19,7 @@ package final class Worker<Job: Sendable, Answer: Sendable> {
         var there = try Pipe()
         var back = try Pipe()
         let reader = there.takeReader()
-        try reader.letCallsWait()
+        try reader.makeBlocking()
         let bench = Bench(work, from: reader, to: back.takeWriter())
         jobs = there.takeWriter()
         answers = back.takeReader()

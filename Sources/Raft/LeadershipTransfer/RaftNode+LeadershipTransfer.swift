@@ -144,7 +144,7 @@ extension RaftNode {
         if order.term == durable.term, let follower = role.follower,
             follower.leader ?? peer == peer, mayVoteForItself
         {
-            noteToldLease(order.lease, &step)
+            shortenLease(order.lease, &step)
             startElection(order.cause, obeying: order, &step)
         }
         let reply = TimeoutNow.Reply(term: durable.term)

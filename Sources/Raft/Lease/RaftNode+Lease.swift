@@ -8,7 +8,7 @@ extension RaftNode {
     /// Shortens the acknowledged lease to what the leader told the candidate when it handed over.
     ///
     /// This peer enters the candidate's term only now, so that applies to all that it acknowledged.
-    mutating func noteToldLease(_ lease: Duration?, _ step: inout Step) {
+    mutating func shortenLease(_ lease: Duration?, _ step: inout Step) {
         guard let lease, let lastAcknowledged else { return }
         let end = step.now + timing.leaseWait(after: lease)
         self.lastAcknowledged = min(lastAcknowledged, end - timing.electionTimeout.lowerBound)

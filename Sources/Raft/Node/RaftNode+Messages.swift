@@ -46,7 +46,7 @@ extension RaftNode {
         step.observe(.termAdvanced(term, by: peer))
         advance(to: term)
         becomeFollower(&step)
-        if case .requestVote(let request) = message { noteToldLease(request.lease, &step) }
+        if case .requestVote(let request) = message { shortenLease(request.lease, &step) }
         if let deposed { stand(after: deposed, &step) }
     }
 

@@ -84,7 +84,7 @@ struct SocketStore: StoreAccess {
     private func connect() throws -> FileDescriptor {
         do throws(SystemError) {
             let connection = try FileDescriptor(connectedTo: path)
-            try connection.letCallsWait()
+            try connection.makeBlocking()
             return connection
         } catch {
             guard error.number == .notFound || error.number == .connectionRefused else {

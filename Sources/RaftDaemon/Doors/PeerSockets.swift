@@ -126,10 +126,10 @@ struct PeerSockets: ~Copyable {
                 close(connection)
             }
         }
-        return sendToAnybody(datagram.bytes, at: destination)
+        return sendFromListener(datagram.bytes, at: destination)
     }
 
-    private func sendToAnybody(_ bytes: [UInt8], at destination: SocketAddress) -> SendOutcome {
+    private func sendFromListener(_ bytes: [UInt8], at destination: SocketAddress) -> SendOutcome {
         if let question, question.source == destination {
             return listeners[question.listener].socket.send(
                 bytes, to: destination, from: question.destination)

@@ -21,7 +21,7 @@ final class ProgramOutput {
         var pipe = try Pipe()
         let reader = pipe.takeReader()
         let writer = pipe.takeWriter()
-        try writer.letCallsWait()
+        try writer.makeBlocking()
         var launch = launch
         launch.standardOutput = writer.rawValue
         launch.standardError = writer.rawValue

@@ -23,7 +23,7 @@ struct CommandHistory: Hashable, Sendable {
     private var lateTerm: Term?
 
     /// Why the last start failed; each reason is logged once.
-    private var saidFailure: StartFailure?
+    private var loggedFailure: StartFailure?
 
     private static let pauses = Duration.milliseconds(100)...Duration.seconds(10)
 
@@ -58,7 +58,7 @@ struct CommandHistory: Hashable, Sendable {
         lastStatus = end.exit?.statusOfShell
         advice =
             end.isInBackground ? "it goes into the background; start it in the foreground" : nil
-        saidFailure = nil
+        loggedFailure = nil
         turn.note(.commandEnded(settings, end, then: next))
         return next
     }
@@ -79,8 +79,8 @@ struct CommandHistory: Hashable, Sendable {
     mutating func fail(
         _ failure: StartFailure, wasStopping: Bool, _ turn: inout Turn
     ) -> Consequence? {
-        if failure != saidFailure { turn.note(.commandCannotStart(settings.name, failure)) }
-        saidFailure = wasStopping ? nil : failure
+        if failure != loggedFailure { turn.note(.commandCannotStart(settings.name, failure)) }
+        loggedFailure = wasStopping ? nil : failure
         let next = pause(settings.exitPolicy, status: 127, at: turn.now)
         return wasStopping ? nil : next
     }

@@ -44,7 +44,7 @@ extension RaftServer {
     static let resignation = Duration.seconds(10)
 
     /// How long a stopping peer does not stand for election: it stops long before that.
-    private static let longestWayOut = Duration.seconds(86_400)
+    private static let longestShutdown = Duration.seconds(86_400)
 
     mutating func start(_ startup: Startup, _ turn: inout Turn) {
         turn.note(startup.repairs.map { .repaired($0) })
@@ -90,7 +90,7 @@ extension RaftServer {
     mutating func leave(status: Int32, _ turn: inout Turn) {
         lifecycle = .stopping(.command, status: status)
         turn.output.actions.notifications.append(.stopping)
-        step(.electionCooldown(for: Self.longestWayOut), &turn)
+        step(.electionCooldown(for: Self.longestShutdown), &turn)
         command?.stop(&turn)
     }
 

@@ -47,7 +47,7 @@ struct WillRecord: Hashable, Sendable {
 /// orders the next best, a little later.
 extension RaftServer {
     /// Writes a new will if the last one is outdated; it is empty if this peer does not lead.
-    mutating func keepWill(_ turn: inout Turn) {
+    mutating func updateWill(_ turn: inout Turn) {
         let subject = subjectOfWill(at: turn.now)
         guard subject != will.written else { return }
         will.written = subject

@@ -109,7 +109,7 @@ package struct RaftServer: Hashable, Sendable {
         serveClients(&turn)
         answerDesk(&turn)
         if let action = notifier.advance(at: now) { turn.output.actions.hook.append(action) }
-        keepWill(&turn)
+        updateWill(&turn)
         health.update(node, peers, &turn)
         turn.output.actions.memory = memory.keep(node, at: now)
         return turn.output

@@ -118,7 +118,9 @@ extension SimulatedCluster {
 
     /// Resets the clock of a host that lost power.
     private mutating func boot(_ index: Int) {
-        guard settings.hasRoughEdges, peers[index].process == .down(isHostUp: false) else { return }
+        guard settings.hasSkewedClocks, peers[index].process == .down(isHostUp: false) else {
+            return
+        }
         peers[index].clock = SimulatedClock(
             reading: readingAtBoot(of: peers[index].clock), at: now,
             partsPerMillion: randomDrift())

@@ -128,7 +128,7 @@ package struct SimulatedCluster: Sendable {
     }
 
     private mutating func newClock() -> SimulatedClock {
-        guard settings.hasRoughEdges else { return SimulatedClock(reading: 0) }
+        guard settings.hasSkewedClocks else { return SimulatedClock(reading: 0) }
         return SimulatedClock(reading: randomReading(), partsPerMillion: randomDrift())
     }
 

@@ -90,7 +90,7 @@ package struct Settings: Hashable, Sendable {
     package var trial: Trial?
 
     /// Whether the peers' clocks have random readings and rates, drawn again after a power loss.
-    package var hasRoughEdges = true
+    package var hasSkewedClocks = true
 
     /// Whether the peers start seconds apart; some might not start until the faults end.
     package var startsLate = false

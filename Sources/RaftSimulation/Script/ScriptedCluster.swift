@@ -47,7 +47,7 @@ package struct ScriptedCluster: Sendable {
     init(_ settings: Settings) {
         var settings = settings
         settings.latency = 1_000...1_000
-        settings.hasRoughEdges = false
+        settings.hasSkewedClocks = false
         settings.recordsDatagrams = true
         cluster = SimulatedCluster(settings)
         cluster.isFaulty = false

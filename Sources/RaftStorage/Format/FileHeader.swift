@@ -49,7 +49,7 @@ struct FileHeader {
     /// - Throws: ``StorageError`` if they certainly belong to another peer, or have a newer format.
     func version(in bytes: ArraySlice<UInt8>, of file: String) throws(StorageError) -> UInt32? {
         let header = bytes.prefix(Self.size)
-        guard header.count == Self.size, header.endsInItsChecksum,
+        guard header.count == Self.size, header.hasValidChecksum,
             header.starts(with: kind.rawValue.utf8), let holder = Self.owner(in: header)
         else { return nil }
         let version: UInt32 = header.number(at: 8)
@@ -98,7 +98,7 @@ extension ArraySlice<UInt8> {
     }
 
     /// Whether the last four bytes are the checksum of all before them.
-    var endsInItsChecksum: Bool { count >= 4 && number(at: count - 4) == Checksum.of(dropLast(4)) }
+    var hasValidChecksum: Bool { count >= 4 && number(at: count - 4) == Checksum.of(dropLast(4)) }
 }
 
 /// CRC-32C (Castagnoli), as in RFC 3720, appendix B.4.

@@ -66,7 +66,7 @@ struct LogLayout: Hashable {
         guard version > 1 else { return (LogLayout(original: owner), nil) }
         let end = FileHeader.size + snapshotHeaderSize
         let fields = bytes[FileHeader.size..<max(FileHeader.size, min(end, bytes.count))]
-        guard fields.count == snapshotHeaderSize, bytes[..<end].endsInItsChecksum else {
+        guard fields.count == snapshotHeaderSize, bytes[..<end].hasValidChecksum else {
             throw .damaged(file: file, offset: FileHeader.size, .snapshot)
         }
         let data = bytes[end...].prefix(Int(fields.number(at: 24) as UInt32))
