@@ -157,9 +157,10 @@ package struct Daemon: ~Copyable {
             for: options.guarding, lock: storage.lockDescriptor, in: options.directory)
         let settings = settings()
         var generator = SystemRandomNumberGenerator()
-        let server = RaftServer(
-            settings, restoring: storage.state, log: storage.log, snapshot: storage.snapshot,
-            machine: Store(), reaching: found.place.family, at: .now, using: &generator)
+        var loop = EventLoop(
+            RaftServer(
+                settings, restoring: storage.state, log: storage.log, snapshot: storage.snapshot,
+                machine: Store(), reaching: found.place.family, at: .now, using: &generator))
         let shown = ListeningPlace(sockets.addresses).shown
         let startup = Startup(
             at: shown[0], and: Array(shown.dropFirst()), repairs: storage.repairs.map { "\($0)" },
@@ -172,7 +173,7 @@ package struct Daemon: ~Copyable {
         let guardDoor = try DaemonFailure.calling { () throws(SystemError) in
             try GuardDoor(guarding, environment: announced, socket: number, lock: lock)
         }
-        let machine = LocalMachine(
+        var machine = LocalMachine(
             sockets: sockets, signals: signals, disk: try Disk(storage), guardDoor: guardDoor,
             hook: Hook(options.onChange, environment: environment),
             lookups: NameLookups(configuration), files: SettingsFiles(configuration, options),
@@ -182,8 +183,8 @@ package struct Daemon: ~Copyable {
             addresses: AddressWatch(
                 id, of: configuration, listening: options.listening, at: found.place),
             storeDoor: storeDoor)
-        var loop = EventLoop(server, on: machine, using: generator)
-        return try loop.run(startup)
+        loop.add(.started(startup))
+        return try machine.run(&loop, using: &generator)
     }
 
     /// Finds out where to listen; `nil` if the peer is asked to stop meanwhile.

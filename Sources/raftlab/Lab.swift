@@ -88,14 +88,11 @@ struct Lab: ~Copyable {
 
     /// Answers before anything else comes of the command.
     private mutating func propose(_ command: [UInt8]) throws {
-        let output = server.handle(
-            .command(command, ticket: 0), at: .now, using: &generator)
-        let isTaken = output.steps.contains { step in
-            if case .appended? = step.proposal { true } else { false }
-        }
+        let last = server.node.log.last
+        let output = server.handle(.command(command, ticket: 0), at: .now, using: &generator)
         let (node, index) = (server.node, commandsInLog)
         write("proposed") {
-            if isTaken {
+            if node.log.last != last {
                 $0.write(index, "index")
             } else if let leader = node.leader, leader != node.id {
                 $0.write(leader.number, "leader")

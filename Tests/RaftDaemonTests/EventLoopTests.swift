@@ -15,11 +15,12 @@ struct EventLoopTests {
         let script = ScriptedMachine.Script()
         script.waits = waits
         script.isDiskFull = isDiskFull
-        var loop = EventLoop(
-            Fixture.server(at: script.now), on: ScriptedMachine(script: script),
-            using: SplitMix64(seed: 3))
+        var loop = EventLoop(Fixture.server(at: script.now))
+        var machine = ScriptedMachine(script: script)
+        var generator = SplitMix64(seed: 3)
+        loop.add(.started(Startup(at: Fixture.endpoint(1))))
         do {
-            let status = try loop.run(Startup(at: Fixture.endpoint(1)))
+            let status = try machine.run(&loop, using: &generator)
             script.diary.append("exits with \(status)")
         } catch {
             script.diary.append("fails with \(error.exitStatus.rawValue)")

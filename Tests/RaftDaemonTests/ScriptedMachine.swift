@@ -55,7 +55,7 @@ struct ScriptedMachine: Machine, ~Copyable {
         if let state = change.state { script.diary.append("saves term \(state.term)") }
     }
 
-    mutating func takeSaved() throws(DaemonFailure) -> SaveOutcome? {
+    mutating func takeSaved() throws(DaemonFailure) -> EventLoop.WriteOutcome? {
         guard script.isSaving, !script.isDiskStalled else { return nil }
         script.isSaving = false
         return script.isLogFull ? .full("no room") : .saved(script.saveTime)

@@ -170,49 +170,45 @@ struct BeliefCheckerTests {
             senderLife: senderLife, receiverLife: life)
     }
 
-    private func steps(sequence: UInt64 = 7) -> [NodeStep] {
-        [
-            NodeStep(
-                event: .received(message, from: NodeID(2), sequence: sequence), observations: [],
-                proposal: nil)
-        ]
+    private func events(sequence: UInt64 = 7) -> [Event] {
+        [.received(message, from: NodeID(2), sequence: sequence)]
     }
 
     @Test("a peer may accept only messages that another peer really sent to it")
     func said() {
         var checker = BeliefChecker(settings(peers: 3, hasKeys: false))
-        #expect(checker.note(steps(), of: 0, in: 0, from: flight(serial: 1)) == [])
-        #expect(checker.note(steps(), of: 0, in: 0, from: flight(serial: 1)) == [], "no keys")
+        #expect(checker.note(events(), of: 0, in: 0, from: flight(serial: 1)) == [])
+        #expect(checker.note(events(), of: 0, in: 0, from: flight(serial: 1)) == [], "no keys")
         let forged = "it accepts a message that peer 2 did not send to it"
         #expect(
-            checker.note(steps(sequence: 8), of: 0, in: 0, from: flight(serial: 2)) == [forged])
-        #expect(checker.note(steps(), of: 0, in: 0, from: flight(from: 2, serial: 3)) == [forged])
+            checker.note(events(sequence: 8), of: 0, in: 0, from: flight(serial: 2)) == [forged])
+        #expect(checker.note(events(), of: 0, in: 0, from: flight(from: 2, serial: 3)) == [forged])
         #expect(
-            checker.note(steps(), of: 0, in: 0, from: flight(from: -1, serial: 4))
+            checker.note(events(), of: 0, in: 0, from: flight(from: -1, serial: 4))
                 == ["it acts on a stranger's datagram", forged])
         #expect(checker.note([], of: 0, in: 0, from: flight(from: -1, serial: 5)) == [])
         checker.noteStart(of: 1, in: 3, isStale: true)
         #expect(
-            checker.note(steps(), of: 0, in: 0, from: flight(serial: 6, of: 3))
+            checker.note(events(), of: 0, in: 0, from: flight(serial: 6, of: 3))
                 == ["it accepts a message from peer 2, whose configuration differs"])
     }
 
     @Test("with keys, a peer must not accept replays, or messages to or from a past incarnation")
     func signed() {
         var checker = BeliefChecker(settings(peers: 3, hasKeys: true))
-        #expect(checker.note(steps(), of: 0, in: 0, from: flight(serial: 1)) == [])
+        #expect(checker.note(events(), of: 0, in: 0, from: flight(serial: 1)) == [])
         #expect(
-            checker.note(steps(), of: 0, in: 0, from: flight(serial: 1))
+            checker.note(events(), of: 0, in: 0, from: flight(serial: 1))
                 == ["it accepts a datagram twice"])
         #expect(
-            checker.note(steps(), of: 0, in: 1, from: flight(serial: 2))
+            checker.note(events(), of: 0, in: 1, from: flight(serial: 2))
                 == ["it accepts a datagram that was sent before it restarted"])
-        #expect(checker.note(steps(), of: 0, in: 0, from: flight(serial: 3, of: 2)) == [])
+        #expect(checker.note(events(), of: 0, in: 0, from: flight(serial: 3, of: 2)) == [])
         #expect(
-            checker.note(steps(), of: 0, in: 0, from: flight(serial: 4, of: 1))
+            checker.note(events(), of: 0, in: 0, from: flight(serial: 4, of: 1))
                 == ["it accepts a datagram from an earlier life of peer 2 after a later one"])
         checker.noteStart(of: 0, in: 1, isStale: false)
-        #expect(checker.note(steps(), of: 0, in: 0, from: flight(serial: 5, of: 1)) == [])
+        #expect(checker.note(events(), of: 0, in: 0, from: flight(serial: 5, of: 1)) == [])
     }
 }
 

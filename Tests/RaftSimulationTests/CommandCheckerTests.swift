@@ -156,14 +156,11 @@ struct HookCheckerTests {
         _ checker: inout HookChecker, _ input: ServerInput = .tick, changeIn term: UInt64? = nil,
         telling told: UInt64? = nil, exitStatus: Int32? = nil
     ) -> [String] {
-        let steps = term.map {
-            let change = Observation.leadershipLost(Term($0), .lostQuorum)
-            return NodeStep(event: .clockAdvanced, observations: [change], proposal: nil)
-        }
+        if let term { checker.noteChange(to: nil, in: Term(term), of: 0) }
         var actions = ServerActions()
         actions.hook = told.map { [.run(notice($0))] } ?? []
         actions.exitStatus = exitStatus
-        return checker.note(input, steps.map { [$0] } ?? [], actions, node(term: term ?? 1), 0)
+        return checker.note([input], actions, 0)
     }
 
     @Test("the first and last changes during a hook must be reported, even after a slow write")

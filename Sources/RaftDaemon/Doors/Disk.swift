@@ -1,5 +1,6 @@
 internal import POSIX
 internal import Raft
+internal import RaftServer
 internal import RaftStorage
 
 /// Saves on a thread of its own, so that a disk that stalls for seconds delays no heartbeat.
@@ -7,7 +8,7 @@ struct Disk {
     /// The result of one save.
     enum Answer: Sendable {
         /// The change is on the disk, except for the log if the disk is full, or will never be.
-        case saved(Result<SaveOutcome, StorageError>)
+        case saved(Result<EventLoop.WriteOutcome, StorageError>)
         /// The memory of the other peers is written, unless there is an error.
         case remembered(SystemError?)
     }
@@ -25,7 +26,7 @@ struct Disk {
 
         init(_ storage: consuming Storage) { self.storage = storage }
 
-        func save(_ change: DurableChange) -> Result<SaveOutcome, StorageError> {
+        func save(_ change: DurableChange) -> Result<EventLoop.WriteOutcome, StorageError> {
             let start = Instant.now
             do throws(StorageError) {
                 try storage.save(change)

@@ -116,7 +116,7 @@ struct LocalMachine: Machine, ~Copyable {
 
     mutating func save(_ change: DurableChange) throws(DaemonFailure) { try disk.save(change) }
 
-    mutating func takeSaved() throws(DaemonFailure) -> SaveOutcome? {
+    mutating func takeSaved() throws(DaemonFailure) -> EventLoop.WriteOutcome? {
         guard watched.isReady(disk.descriptor) else { return nil }
         while let answer = try disk.nextAnswer() {
             switch answer {

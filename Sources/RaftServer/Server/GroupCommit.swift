@@ -1,4 +1,4 @@
-package import Raft
+internal import Raft
 
 /// Writes to the disk one change at a time, and holds back the actions that depend on a write.
 ///
@@ -11,7 +11,7 @@ package import Raft
 ///
 /// Orders to the guard depend on a lease, and on nothing that is saved, so they never wait. A late
 /// order could start a command, or extend its lease, after the leadership was handed over.
-package struct GroupCommit: Hashable, Sendable {
+struct GroupCommit: Hashable, Sendable {
     /// The changes for the next write, and those that are being written.
     private var gathered: DurableChange?
     private var written: DurableChange?
@@ -25,10 +25,8 @@ package struct GroupCommit: Hashable, Sendable {
     /// How many of them wait for the current write, and not for the next one.
     private var covered = 0
 
-    package init() {}
-
     /// Adds the output of a step, and returns the actions to do at once, if any.
-    package mutating func take(_ output: ServerOutput) -> ServerActions? {
+    mutating func take(_ output: ServerOutput) -> ServerActions? {
         if let change = output.durableChange { gathered = gathered?.followed(by: change) ?? change }
         guard waiting.isEmpty, !output.holdsActions else {
             var (output, urgent) = (output, ServerActions())
@@ -43,7 +41,7 @@ package struct GroupCommit: Hashable, Sendable {
     ///
     /// After a write that found the disk full, only a term or a vote is worth the next one, unless
     /// `isRetrying`.
-    package mutating func beginWrite(isRetrying: Bool = true) -> DurableChange? {
+    mutating func beginWrite(isRetrying: Bool = true) -> DurableChange? {
         guard written == nil, isRetrying || postponed == nil || gathered?.holdsActions == true,
             let change = gathered.map({ postponed?.followed(by: $0) ?? $0 }) ?? postponed
         else { return nil }
@@ -52,7 +50,7 @@ package struct GroupCommit: Hashable, Sendable {
     }
 
     /// Ends a write, and returns the actions to do before `Event.persisted(_:)`, in order.
-    package mutating func endWrite() -> (actions: [ServerActions], persisted: DurableChange) {
+    mutating func endWrite() -> (actions: [ServerActions], persisted: DurableChange) {
         guard let change = written else { preconditionFailure("a write is under way") }
         let next = waiting.dropFirst(covered).firstIndex(where: \.holdsActions)
         let released = waiting[..<(next ?? waiting.endIndex)]
@@ -64,9 +62,7 @@ package struct GroupCommit: Hashable, Sendable {
     /// Ends a write like ``endWrite()``, although the disk had no room for the log.
     ///
     /// The next write includes the log again.
-    package mutating func endWriteWithoutLog() -> (
-        actions: [ServerActions], persisted: DurableChange
-    ) {
+    mutating func endWriteWithoutLog() -> (actions: [ServerActions], persisted: DurableChange) {
         let (actions, change) = endWrite()
         postponed = change.logOnly
         return (actions, change.withoutLog)

@@ -82,11 +82,6 @@ package struct RaftServer: Hashable, Sendable {
     /// When the command has certainly ended, even if this process dies.
     package var commandUntil: Instant { command?.run?.leaseUntil ?? .zero }
 
-    package mutating func noteFlush(taking time: Duration) {
-        counters.flushes += 1
-        counters.flushTime += time
-    }
-
     /// Takes one step with a single input.
     package mutating func handle(
         _ input: ServerInput, at now: Instant, using generator: inout some RandomNumberGenerator
@@ -97,7 +92,10 @@ package struct RaftServer: Hashable, Sendable {
         _ inputs: [ServerInput], at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> ServerOutput {
         var turn = Turn(at: now, seed: generator.next())
-        for input in inputs { take(input, &turn) }
+        for input in inputs {
+            take(input, &turn)
+            turn.input += 1
+        }
         proposeCommands(&turn)
         command?.giveUpWaiting(&turn)
         planHandOver(&turn)
@@ -168,18 +166,18 @@ package struct RaftServer: Hashable, Sendable {
     /// Takes one step of the algorithm, and returns the outcome of a proposed command, if any.
     @discardableResult
     mutating func step(_ event: Event, _ turn: inout Turn) -> ProposalOutcome? {
+        let old = settings.keepsSteps ? node : nil
         let output = node.handle(event, at: turn.now, using: &turn.generator)
-        let observations = output.observations
+        if let old {
+            turn.output.steps.append(
+                NodeStep(input: turn.input, event: event, old: old, new: node, output: output))
+        }
         for request in output.requests { send(request, &turn) }
-        let proposal = output.proposal
         let promises = output.release { turn.save($0) }
-        turn.output.steps.append(
-            NodeStep(
-                event: event, observations: observations, proposal: proposal, promises: promises))
         for reply in promises.replies { send(reply, &turn) }
         apply(promises, &turn)
-        observe(observations, &turn)
-        return proposal
+        observe(output.observations, &turn)
+        return output.proposal
     }
 }
 

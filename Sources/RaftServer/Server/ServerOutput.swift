@@ -14,7 +14,7 @@ package struct ServerOutput: Hashable, Sendable {
 
     package internal(set) var log: [LogRecord] = []
 
-    /// The steps of the algorithm within this step, for tests that check its promises.
+    /// The steps of the algorithm within this step, if ``ServerSettings/keepsSteps``.
     package internal(set) var steps: [NodeStep] = []
 
     /// Saves the change, and only then returns the actions.
@@ -30,12 +30,12 @@ package struct ServerOutput: Hashable, Sendable {
 
 /// A step of the algorithm within a step of its server.
 package struct NodeStep: Hashable, Sendable {
-    package let event: Event
-    package let observations: [Observation]
-    package let proposal: ProposalOutcome?
+    /// The position of the input that caused it; the number of inputs if it follows from them all.
+    package let input: Int
 
-    /// Its promises, which may leave later.
-    package var promises: Output.Promises?
+    package let event: Event
+    package let old, new: RaftNode
+    package let output: Output
 }
 
 /// The actions after a step, to be done in the order of the properties.
@@ -111,6 +111,9 @@ struct Turn {
     let now: Instant
 
     var generator: SplitMix64
+
+    /// How many inputs were handled.
+    var input = 0
 
     /// The commands that clients want applied, with their tickets.
     var commands: [(command: [UInt8], ticket: UInt64)] = []

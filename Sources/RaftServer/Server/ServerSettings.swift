@@ -55,6 +55,9 @@ package struct ServerSettings: Hashable, Sendable {
 
     package var datagramBytes = Limits.datagramBytes
 
+    /// Whether to keep the node before and after each of its steps, for checks; that copies the log.
+    package var keepsSteps = false
+
     /// The version of the program, for the log and for clients; `nil` to leave it out.
     package var version: String?
 

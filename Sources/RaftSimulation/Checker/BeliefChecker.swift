@@ -21,19 +21,16 @@ struct BeliefChecker: Sendable {
         lives = Array(repeating: Array(repeating: 0, count: settings.peers), count: settings.peers)
     }
 
-    /// Checks the steps that a datagram caused against the message that was sent.
-    mutating func note(_ steps: [NodeStep], of index: Int, in life: Int, from flight: Flight)
+    /// Checks the events that a datagram caused against the message that was sent.
+    mutating func note(_ events: [Event], of index: Int, in life: Int, from flight: Flight)
         -> [String]
     {
         guard case .datagram = flight.input else { return [] }
         var broken: [String] = []
-        if flight.sender < 0, !steps.isEmpty {
+        if flight.sender < 0, !events.isEmpty {
             broken.append("it acts on a stranger's datagram")
         }
-        for step in steps {
-            guard case .received(let message, let sender, let sequence) = step.event else {
-                continue
-            }
+        for case .received(let message, let sender, let sequence) in events {
             let said = Envelope(to: NodeID(at: index), sequence: sequence, message: message)
             guard sender.index == flight.sender, said == flight.envelope else {
                 broken.append("it accepts a message that peer \(sender) did not send to it")

@@ -46,21 +46,22 @@ struct HookChecker: Sendable {
     /// Waives the hook's time limit, because the process is stalled.
     mutating func excuse(_ index: Int) { peers[index].isExcused = true }
 
-    /// Records a step's leader changes, and compares them with the hook that the step orders.
+    /// Records that a peer has seen the leader change.
+    mutating func noteChange(to leader: NodeID?, in term: Term, of index: Int) {
+        if peers[index].untold.count == 2 { peers[index].untold.removeLast() }
+        peers[index].untold.append(Change(term: term, leader: leader))
+    }
+
+    /// Compares the changes of leader with the hook that a step orders.
     ///
     /// The peer chooses the notice in this step, even if the hook has to wait for the disk.
-    mutating func note(
-        _ input: ServerInput, _ steps: [NodeStep], _ actions: ServerActions, _ node: RaftNode,
-        _ index: Int
-    ) -> [String] {
-        switch input {
-        case .signal(.terminate), .signal(.interrupt): peers[index].stops += 1
-        case .hookEnded, .hookFailed: peers[index].isTelling = false
-        case _: break
-        }
-        for step in steps where step.observations.contains(where: \.isAboutLeadership) {
-            if peers[index].untold.count == 2 { peers[index].untold.removeLast() }
-            peers[index].untold.append(Change(term: node.durable.term, leader: node.leader))
+    mutating func note(_ inputs: [ServerInput], _ actions: ServerActions, _ index: Int) -> [String] {
+        for input in inputs {
+            switch input {
+            case .signal(.terminate), .signal(.interrupt): peers[index].stops += 1
+            case .hookEnded, .hookFailed: peers[index].isTelling = false
+            case _: break
+            }
         }
         for case .run(let notice) in actions.hook {
             let broken = noteOrder(notice, of: index)

@@ -5,39 +5,56 @@ internal import SafetyChecker
 
 // The checks of each step.
 extension SimulationChecker {
-    /// Checks a step of a server against ``Invariants``.
+    /// Checks a step of a node at this instant of its clock, with its messages and its commits.
     ///
-    /// A node that got no event must not change, for example after a stranger's datagram.
-    mutating func noteStep(
-        of index: Int, from old: RaftNode, by event: Event?, _ peers: [SimulatedPeer],
-        at now: TrueTime
-    ) {
-        let (new, instant) = (peers[index].node, peers[index].clock.instant(at: now))
-        guard let event else {
-            if old != new {
-                report(["it changes though nobody told it anything"], by: index, at: now)
-            }
-            return
-        }
+    /// That includes the replies that still wait for the disk.
+    mutating func note(_ step: NodeStep, of index: Int, at instant: Instant, _ now: TrueTime) {
+        let (node, promises) = (step.new, step.output.release { _ in })
         var invariants = Invariants()
-        invariants.check(new)
-        invariants.check(from: old, to: new, by: event, at: instant)
-        report(invariants.broken, by: index, at: now)
-        report(preVotes.note(event, of: index, from: old, to: new), by: index, at: now)
-        report(priorities.note(new, index, at: instant), by: index, at: now)
-        if case .transferRequested = event {
-            leases.noteTransfer(of: index, new, instant, now)
+        invariants.check(node)
+        invariants.check(from: step.old, to: node, by: step.event, at: instant)
+        for request in step.output.requests { invariants.check(request, from: node) }
+        var broken = preVotes.note(step.event, of: index, from: step.old, to: node)
+        for reply in promises.replies {
+            invariants.check(reply, from: node)
+            if reply.message.grantsPreVote { preVotes.noteGrant(of: node.id, index, to: reply.to) }
+        }
+        if case .willingness(let isWilling) = step.event {
+            priorities.noteDrained(!isWilling, index)
+        }
+        if case .transferRequested = step.event {
+            leases.noteTransfer(of: index, node, instant, now)
+        }
+        if step.output.observations.contains(where: \.isAboutLeadership) {
+            hooks.noteChange(to: node.leader, in: node.durable.term, of: index)
+        }
+        if node.isLeader, !step.old.isLeader {
+            broken += elections.note(leader: node.id, in: node.durable.term)
+            broken += entries.missing(in: node)
+        }
+        broken += priorities.note(node, index, at: instant) + step.falseProposal
+        broken += entries.noteApplied(
+            promises.committed, by: index, node, after: promises.snapshot?.last)
+        report(invariants.broken + broken, by: index, at: now)
+    }
+
+    /// Checks that a node changes only in its steps, and not after a stranger's datagram.
+    mutating func noteNode(
+        of index: Int, after steps: [NodeStep], _ peers: [SimulatedPeer], at now: TrueTime
+    ) {
+        let node = peers[index].node
+        if let old = nodes.updateValue(node, forKey: index), steps.isEmpty, old != node {
+            report(["it changes though nobody told it anything"], by: index, at: now)
         }
     }
 
     /// Checks that a reload changes neither the term nor the leader, and does not stop the peer.
     mutating func noteReload(
-        of index: Int, from old: RaftNode, _ log: [LogRecord], _ peers: [SimulatedPeer],
-        at now: TrueTime
+        of index: Int, _ steps: [NodeStep], _ log: [LogRecord], at now: TrueTime
     ) {
-        let new = peers[index].node
-        let isSame =
-            old.durable == new.durable && old.leader == new.leader && old.isLeader == new.isLeader
+        let isSame = steps.allSatisfy {
+            $0.old.durable == $0.new.durable && $0.old.leader == $0.new.leader
+        }
         guard !isSame || log.contains(where: { $0.event == "stopped" }) else { return }
         report(["it reads its files, and does not go on as before"], by: index, at: now)
     }
@@ -57,64 +74,13 @@ extension SimulationChecker {
         }
     }
 
-    /// Checks that an accepted command is in the leader's log, and that a refused one is not.
-    mutating func noteProposal(
-        _ step: NodeStep, of index: Int, from old: RaftNode, _ peers: [SimulatedPeer],
-        at now: TrueTime
-    ) {
-        let command: [UInt8]
-        switch step.event {
-        case .proposed(let single): command = single
-        case .proposedTogether(let parts): command = parts.last ?? []
-        default: return
-        }
-        let node = peers[index].node
-        switch step.proposal {
-        case .appended(let position) where node.isLeader && node.log.last >= position:
-            guard node.log[position.index]?.command != command else { return }
-            report(["it says that it took a command, and took another"], by: index, at: now)
-        case .refused(let refusal)
-        where refusal.isTrue(of: node, command)
-            && (node.log.last == old.log.last || node.log.entries.last?.command != command):
-            break
-        case .appended, .refused, nil:
-            report(
-                ["it says of a command what is not so: \(step.proposal, default: "nothing")"],
-                by: index, at: now)
-        }
-    }
-
-    /// Checks a peer's replies and committed entries, even if they still wait for the disk.
-    mutating func notePromises(
-        _ steps: [NodeStep], of index: Int, _ peers: [SimulatedPeer], at now: TrueTime
-    ) {
-        let node = peers[index].node
-        var invariants = Invariants()
-        for reply in steps.flatMap({ $0.promises?.replies ?? [] }) {
-            invariants.check(reply, from: node)
-            if case .requestVoteReply(let vote) = reply.message, vote.isGranted, vote.isPreVote {
-                preVotes.noteGrant(of: node.id, index, to: reply.to)
-            }
-        }
-        report(invariants.broken, by: index, at: now)
-        let base = steps.compactMap { $0.promises?.snapshot?.last }.last
-        let committed = steps.flatMap { $0.promises?.committed ?? [] }
-            .filter { $0.index > base?.index ?? .zero }
-        report(entries.noteApplied(committed, by: index, node, after: base), by: index, at: now)
-    }
-
-    /// Records a candidate's own vote and a new leader, once they are on the disk.
+    /// Records a candidate's own vote once it is on the disk, and checks a leader's knowledge.
     mutating func noteSaved(_ index: Int, _ peers: [SimulatedPeer], at now: TrueTime) {
-        let node = peers[index].node
-        let term = node.durable.term
-        if let vote = peers[index].disk.state.vote, vote == node.id {
-            let term = peers[index].disk.state.term
-            report(elections.note(vote: vote, of: node.id, in: term), by: index, at: now)
+        let state = peers[index].disk.state
+        if let vote = state.vote, vote.index == index {
+            report(elections.note(vote: vote, of: vote, in: state.term), by: index, at: now)
         }
-        guard node.isLeader else { return leases.noteFollower(index, at: now) }
-        let isNew = elections.leader(of: term) != node.id
-        report(elections.note(leader: node.id, in: term), by: index, at: now)
-        if isNew { report(entries.missing(in: node), by: index, at: now) }
+        guard peers[index].node.isLeader else { return leases.noteFollower(index, at: now) }
         noteMatches(of: index, peers, at: now)
         noteLease(of: index, peers, at: now)
     }
@@ -141,11 +107,6 @@ extension SimulationChecker {
     mutating func noteMessage(
         _ envelope: Envelope, from index: Int, _ peers: [SimulatedPeer], at now: TrueTime
     ) {
-        if !envelope.message.isReply {
-            var invariants = Invariants()
-            invariants.check(envelope, from: peers[index].node)
-            report(invariants.broken, by: index, at: now)
-        }
         if !peers[index].hasSaved(before: envelope.message, to: envelope.to) {
             report(["it sends what its disk has not: \(envelope.message)"], by: index, at: now)
         }
@@ -184,6 +145,7 @@ extension SimulationChecker {
         entries.noteStart(of: index, after: peer.disk.log.base.index)
         beliefs.noteStart(
             of: index, in: peer.incarnation, isStale: peer.staleConfiguration != nil)
+        nodes[index] = peer.node
         leases.noteFollower(index, at: now)
         commands.noteLife(of: index)
         hooks.noteStart(of: index)
@@ -224,6 +186,28 @@ extension SimulationChecker {
         report(
             commands.noteEnd(of: index, at: peers[index].clock.instant(at: now)), by: index, at: now
         )
+    }
+}
+
+extension NodeStep {
+    /// The violation if an accepted command is not in the leader's log, or a refused one is.
+    fileprivate var falseProposal: [String] {
+        let command: [UInt8]
+        switch event {
+        case .proposed(let single): command = single
+        case .proposedTogether(let parts): command = parts.last ?? []
+        default: return []
+        }
+        switch output.proposal {
+        case .appended(let position) where new.isLeader && new.log.last == position:
+            let isThere = new.log[position.index]?.command == command
+            return isThere ? [] : ["it says that it took a command, and took another"]
+        case .refused(let refusal)
+        where refusal.isTrue(of: new, command) && new.log.last == old.log.last:
+            return []
+        case .appended, .refused, nil:
+            return ["it says of a command what is not so: \(output.proposal, default: "nothing")"]
+        }
     }
 }
 

@@ -22,6 +22,9 @@ package struct SimulationChecker: Sendable {
     var priorities: PriorityChecker
     var hooks: HookChecker
 
+    /// Each peer's node after the last step of its server.
+    var nodes: [Int: RaftNode] = [:]
+
     let settings: Settings
 
     init(_ settings: Settings) {

@@ -97,7 +97,8 @@ extension SimulatedCluster {
         case .running:
             let source = SocketAddress(
                 SimulatedAddresses.local.host, port: UInt16(Self.firstPort + client))
-            take(.datagram(ArrivedDatagram(bytes, from: source)), at: index)
+            peers[index].loop.add(.datagram(ArrivedDatagram(bytes, from: source)))
+            alert(index)
         case .paused, .leaving:
             plan(inLifeOf: index, at: now + 5_000) { $0.deliver(bytes, from: client, to: index) }
         case .down(let isHostUp):

@@ -41,11 +41,12 @@ extension SimulatedCluster {
     mutating func propose(_ count: Int = 1, at index: Int) {
         guard peers[index].process == .running else { return }
         statistics[.proposals] += count
-        var commands = (0..<count).map { _ in
+        for _ in 0..<count {
             numbers.proposals += 1
-            return ServerInput.command(numbers.proposalPrefix + randomPadding(), ticket: ticket)
+            let command = numbers.proposalPrefix + randomPadding()
+            peers[index].loop.add(.command(command, ticket: ticket))
         }
-        take(commands.removeFirst(), and: commands, at: index)
+        takeTurn(at: index)
     }
 
     /// The last proposal's ticket, distinct from the tickets of store clients.

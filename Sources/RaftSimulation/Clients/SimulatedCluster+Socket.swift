@@ -41,8 +41,9 @@ extension SimulatedCluster {
         let time = span(index)
         peers[index].storeService?.server.open(connection, at: time)
         peers[index].storeService?.server.receive(request, from: connection, at: time)
-        for input in peers[index].storeService?.takeRequests(at: time) ?? []
-        where peers[index].process == .running { take(input, at: index) }
+        let inputs = peers[index].storeService?.takeRequests(at: time) ?? []
+        peers[index].loop.add(inputs)
+        alert(index)
         sendResponses(at: index)
         // Time out requests that are still unanswered by then.
         plan(inLifeOf: index, at: now + 10_200_000) { cluster in

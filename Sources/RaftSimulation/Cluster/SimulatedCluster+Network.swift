@@ -141,17 +141,12 @@ extension SimulatedCluster {
     private mutating func arrive(_ flight: Flight) {
         let receiver = flight.receiver
         switch peers[receiver].process {
-        case .running: read(flight)
-        case .paused, .leaving: peers[receiver].inbox.append(flight)
+        case .running, .paused, .leaving:
+            peers[receiver].inbox.append(flight)
+            alert(receiver)
         case .down(let isHostUp):
             if isHostUp, peers[receiver].guardian?.holdsSocket != true { refuse(flight) }
         }
-    }
-
-    /// Passes a datagram to the receiving process.
-    mutating func read(_ flight: Flight) {
-        trace.recorder?.noteReading(of: flight.datagram)
-        take(flight.input, at: flight.receiver, from: flight)
     }
 
     /// Sends a refusal from a host on which no process listens; the refusal can be lost.

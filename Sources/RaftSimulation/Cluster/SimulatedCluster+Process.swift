@@ -13,7 +13,7 @@ extension SimulatedCluster {
 
     /// Schedules the server's next wake-up, unless an earlier one is scheduled.
     mutating func planWake(of index: Int) {
-        plan(wakeOf: index, at: look(at: index, { $0.server.deadline }))
+        plan(wakeOf: index, at: look(at: index, { $0.loop.deadline }))
     }
 
     /// Schedules a wake-up at this instant of the peer's clock, unless there is an earlier one.
@@ -37,23 +37,14 @@ extension SimulatedCluster {
 
     private mutating func lookAtClock(_ index: Int) {
         supervise(.clockAdvanced, at: index)
-        guard peers[index].process == .running else { return }
-        if clock(index) >= look(at: index, { $0.server.deadline }) {
-            take(.tick, at: index)
-        } else {
-            planWake(of: index)
-        }
+        takeTurn(at: index)
     }
 
-    /// Drains the inbox before checking the timers, as the daemon does.
-    ///
-    /// A queued message can show that all is well.
-    mutating func catchUp(_ index: Int) {
-        while peers[index].process == .running, !peers[index].inbox.isEmpty {
-            read(peers[index].inbox.removeFirst())
-        }
-        readGuardEvents(index)
-        if peers[index].process == .running { lookAtClock(index) }
+    /// Lets a process notice new inputs: at once, or after a while if its machine is busy.
+    mutating func alert(_ index: Int) {
+        guard isFaulty, settings.wakeDelay > 0 else { return takeTurn(at: index) }
+        let delay = chance.processes.number(in: 0...settings.wakeDelay)
+        plan(inLifeOf: index, at: now + delay) { $0.takeTurn(at: index) }
     }
 
     /// Stops a running process; its clock runs on, its inbox fills.
@@ -71,7 +62,8 @@ extension SimulatedCluster {
         guard peers[index].process == .paused else { return }
         peers[index].process = .running
         trace.add(.resumed, by: index, at: now)
-        catchUp(index)
+        readGuardEvents(index)
+        if peers[index].process == .running { lookAtClock(index) }
     }
 
     /// Ends a process; unflushed writes might or might not reach the disk.
@@ -83,8 +75,8 @@ extension SimulatedCluster {
             peers[index].disk.write(change, extent)
         }
         checker.noteDeath(of: index, peers)
-        peers[index].inbox = []
-        (peers[index].written, peers[index].commit) = (nil, GroupCommit())
+        (peers[index].inbox, peers[index].reading, peers[index].isInTurn) = ([], [], false)
+        (peers[index].written, peers[index].writeOutcome) = (nil, nil)
         peers[index].hook = nil
         peers[index].crashPoint = nil
         closeSocket(of: index)
@@ -148,8 +140,8 @@ extension SimulatedCluster {
         guard peer.guardian == nil else { return }
         peers[index].hasStarted = true
         keyFiles.read(by: index)
-        peers[index].server = newServer(
-            at: index, peer.clock, peer.disk, peer.staleConfiguration)
+        peers[index].loop = EventLoop(
+            newServer(at: index, peer.clock, peer.disk, peer.staleConfiguration))
         peers[index].process = .running
         peers[index].wakeTime = .never
         checker.noteStart(of: index, peers, at: now)

@@ -3,87 +3,100 @@ internal import RaftServer
 internal import SafetyChecker
 
 extension SimulatedCluster {
-    /// One step of a peer whose process runs.
-    ///
-    /// - Parameters:
-    ///   - input: The input to handle.
-    ///   - more: Further commands that arrive in the same turn of its event loop.
-    ///   - index: The peer.
-    ///   - flight: The datagram that carried the input, if it came over the network.
-    mutating func take(
-        _ input: ServerInput, and more: [ServerInput] = [], at index: Int,
-        from flight: Flight? = nil
-    ) {
-        let inputs = [input] + more
-        guard peers[index].heldInputs?.append(contentsOf: inputs) == nil else { return }
-        let instant = clock(index)
-        if peers[index].node.isLeader, !checker.leases.isRunning(for: index, at: now) {
+    /// Gives a process an input, which it handles at once with everything else that has come.
+    mutating func take(_ input: ServerInput, at index: Int) {
+        peers[index].loop.add(input)
+        takeTurn(at: index)
+    }
+
+    /// Runs the daemon's loop until a process has nothing left to do, or fails.
+    mutating func takeTurn(at index: Int) {
+        let life = peers[index].incarnation
+        guard !peers[index].isInTurn, isGoing(index, in: life) else { return }
+        peers[index].isInTurn = true
+        repeat {
+            gather(at: index)
+            while isGoing(index, in: life), let effect = nextEffect(at: index) {
+                switch effect {
+                case .step(let inputs, let output): carryOut(inputs, output, at: index)
+                case .perform(let actions): perform(actions, at: index)
+                case .save(let change): beginWrite(of: change, at: index)
+                }
+            }
+        } while isGoing(index, in: life) && peers[index].hasNews
+        peers[index].isInTurn = false
+        if isGoing(index, in: life) { planWake(of: index) }
+    }
+
+    private mutating func gather(at index: Int) {
+        if let outcome = peers[index].writeOutcome.take() {
+            peers[index].loop.endWrite(outcome, at: clock(index))
+        }
+        let flights = peers[index].inbox.prefix(EventLoop.datagramsPerTurn)
+        peers[index].inbox.removeFirst(flights.count)
+        peers[index].reading += flights
+        peers[index].loop.add(flights.map(\.input))
+    }
+
+    private mutating func nextEffect(at index: Int) -> EventLoop.Effect? {
+        if look(at: index, { $0.node.isLeader }), !checker.leases.isRunning(for: index, at: now) {
             checker.noteLease(of: index, peers, at: now)
         }
-        let old = peers[index].node
         var stepChance = chance.steps
-        let output = peers[index].server.handle(inputs, at: instant, using: &stepChance)
+        let effect = peers[index].loop.next(at: clock(index), using: &stepChance)
         // A completed write does not count as a step: none of its random draws are used.
-        if !input.isConfirmation {
+        if case .step(let inputs, _) = effect, !inputs.allSatisfy(\.isConfirmation) {
             chance.steps = stepChance
             statistics[.steps] += 1
+            if inputs.count > 1 { statistics[.batches] += 1 }
         }
-        trace.recorder?.noteStep(
-            of: index, by: input, output.steps, to: peers[index].node, peers[index].clock, at: now)
-        for step in output.steps {
-            note(step.observations, at: index)
-            checker.noteProposal(step, of: index, from: old, peers, at: now)
-            if case .willingness(let isWilling) = step.event {
-                checker.priorities.noteDrained(!isWilling, index)
+        return effect
+    }
+
+    /// Checks a step, input by input, and sends its requests unless the process dies first.
+    private mutating func carryOut(_ inputs: [ServerInput], _ output: ServerOutput, at index: Int) {
+        for (place, input) in inputs.enumerated() {
+            let isFlight = peers[index].reading.first?.input == input
+            let flight = isFlight ? peers[index].reading.removeFirst() : nil
+            // The steps that follow from all inputs together count for the last one.
+            let steps = output.steps.filter { min($0.input, inputs.count - 1) == place }
+            trace.recorder?.noteReading(of: flight?.datagram)
+            trace.recorder?.noteStep(
+                of: index, by: input, steps, to: steps.last?.new ?? peers[index].node,
+                peers[index].clock, at: now)
+            for step in steps {
+                note(step.output.observations, at: index)
+                checker.note(step, of: index, at: clock(index), now)
             }
-        }
-        // Attribute a new leader's empty entry to the event that made it leader.
-        let events = output.steps.map(\.event)
-        let cause = events.last { $0 != .proposed(command: [EntryKind.empty.rawValue]) }
-        checker.noteStep(of: index, from: old, by: cause ?? events.last, peers, at: now)
-        checker.notePromises(output.steps, of: index, peers, at: now)
-        if let flight {
+            if input.isAboutFiles, inputs.count == 1 {
+                checker.noteReload(of: index, steps, output.log, at: now)
+            }
+            guard let flight else { continue }
+            let events = steps.filter { inputs.count == 1 || $0.input == place }.map(\.event)
             let life = peers[index].incarnation
-            report(
-                checker.beliefs.note(output.steps, of: index, in: life, from: flight), by: index)
+            report(checker.beliefs.note(events, of: index, in: life, from: flight), by: index)
         }
-        let actions = output.release { _ in }
-        report(
-            checker.hooks.note(input, output.steps, actions, peers[index].node, index), by: index)
-        if input.isAboutFiles {
-            checker.noteReload(of: index, from: old, output.log, peers, at: now)
-        }
+        checker.noteNode(of: index, after: output.steps, peers, at: now)
+        report(checker.hooks.note(inputs, output.release { _ in }, index), by: index)
         checker.noteLog(output.log, of: index, peers, at: now)
         statistics.faults[.priority] += output.log.count(where: PriorityChecker.isGivingWay)
-        carryOut(output, at: index)
+        if !sendAll(output.requests, from: index) { tearStep(of: index) }
     }
 
-    /// Executes a step's output in the daemon's order, until the disk or the process fails.
-    private mutating func carryOut(_ output: ServerOutput, at index: Int) {
-        guard sendAll(output.requests, from: index) else { return tearStep(of: index) }
-        let life = peers[index].incarnation
-        if let actions = peers[index].commit.take(output) { perform(actions, at: index) }
-        guard isGoing(index, in: life) else { return }
-        planWake(of: index)
-        beginWrite(at: index)
-    }
-
-    /// Writes the pending changes if the disk is idle.
-    private mutating func beginWrite(at index: Int) {
-        let isRetrying = now >= peers[index].nextAttempt
-        guard peers[index].process == .running,
-            let change = peers[index].commit.beginWrite(isRetrying: isRetrying)
-        else { return }
+    private mutating func beginWrite(of change: DurableChange, at index: Int) {
         peers[index].written = change
         switch fate(of: change, at: index) {
-        case .done(after: 0): endWrite(at: index)
+        case .done(after: 0): endWrite(of: change, at: index, after: 0)
         case .done(let span):
             if change.state != nil {
                 peers[index].hindrances += 1
                 excuseCommand(of: index)
                 checker.hooks.excuse(index)
             }
-            plan(inLifeOf: index, at: now + span) { $0.endWrite(at: index) }
+            plan(inLifeOf: index, at: now + span) {
+                $0.endWrite(of: change, at: index, after: span)
+                $0.alert(index)
+            }
         case .failed:
             peers[index].written = nil
             peers[index].disk.write(change, randomExtent())
@@ -95,34 +108,13 @@ extension SimulatedCluster {
         }
     }
 
-    /// Completes a write, and executes the actions that waited for it.
-    ///
-    /// A paused process notices the completion later.
-    private mutating func endWrite(at index: Int) {
-        if let change = peers[index].written {
-            let isFull = isFaulty && now < peers[index].fullUntil
-            peers[index].isLogUnsaved = isFull && (change.log != nil || change.snapshot != nil)
-            save(peers[index].isLogUnsaved ? change.withoutLog : change, at: index)
-        }
+    /// Completes a write, which the process notices in its next turn.
+    private mutating func endWrite(of change: DurableChange, at index: Int, after span: Int64) {
+        let needsRoom = change.log != nil || change.snapshot != nil
+        let isFull = needsRoom && isFaulty && now < peers[index].fullUntil
+        save(isFull ? change.withoutLog : change, at: index)
         peers[index].written = nil
-        guard peers[index].process == .running else {
-            return plan(inLifeOf: index, at: now + 1_000) { $0.endWrite(at: index) }
-        }
-        let life = peers[index].incarnation
-        let isFull = peers[index].isLogUnsaved
-        let (actions, change) =
-            isFull ? peers[index].commit.endWriteWithoutLog() : peers[index].commit.endWrite()
-        if isFull {
-            peers[index].nextAttempt = now + 1_000_000
-            plan(inLifeOf: index, at: now + 1_000_000) { $0.beginWrite(at: index) }
-        }
-        let isNew = isFull != peers[index].server.isDiskFull
-        peers[index].heldInputs = isNew ? [.diskFull(isFull ? "no room" : nil)] : []
-        for step in actions where isGoing(index, in: life) { perform(step, at: index) }
-        let inputs = [.event(.persisted(change))] + (peers[index].heldInputs ?? [])
-        peers[index].heldInputs = nil
-        for input in inputs where isGoing(index, in: life) { take(input, at: index) }
-        if isGoing(index, in: life) { beginWrite(at: index) }
+        peers[index].writeOutcome = isFull ? .full("no room") : .saved(.microseconds(span))
     }
 
     private func isGoing(_ index: Int, in life: Int) -> Bool {
@@ -214,7 +206,7 @@ extension SimulatedCluster {
     private mutating func finish(_ actions: ServerActions, at index: Int) {
         serve(actions.answers, at: index)
         for other in actions.lookups { startLookup(of: other.index, at: index) }
-        if actions.exitStatus == nil { planWake(of: index) } else { leave(index) }
+        if actions.exitStatus != nil { leave(index) }
         for action in actions.hook { perform(action, at: index) }
         if actions.readsFiles, peers[index].process == .running { readFiles(index) }
         if let source = actions.snapshotSource { takeSnapshot(of: source, at: index) }

@@ -116,6 +116,7 @@ package struct SimulatedCluster: Sendable {
             keys: settings.hasKeys ? KeySettings(keyFiles.ring(of: index)) : nil,
             command: settings.command, hasHook: settings.mix[.hook] > 0)
         server.memory = disk.memory
+        server.keepsSteps = true
         server.leastLogBytes = settings.leastLogBytes
         return RaftServer(
             server, restoring: disk.state, log: disk.log, snapshot: disk.snapshot,

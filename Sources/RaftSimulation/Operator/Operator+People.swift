@@ -121,9 +121,9 @@ extension Operator {
     mutating func strangerWrites(to victim: Int) -> Bool {
         guard cluster.peers[victim].process == .running else { return false }
         let datagram = strangersDatagram(for: victim)
-        cluster.take(
-            .datagram(datagram), at: victim,
-            from: Flight(sender: -1, receiver: victim, input: .datagram(datagram)))
+        cluster.peers[victim].inbox.append(
+            Flight(sender: -1, receiver: victim, input: .datagram(datagram)))
+        cluster.takeTurn(at: victim)
         return true
     }
 

@@ -5,8 +5,8 @@ internal import StoreHTTP
 
 /// One peer: the production server, and the machine that it runs on.
 package struct SimulatedPeer: Sendable {
-    /// The server, or its last state if the process is down.
-    package internal(set) var server: RaftServer
+    /// The daemon's loop and its server, or their last state if the process is down.
+    var loop: EventLoop
 
     /// The machine's clock.
     package internal(set) var clock: SimulatedClock
@@ -31,25 +31,20 @@ package struct SimulatedPeer: Sendable {
     /// The time of the server's next wake-up.
     var wakeTime = TrueTime.never
 
-    /// The steps that wait for the disk, as in the daemon.
-    var commit = GroupCommit()
+    /// Whether the process is carrying out effects, so that new inputs join the present turn.
+    var isInTurn = false
 
-    /// Inputs held back while the steps that waited for the disk are executed; otherwise `nil`.
-    var heldInputs: [ServerInput]?
+    /// The datagrams that were added to the loop for its next step.
+    var reading: [Flight] = []
 
-    var written: DurableChange?
+    /// The change that the disk is writing, and the end of a write that the loop has not seen yet.
+    var written: DurableChange?, writeOutcome: EventLoop.WriteOutcome?
 
     /// The duration of the next flush in microseconds, if a script sets it.
     var nextFlush: Int64?
 
     /// Until when the disk has no room for the log.
     var fullUntil = TrueTime.zero
-
-    /// Whether the last write had to leave out the log.
-    var isLogUnsaved = false
-
-    /// When to try again to save the log.
-    var nextAttempt = TrueTime.zero
 
     /// Where in its next step the process will die.
     var crashPoint: CrashPoint?
@@ -92,12 +87,14 @@ package struct SimulatedPeer: Sendable {
 
     /// A machine with an empty disk and a newly started process.
     init(server: RaftServer, clock: SimulatedClock) {
-        self.server = server
+        loop = EventLoop(server)
         self.clock = clock
     }
 
+    package var server: RaftServer { loop.server }
+
     /// The algorithm.
-    package var node: RaftNode { server.node }
+    package var node: RaftNode { loop.server.node }
 
     /// Whether there is a process.
     package var isUp: Bool {
@@ -106,6 +103,9 @@ package struct SimulatedPeer: Sendable {
         case .down: false
         }
     }
+
+    /// Whether the process has something to read in another turn.
+    var hasNews: Bool { writeOutcome != nil || !inbox.isEmpty }
 
     var isWorking: Bool { process == .running }
 

@@ -137,6 +137,6 @@ extension WorldEvent {
 extension NodeStep {
     /// Whether the step is worth showing; a completed write usually is not.
     fileprivate var isShown: Bool {
-        if case .persisted = event { !observations.isEmpty } else { true }
+        if case .persisted = event { !output.observations.isEmpty } else { true }
     }
 }

@@ -24,6 +24,7 @@ package struct RunStatistics: Hashable, Sendable {
         case simulatedMilliseconds = "simulated milliseconds"
         /// Steps that the nodes took.
         case steps
+        case batches = "steps with several inputs"
         case datagrams = "datagrams sent"
         case lost = "datagrams lost"
         /// Datagrams that came back because nobody listened.

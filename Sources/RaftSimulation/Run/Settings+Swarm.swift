@@ -32,6 +32,7 @@ extension Settings {
         if diskChance.below(16) == 0 {
             settings.voteFlush = diskChance.number(in: 300_000...2_000_000)
         }
+        if diskChance.below(2) == 0 { settings.wakeDelay = 50 << Int64(diskChance.below(10)) }
         var logChance = SeededGenerator(seed: seed ^ 0x4C4F_4700_0000_0000)
         settings.leastLogBytes = [0, 0, 500, 5_000, 1 << 20][logChance.below(5)]
         if logChance.below(64) == 0 {

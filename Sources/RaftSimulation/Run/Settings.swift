@@ -37,6 +37,10 @@ package struct Settings: Hashable, Sendable {
     /// A majority of the peers always hear each other.
     package var severedShare = 0
 
+    /// The longest time until a busy process notices a datagram, a client or the end of a write, in
+    /// microseconds; everything that has come by then goes into one step.
+    package var wakeDelay: Int64 = 0
+
     /// The duration of each disk flush, in microseconds.
     package var flush: Int64 = 0
 
