@@ -72,7 +72,7 @@ let package = Package(
             "RaftServer", "RaftStore", "HTTP", "StoreHTTP", "RaftClient", "SafetyChecker"),
         module(
             "RaftControl", "Raft", "Authentication", "JSON", "RaftWire", "RaftConfiguration",
-            "POSIX", "RaftStore", "RaftClient", "CommandLine", "HTTP", "RaftPage"),
+            "POSIX", "RaftGuard", "RaftStore", "RaftClient", "CommandLine", "HTTP", "RaftPage"),
         module(
             "RaftTesting", "Raft", "JSON", "SafetyChecker", "RaftWire", "RaftConfiguration",
             "RaftClient", "POSIX", "CommandLine"),

@@ -39,7 +39,7 @@ struct Connection: Sendable {
     private var hasBegun = false
 
     /// Whether the client will send nothing more.
-    private(set) var hasEnded = false
+    private var hasEnded = false
 
     init(of client: Client, _ limits: Limits, at now: Duration) {
         self.client = client
@@ -88,14 +88,22 @@ struct Connection: Sendable {
 
     // MARK: Receiving
 
+    /// Whether to read more; a client that does not wait for responses has to wait for this.
+    var wantsBytes: Bool {
+        switch phase {
+        case .waiting, .sending(closes: false, from: _): !hasEnded && !parser.isFull
+        case .reading, .sending(closes: true, from: _), .streaming, .ending, .closed: !hasEnded
+        }
+    }
+
     mutating func receive(_ bytes: [UInt8], date: String?, at now: Duration) {
         switch phase {
         case .reading:
             parser.append(bytes)
             read(date: date, at: now)
         case .waiting, .sending(closes: false, from: _):
+            guard !parser.isFull else { return phase = .closed }
             parser.append(bytes)
-            if parser.isOverfull { phase = .closed }
         case .ending:
             endingBytes -= bytes.count
             if endingBytes < 0 { phase = .closed }
@@ -103,7 +111,7 @@ struct Connection: Sendable {
         }
     }
 
-    /// Notes that the client sends nothing more; it still gets the response to its last request.
+    /// Notes that the client sends nothing more; it still gets the responses to its requests.
     mutating func end() {
         hasEnded = true
         switch phase {
@@ -165,7 +173,7 @@ struct Connection: Sendable {
 
     mutating func respond(_ response: Response, date: String?, at now: Duration) {
         guard let request else { return }
-        let keepsAlive = request.keepsAlive && !hasEnded
+        let keepsAlive = request.keepsAlive && (!hasEnded || parser.hasBegun)
         send(response, for: request.method, keepsAlive: keepsAlive, date: date)
         (phase, since) = (.sending(closes: !keepsAlive, from: now), now)
     }

@@ -130,8 +130,8 @@ package struct HTTPServer: Sendable {
     /// Notes that a client sends nothing more.
     package mutating func end(_ number: Int) { change(number) { $0.end() } }
 
-    /// Whether a client has sent everything, so that there is nothing to read from it.
-    package func hasEnded(_ number: Int) -> Bool { connections[number]?.hasEnded ?? true }
+    /// Whether to read from a client: not after its end, and not while enough of its requests wait.
+    package func wantsBytes(from number: Int) -> Bool { connections[number]?.wantsBytes ?? false }
 
     /// Forgets a connection that is closed.
     package mutating func forget(_ number: Int) { store(nil, as: number) }

@@ -44,9 +44,8 @@ package struct RequestParser: Sendable {
         buffer[(lines.first?.lowerBound ?? lineStart)...].starts(with: text.utf8)
     }
 
-    /// Whether more has arrived than one request may have, because the client does not wait for
-    /// responses.
-    var isOverfull: Bool { buffer.count > limits.headBytes + limits.contentBytes }
+    /// Whether enough of the next requests has arrived, while an earlier one is being answered.
+    var isFull: Bool { buffer.count > limits.headBytes }
 
     /// How many bytes of requests it holds.
     var heldBytes: Int { buffer.count + (pending?.content.heldBytes ?? 0) }

@@ -73,6 +73,9 @@ struct StoreConversation: Sendable {
     /// Whether the whole question has been sent, so that the peer might act on it.
     var isAsked: Bool { answer != nil || unsent == parts.count }
 
+    /// Whether a majority of the peers that were asked does not serve this machine.
+    var isForbidden: Bool { parts.count { $0.refusal == .forbidden } > parts.count / 2 }
+
     /// The requests that are due.
     mutating func requests(at now: Instant) -> [PeerQuery.Request] {
         while underWay.count < Self.window, unsent < parts.count {

@@ -127,7 +127,10 @@ package struct StoreExchange: Sendable {
             if question.isChange, conversation.isAsked { isUndecided = true }
         }
         guard end == nil else { return }
-        guard now < limit else { return end = .noAnswer(isUndecided: isUndecided) }
+        guard now < limit else {
+            let isForbidden = conversation.isForbidden && !isUndecided
+            return end = isForbidden ? .refused(.forbidden) : .noAnswer(isUndecided: isUndecided)
+        }
         silenceEnd = leader == nil ? limit : min(limit, now + silence)
         (question, conversation) = Self.conversation(
             about: goal, request, leader, peers, using: &generator)

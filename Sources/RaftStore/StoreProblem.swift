@@ -60,7 +60,7 @@ extension StoreProblem {
     }
 
     /// The error for something that exceeds its limit.
-    static func tooLarge(_ subject: String, limit: Int, _ unit: String = "bytes") -> StoreProblem {
+    package static func tooLarge(_ subject: String, limit: Int, _ unit: String = "bytes") -> Self {
         StoreProblem(.tooLarge, "\(subject) has at most \(limit) \(unit)", limit: limit)
     }
 }
@@ -89,7 +89,9 @@ extension StoreOutcome {
                 limit: StoreLimits.storeBytes)
         case .forgotten:
             StoreProblem(
-                .unknown, "the request arrived too late to tell whether it was done before")
+                .unknown,
+                "the outcome is unknown: too many other changes came before this request; raftctl get "
+                    + "shows whether an earlier copy of it took effect")
         }
     }
 }

@@ -76,15 +76,19 @@ extension Status {
         switch self {
         case .contentTooLarge:
             StoreProblem(
-                .tooLarge, "the content is too long: a value has at most 65536 bytes",
+                .tooLarge,
+                "the content is too long: a value has at most \(StoreLimits.valueBytes) bytes, and a "
+                    + "request \(StoreLimits.requestBytes)",
                 limit: StoreLimits.valueBytes)
-        case .uriTooLong, .headerFieldsTooLarge:
-            StoreProblem(.tooLarge, "the request line or the fields are too long")
+        case .uriTooLong: .tooLarge("a key", limit: StoreLimits.keyBytes)
+        case .headerFieldsTooLarge: StoreProblem(.tooLarge, "the fields are too long")
         case .serviceUnavailable: .busy
         case .requestTimeout: StoreProblem(.badRequest, "the request did not arrive in time")
         case .methodNotAllowed, .notImplemented:
             StoreProblem(.methodNotAllowed, "the store takes GET, PUT, POST and DELETE")
-        case _: StoreProblem(.badRequest, "this is not an HTTP/1.1 request")
+        case _:
+            StoreProblem(
+                .badRequest, "this is not an HTTP/1.1 request; is the key percent-encoded?")
         }
     }
 }
@@ -129,7 +133,8 @@ extension Limits {
         limits.refusals = Dictionary(
             uniqueKeysWithValues: Status.allCases.map { status in
                 let body = status.problem.object + [UInt8(ascii: "\n")]
-                return (status, Response(status, .json, body))
+                let shown = status == .uriTooLong ? .contentTooLarge : status
+                return (status, Response(shown, .json, body))
             })
         return limits
     }()

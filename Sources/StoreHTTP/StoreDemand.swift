@@ -77,6 +77,9 @@ extension StoreDemand {
                 try read(.listing(prefix, withValues: query.flag("values")), query, request))
         case .post:
             _ = try StoreQuery(request.query, knowing: [])
+            guard request.ifMatch == nil, request.ifNoneMatch == nil else {
+                throw StoreProblem(.badRequest, #"the conditions of a POST belong into "if""#)
+            }
             return .change(try StoreEdit(json: request.content))
         case .put, .delete: throw .method(request, "/store takes GET and POST")
         }

@@ -21,9 +21,8 @@ package struct StoreService: Sendable {
     /// The requests that are being answered, by their connections.
     var requests: [Int: Pending] = [:]
 
-    /// The commands that have no answer yet, by their tickets, with the connections that wait for
-    /// them.
-    private var commands: [UInt64: (connection: Int, bytes: Int)] = [:]
+    /// The connections whose commands have no answer yet, by their tickets.
+    private var commands: [UInt64: Int] = [:]
 
     private var lastTicket: UInt64 = 0
 
@@ -56,11 +55,6 @@ package struct StoreService: Sendable {
     /// must not wait for the JSON parser.
     private static let bytesPerTurn = 1 << 17
 
-    /// The most bytes of commands that may wait for their answers.
-    ///
-    /// If the disks hang, the commands stay in memory even after their clients have given up.
-    private static let commandBytes = 1 << 23
-
     /// The most bytes that may wait for clients before listings are rejected.
     private static let unsentBytes = 1 << 24
 
@@ -88,7 +82,7 @@ package struct StoreService: Sendable {
     package mutating func takeRequests(at now: Duration) -> [ServerInput] {
         var inputs: [ServerInput] = []
         let readTicket = lastTicket + 1
-        var (hasReads, bytes) = (takeQueuedRead(readTicket), 0)
+        var (hasReads, bytes) = (takeQueuedReads(readTicket), 0)
         lastTicket = readTicket
         for (number, request) in server.waiting where requests[number] == nil {
             guard bytes == 0 || bytes + request.content.count <= Self.bytesPerTurn else { break }
@@ -116,23 +110,20 @@ package struct StoreService: Sendable {
         let request = StoreRequest(
             term: term, conditions: edit.conditions, changes: edit.changes)
         if let problem = request.problem { throw problem }
-        let command = request.encoded
-        guard commands.values.reduce(command.count, { $0 + $1.bytes }) <= Self.commandBytes else {
-            throw .busy
-        }
         lastTicket += 1
-        commands[lastTicket] = (number, command.count)
+        commands[lastTicket] = number
         requests[number] = .change(edit.style, ticket: lastTicket, until: now + Self.patience)
-        return .command(command, ticket: lastTicket)
+        return .command(request.encoded, ticket: lastTicket)
     }
 
-    /// Takes up the next listing that has waited for an earlier one; false if there is none.
-    private mutating func takeQueuedRead(_ ticket: UInt64) -> Bool {
+    /// Takes up the reads that have to ask the leader again; false if there is none.
+    private mutating func takeQueuedReads(_ ticket: UInt64) -> Bool {
         guard !isListing else { return false }
-        let next = requests.filter(\.value.isUnasked).keys.min()
-        guard let next, case .read(let read, _, let until)? = requests[next] else { return false }
-        requests[next] = .read(read, ticket: ticket, until: until)
-        return true
+        let queued = reads(of: nil)
+        for (number, read) in queued {
+            requests[number] = .read(read, ticket: ticket, until: requests[number]?.until ?? .zero)
+        }
+        return !queued.isEmpty
     }
 
     // MARK: Answers
@@ -156,7 +147,7 @@ package struct StoreService: Sendable {
                     outcome.map { Response($0, to: style) } ?? Response(.unknown)
                 }
             case .unknown: endCommand(answer.ticket, at: now) { _ in Response(.unknown) }
-            case .refused:
+            case .refused, .busy:
                 endCommand(answer.ticket, at: now) { _ in Response(.busy) }
                 for (number, _) in reads(of: answer.ticket) {
                     respond(Response(.fenced), to: number, at: now)
@@ -179,15 +170,16 @@ package struct StoreService: Sendable {
     private mutating func endCommand(
         _ ticket: UInt64, at now: Duration, _ response: (StoreEdit.Style) -> Response
     ) {
-        guard let (number, _) = commands.removeValue(forKey: ticket),
+        guard let number = commands.removeValue(forKey: ticket),
             case .change(let style, ticket, _)? = requests[number]
         else { return }
         respond(response(style), to: number, at: now)
     }
 
-    private func reads(of ticket: UInt64) -> [(Int, StoreRead)] {
-        requests.compactMap { number, request in
-            guard case .read(let read, ticket, _) = request else { return nil }
+    /// The reads with this ticket, in the order of their connections.
+    private func reads(of ticket: UInt64?) -> [(Int, StoreRead)] {
+        server.waitingNumbers.compactMap { number in
+            guard case .read(let read, ticket, _)? = requests[number] else { return nil }
             return (number, read)
         }
     }
@@ -198,6 +190,7 @@ package struct StoreService: Sendable {
     ) -> StoreListingJob? {
         guard read.isDue(in: store) else {
             requests[number] = .watch(read, until: now + read.wait)
+            if read.wait == .zero { respond(Response(unchanged: read), to: number, at: now) }
             return nil
         }
         switch read.subject {
@@ -249,7 +242,10 @@ package struct StoreService: Sendable {
             switch request {
             case .change: respond(Response(.unknown), to: number, at: now)
             case .read: respond(Response(.busy), to: number, at: now)
-            case .watch(let read, _): respond(Response(unchanged: read), to: number, at: now)
+            case .watch(var read, _):
+                // "Nothing has changed" is a read like any other: there may be a new leader.
+                read.wait = .zero
+                requests[number] = .read(read, ticket: nil, until: now + Self.patience)
             case .listing: break
             }
         }
@@ -282,7 +278,7 @@ extension StoreService.Pending {
         }
     }
 
-    /// Whether it waits for an earlier listing.
+    /// Whether it has to ask the leader again, after a wait or after an earlier listing.
     fileprivate var isUnasked: Bool {
         if case .read(_, nil, _) = self { true } else { false }
     }

@@ -27,8 +27,8 @@ struct Lab: ~Copyable {
                     endpoint: Self.endpoint(at: place))
             })
         settings.datagramBytes = options.datagramBytes
-        // The program outside decides when a snapshot is taken.
-        settings.leastLogBytes = .max
+        // The program outside decides when a snapshot is taken, and how much it proposes.
+        (settings.leastLogBytes, settings.waitingBytes) = (.max, .max)
         server = RaftServer(
             settings, restoring: storage.state, log: storage.log, snapshot: storage.snapshot,
             machine: Service(), at: .now, using: &generator)

@@ -153,15 +153,26 @@ struct ServerTests {
         #expect(server.output(of: 3).isEmpty)
     }
 
-    @Test("a client is disconnected if it pipelines more bytes than the limit for a head")
+    @Test("a client that pipelines more bytes than a head may have is not read until its turn")
     func impatience() {
         var server = HTTPServer()
         server.open(1, at: .zero)
-        server.receive(get, from: 1, at: .zero)
-        server.receive(Array(repeating: get[0], count: Limits().headBytes), from: 1, at: .zero)
-        #expect(!server.isClosed(1))
-        server.receive([get[0]], from: 1, at: .zero)
-        #expect(server.isClosed(1))
+        let count = Limits().headBytes / get.count + 2
+        for _ in 0..<count {
+            #expect(server.wantsBytes(from: 1))
+            server.receive(get, from: 1, at: .zero)
+        }
+        #expect(!server.wantsBytes(from: 1))
+        var ignored = server
+        ignored.receive([get[0]], from: 1, at: .zero)
+        #expect(ignored.isClosed(1), "its memory is bounded even if the caller reads on")
+        for _ in 0..<count {
+            #expect(server.waitingNumbers == [1])
+            server.respond(Response(.ok), to: 1, at: .zero)
+            server.drain(1, at: .zero)
+            #expect(server.wantsBytes(from: 1))
+        }
+        #expect(server.waitingNumbers == [])
     }
 
     @Test("a 405 lists the allowed methods, and ends the connection")
@@ -204,18 +215,20 @@ struct ServerTests {
         #expect(server.deadline == .seconds(20))
     }
 
-    @Test("a client that half-closes its connection still gets its response")
+    @Test("a client that half-closes its connection still gets all its responses")
     func halfClosed() {
         var server = HTTPServer()
         for number in 1...2 { server.open(number, at: .zero) }
-        server.receive(get, from: 1, at: .zero)
-        #expect(!server.hasEnded(1))
+        server.receive(get + get, from: 1, at: .zero)
+        #expect(server.wantsBytes(from: 1))
         for number in 1...2 { server.end(number) }
         #expect(server.isClosed(2))
-        #expect(server.hasEnded(1) && !server.isClosed(1), "nothing more is read from it")
-        server.respond(Response(.ok), to: 1, at: .zero)
-        #expect(server.statusLine(1) == "HTTP/1.1 200 OK")
-        server.drain(1, at: .zero)
+        for _ in 1...2 {
+            #expect(!server.wantsBytes(from: 1) && !server.isClosed(1))
+            server.respond(Response(.ok), to: 1, at: .zero)
+            #expect(server.statusLine(1) == "HTTP/1.1 200 OK")
+            server.drain(1, at: .zero)
+        }
         #expect(server.isClosed(1))
     }
 }

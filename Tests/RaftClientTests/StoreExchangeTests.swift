@@ -61,6 +61,22 @@ struct StoreExchangeTests {
         #expect(exchange.end == .noAnswer(isUndecided: true))
     }
 
+    @Test("a machine that a majority does not serve learns that, even while a peer is down")
+    mutating func forbidden() throws {
+        for (refusals, end) in [
+            (1, StoreExchange.End.noAnswer(isUndecided: false)), (2, .refused(.forbidden)),
+        ] {
+            var exchange = try change()
+            for request in exchange.requests(at: instant(0)).prefix(refusals) {
+                exchange.handle(
+                    .reply(.store(.forbidden), from: request.peerIndex, sequence: request.sequence),
+                    at: instant(1))
+            }
+            #expect(exchange.requests(at: instant(2_100)).isEmpty)
+            #expect(exchange.end == end)
+        }
+    }
+
     @Test("if the leader dies, the same request goes to the next one, and may stay undecided")
     mutating func secondLeader() throws {
         var exchange = try change()

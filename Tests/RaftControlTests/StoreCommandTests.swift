@@ -46,6 +46,23 @@ struct StoreCommandTests {
         }
     }
 
+    @Test(
+        "with --json, every error of a command about the store is a JSON object",
+        arguments: [
+            ("put a --json", #"{"error":"badRequest","#, POSIX.ExitStatus.usage),
+            ("--json import /no/such/file", #"{"error":"badRequest","#, .usage),
+            ("get a --json --config /no/such/file", #"{"error":"badRequest","#, .badConfiguration),
+            ("put a b -- --json", "raftctl: ", .usage), ("state get --json", "raftctl: ", .usage),
+        ])
+    func errors(line: String, beginning: String, status: POSIX.ExitStatus) throws {
+        let arguments = line.split(separator: " ").map(String.init)
+        let error = try #require(throws: (any Error).self) {
+            try Raftctl.status(of: arguments, on: Paper().console)
+        }
+        #expect(Raftctl.message(for: error, arguments).hasPrefix(beginning))
+        #expect(POSIX.ExitStatus(error) == status)
+    }
+
     @Test("a value that begins with a hyphen comes after --")
     func hyphen() throws {
         try with { peers in
@@ -191,6 +208,11 @@ struct StoreCommandTests {
             (["", good, "{"], "line 3: expected"),
             ([good, "\t", good], "line 3: the key comes twice"),
             ([#"{"key":"a"}"#], "line 1: expected"),
+            ([good, #"{"key":"","value":""}"#], "line 2: the key is empty"),
+            (
+                [good, #"{"key":"b","value":"\#(String(repeating: "x", count: 65_537))"}"#],
+                "line 2: a value has at most 65536 bytes"
+            ),
         ] {
             let content = Array(lines.joined(separator: "\n").utf8)
             let problem = #expect(throws: StoreProblem.self) {
@@ -221,6 +243,10 @@ struct StoreCommandTests {
             #expect(try put("--term 4", old) == nil)
             #expect(try put("--unfenced", old) == nil)
             #expect(try put("", ["RAFT_CLUSTER": "other", "RAFT_TERM": "3"]) == nil)
+            #expect(try put("", ["RAFT_CLUSTER": "demo", "RAFT_TERM": ""]) == nil)
+            #expect(throws: UsageError.self) {
+                try put("", ["RAFT_CLUSTER": "demo", "RAFT_TERM": "3 "])
+            }
             let socket = ["RAFT_SOCKET": "/no/such/socket"]
             #expect(try put("", socket) == nil, "--config names another cluster")
             guard case .run(let arguments) = try Raftctl.syntax.parse(["put", "a", "1"]) else {

@@ -31,7 +31,7 @@ struct EventLoopTests {
     @Test("a frozen peer that resumes with heartbeats in its inbox sends no pre-vote")
     func inboxBeforeClock() throws {
         let diary = try run([
-            { $0.inbox = [Fixture.heartbeat] },
+            { ($0.inbox, $0.diary) = ([Fixture.heartbeat], []) },
             { script in
                 script.now = script.now + .seconds(30)
                 script.inbox = Array(repeating: Fixture.heartbeat, count: 200)
@@ -202,7 +202,8 @@ struct EventLoopTests {
         let diary = try run([])
         #expect(
             diary == [
-                "logs listening", "logs signalReceived", "logs stopped", "leaves", "exits with 0",
+                "logs listening", "sends probe to 2", "sends probe to 3", "logs signalReceived",
+                "logs stopped", "leaves", "exits with 0",
             ])
     }
 

@@ -184,7 +184,7 @@ struct LocalMachineTests {
 
             var actions = ServerActions()
             let source = try #require(Applier(Store()))
-            actions.snapshotSource = source
+            actions.jobs = [.snapshot(source)]
             let notice = ChangeNotice(term: Term(7), leader: nil, address: nil, reason: "silent")
             actions.hook = [.run(notice)]
             #expect(machine.perform(actions) == [])
@@ -223,7 +223,7 @@ struct LocalMachineTests {
             _ = unsafe setrlimit(files, &limit)
             var actions = ServerActions()
             let source = try StoreDoorTests.applier(1)
-            actions.snapshotSource = source
+            actions.jobs = [.snapshot(source)]
             actions.lookups = [NodeID(1)]
             let inputs = machine.perform(actions)
             _ = unsafe setrlimit(files, &old)

@@ -164,6 +164,23 @@ final class PeerSocketsTests {
         }
     }
 
+    @Test("a client is answered from the address that it asked, even if another one asked since")
+    func twoClients() throws {
+        let common = try UDPSocket(boundTo: .wildcard(.ipv4, port: 0))
+        let port = common.localAddress.port
+        let asked = try #require(SocketAddress(host: "127.0.0.2", port: port))
+        var sockets = PeerSockets(common)
+        #expect(stranger.send([1], to: asked) == .sent)
+        #expect(other.send([1], to: .loopback(.ipv4, port: port)) == .sent)
+        let ports = try sources(&sockets, atMost: 2)
+        #expect(ports == [stranger.localAddress.port, other.localAddress.port])
+        let reply = OutgoingDatagram(bytes: [2], destination: stranger.localAddress, envelope: nil)
+        let outcome = sockets.send(reply)
+        #expect(outcome == .sent)
+        _ = try Poll.wait(for: [stranger.descriptor], until: MonotonicClock.now + 5_000_000)
+        #expect(try stranger.receive(maximumBytes: 9)?.source == asked)
+    }
+
     @Test("at [::], ::ffff:127.0.0.1 is not loopback, so it cannot control a peer without keys")
     func mappedLoopback() throws {
         let everywhere = try UDPSocket(boundTo: .wildcard(.ipv6, port: 0))

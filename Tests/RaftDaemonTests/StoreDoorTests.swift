@@ -86,16 +86,16 @@ struct StoreDoorTests {
 
     @Test("Snapshots are taken in the background, and wake the event loop when they are done")
     func snapshots() throws {
-        var taker = SnapshotTaker()
-        #expect(taker.descriptor == nil)
+        var jobs = Jobs()
+        #expect(jobs.descriptor == nil)
         for count in UInt64(1)...2 {
             let source = try Self.applier(count)
-            #expect(taker.take(of: source) == nil)
-            let descriptor = try #require(taker.descriptor)
+            #expect(jobs.start(.snapshot(source)) == nil)
+            let descriptor = try #require(jobs.descriptor)
             let limit = Instant.now + Self.patience
             #expect(try Poll.wait(for: [descriptor], until: limit.microseconds) == [.readable])
-            #expect(taker.next() == .event(.snapshotTaken(source.snapshot())))
-            #expect(taker.next() == nil)
+            #expect(jobs.next() == .event(.snapshotTaken(source.snapshot())))
+            #expect(jobs.next() == nil)
         }
     }
 }

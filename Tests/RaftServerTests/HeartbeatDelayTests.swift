@@ -49,7 +49,7 @@ struct HeartbeatDelayTests {
     func flush() {
         var rig = Rig()
         rig.lead()
-        rig.server.noteFlush(taking: .milliseconds(100))
+        rig.server.counters.flushTime = .milliseconds(100)
         rig.now = rig.server.deadline + .milliseconds(30)
         rig.take(.tick)
         #expect(rig.metric("raft_heartbeat_delay_seconds_total") == "0.030000")

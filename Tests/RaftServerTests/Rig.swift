@@ -28,6 +28,7 @@ struct Rig {
 
     /// All runs of the hook since the start.
     private(set) var notices: [ChangeNotice] = []
+    var jobs: [ServerJob] = []
 
     /// Whether the others say that they would lead.
     var isWillingToLead = true
@@ -76,6 +77,7 @@ struct Rig {
         for order in actions.guardOrders {
             if case .will(let will) = order { wills.append(will) } else { orders.append(order) }
         }
+        jobs += actions.jobs
         for case .run(let notice) in actions.hook { notices.append(notice) }
         return confirming(actions)
     }

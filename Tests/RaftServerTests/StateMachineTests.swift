@@ -113,13 +113,27 @@ struct StateMachineTests {
         #expect(self.leader().server.node.log.entries.isEmpty)
     }
 
+    @Test("at most 8 MiB of commands wait for stalled disks; there is room again after a commit")
+    func stalled() {
+        var leader = leader()
+        let long = [UInt8](repeating: 1, count: 1 << 17)
+        leader.take((1...63).map { .command(long, ticket: $0) })
+        let answers = leader.take([.command(long, ticket: 64), .command([1], ticket: 65)]).answers
+        #expect(answers == [ClientAnswer(ticket: 65, outcome: .busy)])
+        #expect(leader.take(.command([1], ticket: 66)).answers.map(\.outcome) == [.busy])
+        for _ in 0..<1_000 where leader.server.requests.bytes == 1 << 23 {
+            leader.leadOn(for: .milliseconds(100))
+        }
+        #expect(leader.take(.command([1], ticket: 67)).answers == [])
+    }
+
     @Test("a snapshot replaces the log once the log has grown")
     func snapshot() throws {
         var leader = leader(leastLogBytes: 0)
         leader.take(.command([7], ticket: 3))
         leader.oblige([2, 3])
-        let sources = [leader.actions.snapshotSource, leader.server.applier]
-        let snapshot = try #require(sources.compactMap(\.self).first).snapshot()
+        let snapshot = try #require(leader.server.applier).snapshot()
+        #expect(leader.jobs.map { $0.run() } == [.event(.snapshotTaken(snapshot))])
         #expect(snapshot == Snapshot(last: position(1), data: [7]))
         leader.take(.event(.snapshotTaken(snapshot)))
         #expect(leader.server.node.log == Log(after: snapshot.last))

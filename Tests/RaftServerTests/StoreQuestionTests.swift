@@ -90,6 +90,74 @@ struct StoreQuestionTests {
         #expect(ask(.position, &leader, 5) == answer(.position(LogIndex(1))))
     }
 
+    @Test("a new leader tells the position only after it has applied the entries of earlier terms")
+    func positionAfterRestart() {
+        let request = StoreRequest(term: nil, changes: [.put(Self.key, value: [7])])
+        let command = [EntryKind.command.rawValue] + request.encoded
+        var leader = Rig()
+        leader.server = RaftServer(
+            Rig.settings(), restoring: Rig.voter,
+            log: Log([LogEntry(term: Term(1), index: LogIndex(1), command: command)]),
+            machine: Store(), at: leader.now, using: &leader.generator)
+        while !leader.server.node.isLeader {
+            leader.now = leader.server.deadline
+            leader.take(.tick)
+            leader.oblige([2])
+        }
+        #expect(leader.server.node.commitIndex == .zero)
+        #expect(ask(.position, &leader) == nil)
+        leader.leadOn(for: .seconds(1))
+        #expect(ask(.position, &leader) == answer(.position(LogIndex(1))))
+    }
+
+    @Test("keys are listed beside the loop, for one client at a time")
+    func listing() throws {
+        var leader = peer()
+        let question = StoreQuestion.keys(withPrefix: "", hasValues: false)
+        #expect(ask(question, &leader, 1) == nil)
+        #expect(ask(question, &leader, 1) == .pending)
+        #expect(ask(question, &leader, 2) == .busy)
+        #expect(ask(.position, &leader, 3) == answer(.position(.zero)))
+        try #require(leader.jobs.count == 1)
+        leader.take(leader.jobs.removeFirst().run())
+        #expect(told(leader) == [answer(.keys(StoreListing(revision: .zero, elements: [])))])
+        #expect(ask(question, &leader, 2) == nil)
+        #expect(leader.jobs.count == 1)
+    }
+
+    @Test("mutated questions never trap, hold bounded memory, and leave the leader able to answer")
+    func fuzz() {
+        var (leader, chance) = (peer(), SplitMix64(seed: 1))
+        let questions = [
+            put(), put([UInt8](repeating: 3, count: 1_500)), .position,
+            .value(Self.key, unless: LogIndex(1)), .keys(withPrefix: "a", hasValues: true),
+        ]
+        var kinds: Set<String> = []
+        for round in 0..<3_000 {
+            var bytes = questions[round % questions.count].encoded
+            for _ in 0..<Int.random(in: 0..<3, using: &chance) {
+                let place = Int.random(in: 0..<min(bytes.count, 40), using: &chance)
+                bytes[place] = UInt8.random(in: .min ... .max, using: &chance)
+            }
+            if round.isMultiple(of: 7) { bytes.removeLast(bytes.count / 2) }
+            let number = UInt64.random(in: 1...UInt64(round + 1), using: &chance)
+            let offset = Piece.offsets(of: bytes.count).randomElement(using: &chance) ?? 0
+            let part: StoreInquiry.Part =
+                round.isMultiple(of: 11)
+                ? .answer(from: .random(in: 0..<2_000, using: &chance))
+                : .question(Piece(of: bytes, at: offset))
+            kinds.insert(String("\(ask(part, &leader, number) ?? .pending)".prefix { $0 != "(" }))
+            if let job = leader.jobs.popLast() { leader.take(job.run()) }
+            if round.isMultiple(of: 20) { leader.leadOn(for: .milliseconds(100)) }
+        }
+        #expect(kinds.isSuperset(of: ["answer", "incomplete", "pending", "unknownQuestion"]))
+        leader.leadOn(for: StoreDesk.patience)
+        #expect(leader.server.desk.deadline == nil && leader.server.requests.bytes == 0)
+        guard case .answer? = ask(.position, &leader, 1 << 40) else {
+            return #expect(Bool(false), "the leader answers")
+        }
+    }
+
     @Test("a 65,536-byte value is transferred in pieces, despite reordering and duplicates")
     func pieces() {
         var leader = peer()

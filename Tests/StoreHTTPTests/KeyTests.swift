@@ -98,6 +98,10 @@ struct KeyTests {
             #expect(desk.ask("PUT /store/a", field, content: "1")?.status == 400)
         }
         #expect(desk.ask("DELETE /store/a", "If-None-Match: *")?.status == 400)
+        for field in ["If-Match: \"1\"", "If-None-Match: *"] {
+            let content = #"{"do":[{"put":"a","value":"1"}]}"#
+            #expect(desk.ask("POST /store", field, content: content)?.status == 400)
+        }
         #expect(desk.store.entries.isEmpty)
     }
 
@@ -113,10 +117,11 @@ struct KeyTests {
             desk.ask("PUT /store/\(key)k", content: "1"),
             desk.ask("PUT /store/a", content: value + "v"),
             desk.ask("PUT /store/a", content: String(repeating: value, count: 17)),
+            desk.ask("GET /store/\(value)"),
         ]
-        #expect(tooLong.map { $0?.status } == [413, 413, 413])
-        #expect(tooLong.map { $0?.error } == ["tooLarge", "tooLarge", "tooLarge"])
-        for (answer, limit) in zip(tooLong, [256, 65_536, 65_536]) {
+        #expect(tooLong.map { $0?.status } == [413, 413, 413, 413])
+        #expect(tooLong.map { $0?.error } == Array(repeating: "tooLarge", count: 4))
+        for (answer, limit) in zip(tooLong, [256, 65_536, 65_536, 256]) {
             #expect(
                 answer?.body.hasSuffix("\"limit\":\(limit)}\n") == true
                     || answer?.body.contains("\"limit\":\(limit)") == true)

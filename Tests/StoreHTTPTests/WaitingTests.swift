@@ -54,8 +54,25 @@ struct WaitingTests {
         ] as [(Duration, [Int?])] {
             desk.now = span
             desk.service.advance(to: span)
+            desk.unanswered += desk.service.takeRequests(at: span)
+            desk.answer()
             #expect([patient, brief, hasty].map { desk.response($0)?.status } == answers)
         }
+    }
+
+    @Test("a wait that runs out after the leadership is fenced: the key may have changed")
+    func frozen() {
+        var desk = StoreDesk()
+        let number = desk.send("GET /store/a?after=0&wait=1")
+        desk.answer()
+        desk.service.advance(to: .seconds(1))
+        #expect(desk.response(number) == nil)
+        guard case .read(let ticket)? = desk.service.takeRequests(at: .seconds(1)).first else {
+            return #expect(Bool(false), "the leader is asked again")
+        }
+        let refusal = ClientAnswer(ticket: ticket, outcome: .refused(.notLeader(nil)))
+        _ = desk.service.take([refusal], from: desk.store, at: .seconds(1))
+        #expect(desk.response(number)?.status == 409)
     }
 }
 
@@ -79,8 +96,9 @@ struct LeaderTests {
 
     @Test("a change that was not applied is reported as busy or unknown, never as a final refusal")
     func changes() {
-        for refusal in [ProposalRefusal.notLeader(nil), .transferUnderWay(to: NodeID(2))] {
-            let answer = Self.answer(.refused(refusal), to: "PUT /store/a", "1")
+        let refusals = [ProposalRefusal.notLeader(nil), .transferUnderWay(to: NodeID(2))]
+        for outcome in refusals.map({ ClientAnswer.Outcome.refused($0) }) + [.busy] {
+            let answer = Self.answer(outcome, to: "PUT /store/a", "1")
             #expect(answer?.status == 503)
             #expect(answer?.error == "busy")
         }
@@ -126,20 +144,5 @@ struct LeaderTests {
         let changing = desk.send("PUT /store/b", [], [1])
         desk.service.end(at: .zero)
         #expect([watching, changing].map { desk.response($0)?.status } == [409, 504])
-    }
-
-    @Test("changes that wait for a stalled disk use bounded memory")
-    func stalled() {
-        var desk = StoreDesk()
-        let value = [UInt8](repeating: 1, count: 65_536)
-        var refused = 0
-        for round in 0..<20 {
-            let numbers = (0..<10).map { _ in desk.send("PUT /store/a", [], value) }
-            desk.now = .seconds(10 * (round + 1))
-            desk.service.advance(to: desk.now)
-            refused += numbers.count { desk.response($0)?.status == 503 }
-        }
-        #expect(desk.unanswered.count == 127)
-        #expect(refused == 200 - 127)
     }
 }

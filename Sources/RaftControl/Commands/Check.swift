@@ -3,6 +3,7 @@ internal import POSIX
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftGuard
 internal import RaftWire
 
 extension Command {
@@ -32,8 +33,11 @@ extension Command {
                 peer, roundTrip: query.targets[index].roundTrip,
                 unknown: unknown.first { $0.index == index }?.reason)
         }
-        checklist.add(
-            roundTrips: query.targets.compactMap(\.roundTrip), client.configuration.timing)
+        var timing = client.configuration.timing
+        if view.peers.contains(where: { view.report(of: $0.id)?.command != nil }) {
+            timing.leaseNotice = GuardPlan().noticeBeforeEnd
+        }
+        checklist.add(roundTrips: query.targets.compactMap(\.roundTrip), timing)
         checklist.add(view.isHealthy ? .good : .bad, view.verdict)
         try context.console.write(lines: checklist.lines)
         return checklist.isGood ? .done : .no

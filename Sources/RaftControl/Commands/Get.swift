@@ -28,12 +28,11 @@ extension Command {
             flags: [.fallback, .watch], operands: [.init("KEY")],
             examples: ["cursor=$(raftctl get cursor --default 0)", "raftctl get config --watch"])
     ) { context in
-        try context.reportingProblems {
-            let reading = Reading(
-                context: context, key: try context.storeKey(), store: try context.store(),
-                fallback: context.arguments.value(.fallback)?.systemBytes)
-            try context.arguments.has(.watch) ? reading.watch() : reading.print()
-        }
+        let reading = Reading(
+            context: context, key: try context.storeKey(), store: try context.store(),
+            fallback: context.arguments.value(.fallback)?.systemBytes)
+        try context.arguments.has(.watch) ? reading.watch() : reading.print()
+        return .done
     }
 }
 
@@ -58,9 +57,12 @@ private struct Reading {
 
     func watch() throws {
         let signals = try SignalPipe([.interrupt, .terminate, .hangUp])
+        // Signals are noticed between two questions, so only the first one waits for long.
+        let hasty = try context.store(waitingAtMost: .seconds(1))
         var known: LogIndex?
         while signals.next() == nil, StandardStream.output.hasReader {
             do {
+                let store = known == nil ? store : hasty
                 if case .value(let entry) = try store.ask(.value(key, unless: known)) {
                     let revision = entry?.revision ?? .zero
                     if let value = entry?.value ?? fallback {

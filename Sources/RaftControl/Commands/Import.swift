@@ -20,15 +20,19 @@ extension Command {
             flags: [.term, .unfenced], operands: [.init("FILE")],
             examples: ["raftctl import store.jsonl"])
     ) { context in
-        try context.reportingProblems {
-            let path = context.arguments.operands[0]
-            let content =
+        let path = context.arguments.operands[0]
+        let content: [UInt8]
+        do {
+            content =
                 try path == "-"
                 ? context.standardInput(atMost: StoreImport.longestFile)
                 : WholeFile.read(path, atMost: StoreImport.longestFile + 1)
-            let entries = try StoreImport.entries(in: content, of: path)
-            try StoreImport(entries: entries, store: try context.store()).run()
+        } catch let error as SystemError {
+            throw StoreProblem(.badRequest, "cannot read \(path.printable): \(error.number)")
         }
+        let entries = try StoreImport.entries(in: content, of: path)
+        try StoreImport(entries: entries, store: try context.store()).run()
+        return .done
     }
 }
 
@@ -65,12 +69,25 @@ struct StoreImport {
                     throw StoreProblem(
                         .badRequest, #"\#(place): expected {"key":"…","value":"…"}"#)
                 }
-                let key = try StoreKey(checking: Array(name.utf8))
+                let key = try Self.key(name, of: value, at: place)
                 guard keys.insert(key).inserted else {
                     throw StoreProblem(.badRequest, "\(place): the key comes twice", key: key)
                 }
                 return Entry(key: key, value: value)
             }
+    }
+
+    /// The key of a line, if it and its value are within the limits.
+    private static func key(_ name: String, of value: [UInt8], at place: String) throws -> StoreKey
+    {
+        do throws(StoreProblem) {
+            let key = try StoreKey(checking: Array(name.utf8))
+            let request = StoreRequest(term: nil, changes: [.put(key, value: value)])
+            if let problem = request.problem { throw problem }
+            return key
+        } catch {
+            throw StoreProblem(error.kind, "\(place): \(error.message)", limit: error.limit)
+        }
     }
 
     /// Writes the entries whose keys are not there yet, until none is missing.

@@ -15,12 +15,14 @@ extension Command {
             operands: [.init("PREFIX", isOptional: true)],
             examples: ["raftctl keys", "raftctl keys jobs/"])
     ) { context in
-        try context.reportingProblems {
-            let prefix = StoreKey.Prefix(context.arguments.operands.first?.systemBytes ?? [])
-            let listing = try context.store().listing(of: prefix, hasValues: false)
-            if context.isJSON { return try context.console.write(listing.object + [0x0A]) }
+        let prefix = StoreKey.Prefix(context.arguments.operands.first?.systemBytes ?? [])
+        let listing = try context.store().listing(of: prefix, hasValues: false)
+        if context.isJSON {
+            try context.console.write(listing.object + [0x0A])
+        } else {
             try context.console.write(lines: listing.elements.map { "\($0.key)" })
         }
+        return .done
     }
 
     static let export = Command(
@@ -32,18 +34,17 @@ extension Command {
                 """,
             examples: ["raftctl export >store.jsonl"])
     ) { context in
-        try context.reportingProblems {
-            let listing = try context.store().listing(of: "", hasValues: true)
-            var text: [UInt8] = []
-            for element in listing.elements {
-                var json = JSONWriter()
-                json.write("\(element.key)", "key")
-                json.write(value: element.value ?? [])
-                json.write(element.revision.number, "revision")
-                text += json.object + [0x0A]
-            }
-            try context.console.write(text)
+        let listing = try context.store().listing(of: "", hasValues: true)
+        var text: [UInt8] = []
+        for element in listing.elements {
+            var json = JSONWriter()
+            json.write("\(element.key)", "key")
+            json.write(value: element.value ?? [])
+            json.write(element.revision.number, "revision")
+            text += json.object + [0x0A]
         }
+        try context.console.write(text)
+        return .done
     }
 }
 

@@ -37,14 +37,13 @@ extension Command {
                 "raftctl put offset -- -5",
             ])
     ) { context in
-        try context.reportingProblems {
-            let key = try context.storeKey()
-            let operand = context.arguments.operands[1]
-            let value =
-                try operand == "-"
-                ? context.standardInput(atMost: StoreLimits.valueBytes) : operand.systemBytes
-            try context.change(key, .put(key, value: value))
-        }
+        let key = try context.storeKey()
+        let operand = context.arguments.operands[1]
+        let value =
+            try operand == "-"
+            ? context.standardInput(atMost: StoreLimits.valueBytes) : operand.systemBytes
+        try context.change(key, .put(key, value: value))
+        return .done
     }
 
     static let delete = Command(
@@ -58,10 +57,9 @@ extension Command {
             flags: [.ifRevision, .term, .unfenced], operands: [.init("KEY")],
             examples: ["raftctl delete cursor"])
     ) { context in
-        try context.reportingProblems {
-            let key = try context.storeKey()
-            try context.change(key, .delete(key))
-        }
+        let key = try context.storeKey()
+        try context.change(key, .delete(key))
+        return .done
     }
 }
 

@@ -8,10 +8,12 @@ package enum Raftctl {
     /// The commands, in the order of the help.
     ///
     /// To add one, add a file in `Commands` and its name here.
-    static let commands: [Command] = [
-        .state, .leader, .wait, .transfer, .drain, .undrain, .vouch, .watch, .history, .metrics,
-        .get, .put, .delete, .keys, .export, .import, .check, .serve, .keygen, .completions,
-    ]
+    static let commands: [Command] =
+        [.state, .leader, .wait, .transfer, .drain, .undrain, .vouch, .watch, .history, .metrics]
+        + storeCommands + [.check, .serve, .keygen, .completions]
+
+    /// The commands whose errors are JSON objects under `--json`.
+    private static let storeCommands: [Command] = [.get, .put, .delete, .keys, .export, .import]
 
     /// Runs the command that the arguments name, and prints the outcome.
     ///
@@ -21,13 +23,22 @@ package enum Raftctl {
         SignalPipe.ignoreBrokenPipes()
         do {
             return try status(of: arguments).rawValue
-        } catch let error as UsageError {
-            StandardStream.error.write(syntax.message(for: error))
-            return ExitStatus.usage.rawValue
         } catch {
-            StandardStream.error.write("\(syntax.name): \("\(error)".printable)\n")
+            StandardStream.error.write(message(for: error, arguments))
             return ExitStatus(error).rawValue
         }
+    }
+
+    /// The text for standard error; the arguments may be ones that cannot be parsed.
+    static func message(for error: any Error, _ arguments: [String]) -> String {
+        let words = arguments.prefix { $0 != "--" }
+        let name = words.first { word in commands.contains { $0.syntax.name == word } }
+        if words.contains(Flag.json.name), storeCommands.contains(where: { $0.syntax.name == name })
+        {
+            return String(decoding: StoreProblem(reporting: error).object, as: UTF8.self) + "\n"
+        }
+        return (error as? UsageError).map { syntax.message(for: $0) }
+            ?? "\(syntax.name): \("\(error)".printable)\n"
     }
 
     /// Runs the command that the arguments name, and prints its results on this console.
@@ -103,6 +114,7 @@ extension ExitStatus {
     init(_ error: any Error) {
         switch error {
         case is NegativeOutcome: self = .no
+        case is UsageError: self = .usage
         case let problem as StoreProblem: self.init(problem)
         case is ConfigurationError: self = .badConfiguration
         case _: self = .systemCallFailed

@@ -121,7 +121,7 @@ struct WebSockets: ~Copyable {
         let isWaiting = !server.output(of: number).isEmpty
         // After the client's last request, the connection stays readable: do not wait for that.
         let interest: ReadySet.Interest =
-            isWaiting ? .writing : server.hasEnded(number) ? [] : .reading
+            isWaiting ? .writing : server.wantsBytes(from: number) ? .reading : []
         guard interest != owner.interest else { return }
         owner.interest = interest
         try ready.change(owner.stream.descriptor, as: number, to: interest)

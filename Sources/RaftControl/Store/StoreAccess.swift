@@ -1,5 +1,6 @@
 internal import Authentication
 internal import CommandLine
+internal import JSON
 internal import POSIX
 internal import Raft
 internal import RaftClient
@@ -27,18 +28,21 @@ extension CommandContext {
     var storePatience: Duration { arguments.has(.timeout) ? timeout : .seconds(5) }
 
     /// The access that the arguments and the environment ask for.
-    func store(in environment: Environment = .inherited) throws -> any StoreAccess {
+    func store(
+        in environment: Environment = .inherited, waitingAtMost longest: Duration? = nil
+    ) throws -> any StoreAccess {
+        let patience = min(storePatience, longest ?? storePatience)
         guard !arguments.has(.term) || !arguments.has(.unfenced) else {
             throw UsageError("--term and --unfenced exclude each other", command: arguments.command)
         }
         let isElsewhere = [Flag.configuration, .term, .unfenced].contains { arguments.has($0) }
         if let path = environment["RAFT_SOCKET"], !path.isEmpty, !isElsewhere {
-            return SocketStore(path: path, patience: storePatience)
+            return SocketStore(path: path, patience: patience)
         }
         let configuration = try ClusterConfiguration.load(configurationPath)
         try checkKeyFile(of: configuration)
         return DatagramStore(
-            try connect(), in: try term(of: configuration, environment), patience: storePatience)
+            try connect(), in: try term(of: configuration, environment), patience: patience)
     }
 
     /// The only term in which changes take effect; `nil` for any.
@@ -46,10 +50,15 @@ extension CommandContext {
         of configuration: ClusterConfiguration, _ environment: Environment
     ) throws -> Term? {
         if arguments.has(.unfenced) { return nil }
-        let given = try arguments.number(.term, in: 0...Term.last.number)
-        let isInside = environment["RAFT_CLUSTER"] == configuration.cluster
-        let inherited = isInside ? environment["RAFT_TERM"].flatMap { UInt64($0) } : nil
-        return (given ?? inherited).map { Term($0) }
+        if let given = try arguments.number(.term, in: 0...Term.last.number) { return Term(given) }
+        guard environment["RAFT_CLUSTER"] == configuration.cluster,
+            let inherited = environment["RAFT_TERM"], !inherited.isEmpty
+        else { return nil }
+        guard let number = UInt64(inherited) else {
+            throw UsageError(
+                "RAFT_TERM is a whole number, not \(inherited.quoted)", command: arguments.command)
+        }
+        return Term(number)
     }
 
     /// If the cluster has keys, the peers answer questions about the store only if they are signed.
@@ -64,17 +73,6 @@ extension CommandContext {
                 .forbidden,
                 "the store needs the cluster's key, and \(path.printable) cannot be read: "
                     + "\(error.number)")
-        }
-    }
-
-    /// Runs a command about the store; with `--json`, its problem is an object on standard error.
-    func reportingProblems(_ body: () throws -> Void) throws -> ExitStatus {
-        do {
-            try body()
-            return .done
-        } catch let problem as StoreProblem where isJSON {
-            StandardStream.error.write(String(decoding: problem.object, as: UTF8.self) + "\n")
-            return ExitStatus(problem)
         }
     }
 
@@ -114,4 +112,11 @@ extension ExitStatus {
 
 extension StoreProblem: CustomStringConvertible {
     package var description: String { message }
+
+    /// Any error of a command about the store, for `--json`.
+    init(reporting error: any Error) {
+        let isMistake = error is UsageError || error is ConfigurationError
+        self =
+            error as? StoreProblem ?? StoreProblem(isMistake ? .badRequest : .unknown, "\(error)")
+    }
 }

@@ -17,7 +17,7 @@ struct LocalMachine: Machine, ~Copyable {
     private var log: LogWriter
     private var addresses: AddressWatch?
     private var storeDoor: StoreDoor
-    private var snapshotTaker = SnapshotTaker()
+    private var jobs = Jobs()
 
     private var isMemoryUnsaved = false
 
@@ -53,7 +53,7 @@ struct LocalMachine: Machine, ~Copyable {
         watched.add(disk.descriptor)
         watched.add(guardDoor.descriptor)
         watched.add(storeDoor.descriptor)
-        watched.add(snapshotTaker.descriptor)
+        watched.add(jobs.descriptor)
         for descriptor in lookups.descriptors { watched.add(descriptor) }
         sockets.add(to: &watched)
         due = deadline.orEarlier(guardDoor.deadline).orEarlier(storeDoor.deadline)
@@ -78,9 +78,7 @@ struct LocalMachine: Machine, ~Copyable {
         if isDue || watched.isReady(storeDoor.descriptor) {
             inputs += storeDoor.receive { guardDoor.hasStarted($0) }
         }
-        if watched.isReady(snapshotTaker.descriptor), let snapshot = snapshotTaker.next() {
-            inputs.append(snapshot)
-        }
+        if watched.isReady(jobs.descriptor), let result = jobs.next() { inputs.append(result) }
         return inputs
     }
 
@@ -133,9 +131,7 @@ struct LocalMachine: Machine, ~Copyable {
         if let record = storeDoor.open(for: actions.guardOrders) { log.write(record) }
         var inputs = guardDoor.give(actions.guardOrders, sparing: hook.process)
         inputs += send(actions.datagrams)
-        if let source = actions.snapshotSource, let snapshot = snapshotTaker.take(of: source) {
-            inputs.append(snapshot)
-        }
+        inputs += actions.jobs.compactMap { jobs.start($0) }
         for action in actions.hook {
             switch action {
             case .run(let notice): if let failure = hook.run(notice) { inputs.append(failure) }

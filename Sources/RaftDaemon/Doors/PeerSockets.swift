@@ -21,7 +21,10 @@ struct PeerSockets: ~Copyable {
     private var refusedAt: [NodeID: Instant] = [:]
 
     private var turn = 0
-    private var question: Question?
+
+    /// The last datagrams at the listeners, the newest last: as many as may wait for their replies.
+    private var questions: [Question] = []
+    private static let mostQuestions = 256
 
     /// When another peer was last heard; at first, when the sockets were made.
     private(set) var lastHeard = Instant.now
@@ -48,7 +51,7 @@ struct PeerSockets: ~Copyable {
         }
     }
 
-    /// The last datagram at a listener: the reply must leave from the address that received it.
+    /// A datagram at a listener: the reply must leave from the address that received it.
     private struct Question {
         let source: SocketAddress
         let listener: Int
@@ -130,7 +133,7 @@ struct PeerSockets: ~Copyable {
     }
 
     private func sendFromListener(_ bytes: [UInt8], at destination: SocketAddress) -> SendOutcome {
-        if let question, question.source == destination {
+        if let question = questions.last(where: { $0.source == destination }) {
             return listeners[question.listener].socket.send(
                 bytes, to: destination, from: question.destination)
         }
@@ -202,8 +205,10 @@ struct PeerSockets: ~Copyable {
         let listener = listeners[index]
         switch try Self.next(of: listener.socket, &ready) {
         case .datagram(let datagram):
-            question = Question(
-                source: datagram.source, listener: index, destination: datagram.destination)
+            if questions.count == Self.mostQuestions { questions.removeFirst() }
+            questions.append(
+                Question(
+                    source: datagram.source, listener: index, destination: datagram.destination))
             let asked = datagram.destination ?? listener.address.host
             noteSpeaker(datagram.source, toldOf: asked)
             return ServerInput(datagram, arrivedAt: listener.address.family)

@@ -126,8 +126,7 @@ final class StoreSocket {
 
     private func receive(from number: Int, at now: Instant) {
         guard let connection = connections[number] else { return }
-        // If nothing is waited for, the client has sent everything before, and this event is its
-        // end.
+        // If nothing is waited for, this event is the end of the connection.
         guard !connection.interest.isEmpty else { return close(number) }
         switch try? connection.stream.read(maximumBytes: Self.readBytes) {
         case .bytes(let bytes): service.server.receive(bytes, from: number, at: now.span)
@@ -191,7 +190,7 @@ final class StoreSocket {
         }
         if service.server.isEnding(number) { connection.stream.endWriting() }
         let interest: ReadySet.Interest =
-            isFull ? .writing : service.server.hasEnded(number) ? [] : .reading
+            isFull ? .writing : service.server.wantsBytes(from: number) ? .reading : []
         guard !service.server.isClosed(number) else { return close(number) }
         guard interest != connection.interest else { return }
         connection.interest = interest

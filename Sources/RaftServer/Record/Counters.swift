@@ -68,10 +68,10 @@ struct ChangeCounters: Hashable, Sendable {
     }
 
     /// Counts an answer to a client, and the time that it took.
-    mutating func note(_ answer: ClientAnswer, after span: Duration) {
-        switch answer.outcome {
+    mutating func note(_ outcome: ClientAnswer.Outcome, after span: Duration) {
+        switch outcome {
         case .readable: return
-        case .refused: outcomes[.busy, default: 0] += 1
+        case .refused, .busy: outcomes[.busy, default: 0] += 1
         case .unknown: outcomes[.unknown, default: 0] += 1
         case .applied(_, let response):
             outcomes[Outcome(StoreOutcome(response)), default: 0] += 1

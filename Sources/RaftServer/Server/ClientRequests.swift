@@ -13,6 +13,8 @@ package struct ClientAnswer: Hashable, Sendable {
         case readable
         /// The request has no effect, and never will have.
         case refused(ProposalRefusal)
+        /// The command has no effect, because too many others wait for the disks.
+        case busy
         /// The leadership ended in the meantime: the command may take effect, or not.
         case unknown
     }
@@ -25,12 +27,16 @@ struct ClientRequests: Hashable, Sendable {
     private var term = Term.zero
     private(set) var counters = ChangeCounters()
 
+    /// The size of all commands that wait.
+    private(set) var bytes = 0
+
     /// When answers were last looked for; a lease that had expired by then is no longer a deadline.
     private var lookedAt = Instant.zero
 
     private struct Command: Hashable {
         let ticket: UInt64
         let index: LogIndex
+        let bytes: Int
         let askedAt: Instant
         var applied: AppliedCommand?
     }
@@ -41,16 +47,10 @@ struct ClientRequests: Hashable, Sendable {
     }
 
     /// Adds a command whose last entry is at this position in the log.
-    mutating func add(_ ticket: UInt64, at position: LogPosition, _ now: Instant) {
+    mutating func add(_ ticket: UInt64, of bytes: Int, at position: LogPosition, _ now: Instant) {
         term = position.term
-        commands.append(Command(ticket: ticket, index: position.index, askedAt: now))
-    }
-
-    /// Notes that a command was refused, and returns the answer for the client.
-    mutating func refuse(_ ticket: UInt64, because refusal: ProposalRefusal) -> ClientAnswer {
-        let answer = ClientAnswer(ticket: ticket, outcome: .refused(refusal))
-        counters.note(answer, after: .zero)
-        return answer
+        self.bytes += bytes
+        commands.append(Command(ticket: ticket, index: position.index, bytes: bytes, askedAt: now))
     }
 
     mutating func addRead(_ ticket: UInt64, at now: Instant, in term: Term) {
@@ -102,8 +102,15 @@ struct ClientRequests: Hashable, Sendable {
     private mutating func answer(
         _ command: Command, _ outcome: ClientAnswer.Outcome, at now: Instant
     ) -> ClientAnswer {
-        let answer = ClientAnswer(ticket: command.ticket, outcome: outcome)
-        counters.note(answer, after: now - command.askedAt)
-        return answer
+        bytes -= command.bytes
+        return answer(command.ticket, outcome, after: now - command.askedAt)
+    }
+
+    /// Counts the outcome of a command, and returns the answer for its client.
+    mutating func answer(
+        _ ticket: UInt64, _ outcome: ClientAnswer.Outcome, after span: Duration
+    ) -> ClientAnswer {
+        counters.note(outcome, after: span)
+        return ClientAnswer(ticket: ticket, outcome: outcome)
     }
 }

@@ -8,30 +8,35 @@ extension RaftServer {
     /// Proposes the clients' commands, each in as many entries as it takes.
     mutating func proposeCommands(_ turn: inout Turn) {
         guard !turn.commands.isEmpty else { return }
-        var (entries, ends) = ([[UInt8]](), [(ticket: UInt64, count: Int)]())
+        var (entries, ends) = ([[UInt8]](), [(ticket: UInt64, count: Int, bytes: Int)]())
+        var room = settings.waitingBytes - requests.bytes
         for (command, ticket) in turn.commands {
             if command.count > Applier.longestCommand {
-                refuse(ticket, because: .tooLong(limit: Applier.longestCommand), &turn)
+                refuse(ticket, .refused(.tooLong(limit: Applier.longestCommand)), &turn)
+            } else if command.count > room {
+                refuse(ticket, .busy, &turn)
             } else {
+                room -= command.count
                 entries += EntryKind.entries(of: command, bytes: node.limits.commandBytes)
-                ends.append((ticket, entries.count))
+                ends.append((ticket, entries.count, command.count))
             }
         }
         guard !ends.isEmpty, let outcome = step(.proposedTogether(entries), &turn) else { return }
-        for (ticket, count) in ends {
+        for (ticket, count, bytes) in ends {
             switch outcome {
             case .appended(let last):
                 let index = LogIndex(last.index.number - UInt64(entries.count - count))
-                requests.add(ticket, at: LogPosition(term: last.term, index: index), turn.now)
-            case .refused(let refusal): refuse(ticket, because: refusal, &turn)
+                let position = LogPosition(term: last.term, index: index)
+                requests.add(ticket, of: bytes, at: position, turn.now)
+            case .refused(let refusal): refuse(ticket, .refused(refusal), &turn)
             }
         }
     }
 
     private mutating func refuse(
-        _ ticket: UInt64, because refusal: ProposalRefusal, _ turn: inout Turn
+        _ ticket: UInt64, _ outcome: ClientAnswer.Outcome, _ turn: inout Turn
     ) {
-        turn.output.actions.answers.append(requests.refuse(ticket, because: refusal))
+        turn.output.actions.answers.append(requests.answer(ticket, outcome, after: .zero))
     }
 
     mutating func serveClients(_ turn: inout Turn) {
@@ -43,7 +48,7 @@ extension RaftServer {
         // So the snapshots cost no more than a fraction of what was written anyway.
         let interval = max(settings.leastLogBytes, 4 * (node.snapshot?.data.count ?? 0))
         guard let applier, applier.isBetweenCommands, applier.bytes > interval else { return }
-        turn.output.actions.snapshotSource = applier
+        turn.output.actions.jobs.append(.snapshot(applier))
         self.applier?.noteSnapshot()
     }
 

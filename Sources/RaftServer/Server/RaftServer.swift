@@ -131,6 +131,7 @@ package struct RaftServer: Hashable, Sendable {
             turn.note(reason.map { LogRecord.diskFull($0) } ?? .diskHasRoom)
         case .command(let command, let ticket): turn.commands.append((command, ticket))
         case .read(let ticket): requests.addRead(ticket, at: turn.now, in: node.durable.term)
+        case .listed(let answer, let ticket): finishListing(answer, ticket, &turn)
         case .guardReport(let report):
             if case .started(let term, _) = report {
                 history.noteCommand(of: node.id, in: term, at: turn.now)

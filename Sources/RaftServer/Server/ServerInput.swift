@@ -33,6 +33,9 @@ package enum ServerInput: Hashable, Sendable {
     /// A client wants to read the state machine, when ``ServerActions/answers`` allows it.
     case read(ticket: UInt64)
 
+    /// A ``ServerJob`` has made this list of keys for a client.
+    case listed([UInt8], ticket: UInt64)
+
     case guardReport(GuardReport)
 
     /// The guard has ended, and the command with it.

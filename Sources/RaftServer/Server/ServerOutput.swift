@@ -1,5 +1,6 @@
 package import Raft
 package import RaftGuard
+package import RaftStore
 
 /// The result of a server's step: a change to save, datagrams to send, and other actions.
 ///
@@ -58,10 +59,7 @@ package struct ServerActions: Hashable, Sendable {
     package internal(set) var applied: [AppliedCommand] = []
     package internal(set) var answers: [ClientAnswer] = []
 
-    /// A copy of the state machine: take a snapshot of it, and hand that in as
-    /// `Event.snapshotTaken(_:)`.
-    package internal(set) var snapshotSource: Applier?
-
+    package internal(set) var jobs: [ServerJob] = []
     package internal(set) var hook: [HookAction] = []
 
     /// The peers whose names to look up.
@@ -80,6 +78,21 @@ package struct ServerActions: Hashable, Sendable {
     package fileprivate(set) var persisted: DurableChange?
 
     package internal(set) var exitStatus: Int32?
+}
+
+/// Work on a copy of the state machine that takes too long for the event loop.
+package enum ServerJob: Hashable, Sendable {
+    case snapshot(Applier)
+    case listing(StoreQuestion, Store, ticket: UInt64)
+
+    /// Does the work on any thread, and returns the result as an input for the server.
+    package func run() -> ServerInput {
+        switch self {
+        case .snapshot(let applier): .event(.snapshotTaken(applier.snapshot()))
+        case .listing(let question, let store, let ticket):
+            .listed(store.answer(to: question).encoded, ticket: ticket)
+        }
+    }
 }
 
 package struct OutgoingDatagram: Hashable, Sendable {

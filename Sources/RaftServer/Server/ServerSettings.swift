@@ -53,6 +53,10 @@ package struct ServerSettings: Hashable, Sendable {
     /// The size that the log must reach before a snapshot replaces its entries, in bytes.
     package var leastLogBytes = 1 << 20
 
+    /// The most bytes of commands that may wait for their commit: if the disks hang, they stay in
+    /// memory even after their clients have given up.
+    package var waitingBytes = 1 << 23
+
     package var datagramBytes = Limits.datagramBytes
 
     /// Whether to keep the node before and after each of its steps, for checks; that copies the log.

@@ -29,7 +29,9 @@ extension RaftServer {
             applier?.machine is Store ? node.isLeader ? nil : .notLeader(node.leader) : .noStore
         switch desk.take(inquiry, from: client, unless: refusal, at: turn.now) {
         case .reply(let report): reply(report, to: client, &turn)
-        case .ask(let question, let ticket): ask(question, ticket, &turn)
+        case .ask(.change(let request), let ticket): turn.commands.append((request.encoded, ticket))
+        // That includes the position: with an old one, the store may have forgotten too much.
+        case .ask(_, let ticket): requests.addRead(ticket, at: turn.now, in: node.durable.term)
         }
     }
 
@@ -38,15 +40,6 @@ extension RaftServer {
         let host = datagram.source.host
         return datagram.isLocal || peers.hasHost(host)
             || settings.peers.contains { $0.endpoint?.host == host }
-    }
-
-    private mutating func ask(_ question: StoreQuestion, _ ticket: UInt64, _ turn: inout Turn) {
-        switch question {
-        case .change(let request): turn.commands.append((request.encoded, ticket))
-        case .value, .keys: requests.addRead(ticket, at: turn.now, in: node.durable.term)
-        // An old position does no harm, so the client does not have to wait for the newest.
-        case .position: answer(question, ticket, &turn)
-        }
     }
 
     mutating func answerDesk(_ turn: inout Turn) {
@@ -61,24 +54,35 @@ extension RaftServer {
         let ticket = answer.ticket
         switch answer.outcome {
         case .applied(_, let response):
-            let outcome = StoreOutcome(response).map { StoreAnswer.outcome($0) }
-            reply(desk.answer(outcome ?? .notUnderstood, to: ticket, at: turn.now), &turn)
-        case .readable:
-            guard let question = desk.question(with: ticket) else { return }
-            self.answer(question, ticket, &turn)
+            let answer = StoreOutcome(response).map { StoreAnswer.outcome($0) } ?? .notUnderstood
+            reply(desk.answer(answer.encoded, to: ticket, at: turn.now), &turn)
+        case .readable: read(ticket, &turn)
         case .refused(.notLeader(let leader)):
             reply(desk.end(ticket, with: .notLeader(leader)), &turn)
-        case .refused(.transferUnderWay), .refused(.tooLong):
+        case .refused(.transferUnderWay), .refused(.tooLong), .busy:
             reply(desk.end(ticket, with: .busy), &turn)
         case .unknown: reply(desk.end(ticket, with: .undecided), &turn)
         }
     }
 
-    private mutating func answer(_ question: StoreQuestion, _ ticket: UInt64, _ turn: inout Turn) {
-        guard let store = applier?.machine as? Store else {
+    /// Answers a question from the store; keys are listed beside the loop, for one client at a time.
+    private mutating func read(_ ticket: UInt64, _ turn: inout Turn) {
+        guard let question = desk.question(with: ticket), let store = machine as? Store else {
             return reply(desk.end(ticket, with: .noStore), &turn)
         }
-        reply(desk.answer(store.answer(to: question), to: ticket, at: turn.now), &turn)
+        switch question {
+        case .keys where desk.isListing: reply(desk.end(ticket, with: .busy), &turn)
+        case .keys:
+            desk.isListing = true
+            turn.output.actions.jobs.append(.listing(question, store, ticket: ticket))
+        case .position, .value, .change:
+            reply(desk.answer(store.answer(to: question).encoded, to: ticket, at: turn.now), &turn)
+        }
+    }
+
+    mutating func finishListing(_ answer: [UInt8], _ ticket: UInt64, _ turn: inout Turn) {
+        desk.isListing = false
+        reply(desk.answer(answer, to: ticket, at: turn.now), &turn)
     }
 
     private mutating func reply(

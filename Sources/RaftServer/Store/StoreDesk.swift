@@ -57,6 +57,9 @@ struct StoreDesk: Hashable, Sendable {
     private var questions: [Question] = []
     private var lastTicket = firstTicket
 
+    /// Whether a list of keys is being made, which holds a copy of the store.
+    var isListing = false
+
     /// When the next question can be forgotten.
     var deadline: Instant? { questions.first.map { $0.askedAt + Self.patience } }
 
@@ -129,9 +132,8 @@ struct StoreDesk: Hashable, Sendable {
 
     /// Notes an answer, and returns the reply for the client that waits.
     mutating func answer(
-        _ answer: StoreAnswer, to ticket: UInt64, at now: Instant
+        _ bytes: [UInt8], to ticket: UInt64, at now: Instant
     ) -> (client: Correspondent, report: StoreReply)? {
-        let bytes = answer.encoded
         // The outcome of a change is short, and the client always learns it.
         guard bytes.count <= Limits.pieceBytes || makeRoom(for: bytes.count, at: now) else {
             return end(ticket, with: .busy)

@@ -87,7 +87,7 @@ struct ClientChecker: Sendable {
                 ]
             }
             known = max(known, machine.last)
-        case .refused, .unknown: break
+        case .refused, .busy, .unknown: break
         }
         return []
     }

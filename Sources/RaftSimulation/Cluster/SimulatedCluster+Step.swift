@@ -209,18 +209,15 @@ extension SimulatedCluster {
         if actions.exitStatus != nil { leave(index) }
         for action in actions.hook { perform(action, at: index) }
         if actions.readsFiles, peers[index].process == .running { readFiles(index) }
-        if let source = actions.snapshotSource { takeSnapshot(of: source, at: index) }
+        for job in actions.jobs { start(job, at: index) }
     }
 
-    /// Simulates the background thread that writes a snapshot; a paused process gets it later.
-    private mutating func takeSnapshot(of source: Applier, at index: Int) {
+    /// Simulates the thread beside the loop; a paused process gets the result later.
+    private mutating func start(_ job: ServerJob, at index: Int) {
         let time = now + chance.disks.longTailed(from: 10, doublings: 14)
         plan(inLifeOf: index, at: time) { cluster in
-            guard cluster.peers[index].process == .running else {
-                return cluster.takeSnapshot(of: source, at: index)
-            }
-            cluster.statistics[.snapshots] += 1
-            cluster.take(.event(.snapshotTaken(source.snapshot())), at: index)
+            if case .snapshot = job { cluster.statistics[.snapshots] += 1 }
+            cluster.take(job.run(), at: index)
         }
     }
 
@@ -264,7 +261,7 @@ extension ServerInput {
             true
         case .started, .datagram, .refused, .undelivered, .tick, .signal, .event, .guardReport,
             .guardGone, .guardFailed, .hookEnded, .hookFailed, .resolved, .lookupFailed,
-            .command, .read, .diskFull:
+            .command, .read, .listed, .diskFull:
             false
         }
     }
