@@ -20,7 +20,7 @@ struct StoreClientTests {
 
     @Test("client operations are linearizable under faults")
     func linearizable() {
-        var simulation = Simulation(peers: 3, seed: 15, seconds: 10)
+        var simulation = Simulation(peers: 3, seed: 15, seconds: 12)
         simulation.settings.storeClients = 8
         simulation.settings.clientPause = 1_000
         let cluster = simulation.run()

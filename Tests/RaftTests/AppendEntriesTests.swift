@@ -38,9 +38,9 @@ struct AppendEntriesTests {
         AppendRow("a heartbeat that fits", after: .at(3, term: 2)),
         AppendRow("a heartbeat after nothing fits every log", after: .zero),
         AppendRow("2: no entry at prevLogIndex", after: .at(4, term: 2), conflict: 4),
-        AppendRow("2: another term at prevLogIndex", after: .at(3, term: 1), conflict: 3),
+        AppendRow("2: another term at prevLogIndex", after: .at(3, term: 1), conflict: 1),
         AppendRow("2: the first entry of a term", after: .at(2, term: 2), conflict: 1),
-        AppendRow("2: another term there, and entries", after: .at(3, term: 1), [5], conflict: 3),
+        AppendRow("2: another term there, and entries", after: .at(3, term: 1), [5], conflict: 1),
         AppendRow("2: a term before the first entry", after: .at(0, term: 1), conflict: 4),
         AppendRow(
             "3: a conflict deletes it and all that follow", after: .at(1, term: 1), [3],
@@ -93,6 +93,23 @@ struct AppendEntriesTests {
         #expect(follower.node.commitIndex == row.commitAfter)
         #expect(outcome.observations == (row.commitAfter == 0 ? [] : [.committed(row.commitAfter)]))
         #expect(outcome.saved == row.expectedSave)
+    }
+
+    @Test(
+        "a refusal skips the conflicting term and at least 256 entries, but nothing committed",
+        arguments: [(10, 0, 344), (300, 0, 301), (10, 500, 501), (300, 599, 600)]
+            as [(Int, UInt64, UInt64)])
+    func hint(lastTermEntries: Int, committed: UInt64, conflict: UInt64) {
+        let entries = (1...600).map { index in
+            let term = Term(index <= 600 - lastTermEntries ? 1 : 2)
+            return LogEntry(term: term, index: LogIndex(UInt64(index)), command: [])
+        }
+        var follower = Scenario.waiting(log: Log(entries))
+        follower.receive(
+            .append(5, by: 1, after: .at(600, term: 2), commit: LogIndex(committed)), from: 1)
+        let outcome = follower.receive(.append(5, by: 1, after: .at(600, term: 4)), from: 1)
+        let refusal = Message.appended(false, 5, conflict: LogIndex(conflict))
+        #expect(outcome.messages == follower.reply(refusal, to: 1))
     }
 
     @Test("pitfall 11: the commit index never goes down")

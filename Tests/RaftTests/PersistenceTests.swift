@@ -102,6 +102,57 @@ struct PersistenceTests {
         #expect(outcome == Outcome(observations: [.committed(1)], committed: [entry]))
     }
 
+    @Test("with several writes under way, each entry is committed as soon as two disks have it")
+    func pipeline() throws {
+        var leader = Scenario.leading()
+        func acknowledge(_ match: LogIndex) -> [LogIndex] {
+            let reply = AppendEntries.Reply(term: 5, isSuccess: true, match: match)
+            return leader.receive(.appendEntriesReply(reply), from: 1).committed.map(\.index)
+        }
+        func persist(_ write: DurableChange) -> [LogIndex] {
+            leader.stepWithoutDisk(.persisted(write)).committed.map(\.index)
+        }
+        #expect(acknowledge(0) == [])
+        let command = [UInt8](repeating: 7, count: 300)
+        let writes = try (1...4).map { _ in
+            try #require(leader.stepWithoutDisk(.proposed(command: command)).saved)
+        }
+        #expect(acknowledge(2) == [])
+        #expect(persist(writes[0]) == [1])
+        #expect(persist(writes[1]) == [2])
+        #expect(persist(writes[2]) == [])
+        #expect(acknowledge(3) == [3])
+        #expect(acknowledge(4) == [])
+        #expect(persist(writes[3]) == [4])
+    }
+
+    @Test("a leader that is a majority by itself commits only what is on its disk")
+    func alone() throws {
+        var leader = Scenario(peers: [0], restoring: .remembering(4))
+        leader.waitForDeadline()
+        let first = try #require(leader.stepWithoutDisk(.proposed(command: entry.command)).saved)
+        #expect(leader.stepWithoutDisk(.proposed(command: [8])).committed == [])
+        #expect(leader.stepWithoutDisk(.persisted(first)).committed == [entry])
+    }
+
+    @Test("if three leaders write one index during a flush, only the last write is acknowledged")
+    func threeLeaders() throws {
+        var follower = Scenario.following(1, peers: [0, 1, 2, 3, 4])
+        let writes = try [(5, 1), (6, 2), (7, 3)].map { (term: Term, leader: NodeID) in
+            let request = Message.append(term, by: leader, LogEntry.of([term], after: 0))
+            let outcome = follower.stepWithoutDisk(.received(request, from: leader, sequence: 3))
+            #expect(outcome.messages == [])
+            return try #require(outcome.saved)
+        }
+        for (write, isLast) in zip(writes, [false, false, true]) {
+            let reply = Message.appended(isLast, 7, conflict: isLast ? nil : 1)
+            let outcome = follower.stepWithoutDisk(.persisted(write))
+            #expect(outcome.messages == [Envelope(to: 3, sequence: 3, message: reply)])
+            #expect(follower.toldMatch == (isLast ? 1 : 0))
+        }
+        #expect(follower.node.log.terms == [7])
+    }
+
     @Test(
         "with crashes and flushes of up to 400 ms, no term has two leaders and commits survive",
         arguments: UInt64(1)...20)

@@ -11,12 +11,25 @@ struct VotingRightsTests {
         let first = peer.step(.clockAdvanced)
         #expect(first == Outcome(messages: peer.requests(.probe(0), to: [1, 2])))
         peer.receive(.told(0), from: 1)
-        for pause in [5, 10, 20, 40, 80, 160] {
+        for pause in [25, 50, 100] {
             let before = peer.now
             let outcome = peer.waitForDeadline()
             #expect(peer.now - before == .milliseconds(pause))
             #expect(outcome == Outcome(messages: peer.requests(.probe(0), to: [2])))
         }
+    }
+
+    @Test("an empty peer asks back once, and only if its own question may have been lost")
+    func asksBack() {
+        var peer = Scenario(restoring: .empty)
+        peer.step(.clockAdvanced)
+        func isAskedBack(_ other: NodeID) -> Bool {
+            peer.receive(.probe(0), from: other).messages.contains { !$0.message.isReply }
+        }
+        peer.step(.connectionRefused(by: 2))
+        #expect([1, 2, 2].map(isAskedBack) == [false, true, false])
+        peer.now = peer.now + .milliseconds(5)
+        #expect([1, 1, 2].map(isAskedBack) == [true, false, false])
     }
 
     @Test(
@@ -213,19 +226,6 @@ struct VotingRightsTests {
         #expect(peer.receive(.told(0, isEmpty: true), from: 2) == .nothing)
         let outcome = peer.receive(.told(3, isLeader: true), from: 1)
         #expect(outcome.observations == [.votingRightsRecovered(above: 3)])
-    }
-
-    @Test("a recovering peer probes back once, unless its next probe is due soon")
-    func asksBack() {
-        var peer = Scenario.recovering()
-        func answer() -> [Envelope] {
-            peer.reply(.told(0, isEmpty: true, isLeaderless: true), to: 2)
-        }
-        #expect(peer.receive(.probe(0), from: 2).messages == answer(), "in 5 ms it asks anyway")
-        peer.waitForDeadline()
-        let outcome = peer.receive(.probe(0), from: 2)
-        #expect(outcome.messages == peer.requests(.probe(0), to: [2]) + answer())
-        #expect(peer.receive(.probe(0), from: 2).messages == answer(), "and not once more at once")
     }
 
     @Test("two peers too far apart for timely replies do not flood each other")

@@ -18,7 +18,7 @@ struct VouchingTests {
         while peer.now < started + .seconds(3) { told += peer.waitForDeadline().observations }
         #expect(told.count == 1)
         peer.receive(.told(3), from: 4)
-        told += peer.waitForDeadline().observations
+        while peer.now < started + .seconds(4) { told += peer.waitForDeadline().observations }
         #expect(told.last == .votingRightsAwaited([2]))
         peer.receive(.told(3), from: 2)
         #expect(peer.node.awaitedPeers.isEmpty)

@@ -22,6 +22,7 @@ struct Campaign: Hashable, Sendable {
 
     init(at now: Instant, cause: ElectionCause, suspectedLeader: NodeID?, of candidate: NodeID) {
         requests = RequestSchedule(at: now)
+        if cause == .firstStart { requests.pause = RequestSchedule.startPause }
         self.cause = cause
         self.suspectedLeader = suspectedLeader
         granted = [candidate]

@@ -38,6 +38,7 @@ extension RaftNode {
         node.role.leader?.date(dating)
         node.recovery?.requests.date(dating)
         node.recovery?.awaited = []
+        node.recovery?.refusing = []
         return node
     }
 }

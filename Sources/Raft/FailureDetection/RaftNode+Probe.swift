@@ -79,6 +79,7 @@ extension RaftNode {
         noteReception(&step)
         handleRefusedOrder(by: peer, &step)
         excludeVoter(peer, &step)
+        recovery?.refusing.insert(peer)
         noteAfterRestart(peer, isLeaderless: true, asked: step.now, &step)
         guard timing.isProbing, let follower = role.follower, follower.leader == peer,
             follower.failureDetector.suspicion == nil, follower.following?.isRefusalDoubted == false

@@ -8,6 +8,9 @@ struct Recovery: Hashable, Sendable {
     /// The peers that asked since the last request, and were asked back.
     private var askedBack: Set<NodeID> = []
 
+    /// The peers whose hosts refused a question.
+    var refusing: Set<NodeID> = []
+
     /// The peers that the last log line reported as missing.
     var awaited: [NodeID] = []
 
@@ -23,16 +26,18 @@ struct Recovery: Hashable, Sendable {
 
     init(at now: Instant, _ doubt: MembersDoubt? = nil) {
         requests = RequestSchedule(at: now)
+        requests.pause = RequestSchedule.startPause
         self.doubt = doubt
     }
 
     func lacks(_ peer: NodeID) -> Bool { replies[peer] == nil }
 
-    /// Whether to ask back at once, because the next question is not due soon; but only once: two
-    /// distant peers must not do that forever.
+    /// Whether to ask back at once, because the peer may have started after the last question; but
+    /// only once: two distant peers must not do that forever.
     mutating func asksBack(_ peer: NodeID, at now: Instant) -> Bool {
-        lacks(peer) && requests.next > now + RequestSchedule.firstPause
-            && askedBack.insert(peer).inserted
+        let mayBeLost =
+            refusing.contains(peer) || now >= requests.started + RequestSchedule.firstPause
+        return lacks(peer) && mayBeLost && askedBack.insert(peer).inserted
     }
 
     mutating func noteSent(at now: Instant) {

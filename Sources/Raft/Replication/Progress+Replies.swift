@@ -84,7 +84,7 @@ extension Progress {
     /// "If AppendEntries fails because of log inconsistency: decrement nextIndex and retry (§5.3)"
     /// (Figure 2, Leaders).
     ///
-    /// The same happens after a datagram was lost. The follower's hint skips a term at a time, so
+    /// The same happens after a datagram was lost. The follower's hint skips many entries, so
     /// the leader may send some entries again that match.
     private mutating func noteRefusal(_ conflict: LogIndex?, sentAt sent: Instant) {
         let previous: LogIndex

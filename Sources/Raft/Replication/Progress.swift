@@ -136,7 +136,13 @@ extension Progress {
             pieces.append(piece(at: transfer.sent))
             transfer.sent = min(transfer.sent + bytes, data.count)
         }
-        if pieces.isEmpty, asHeartbeat { pieces = [piece(at: transfer.received)] }
+        if pieces.isEmpty, asHeartbeat {
+            pieces = [piece(at: transfer.received)]
+            // No later piece can show that the last ones were lost, so they follow this one's reply.
+            if transfer.sent == data.count {
+                transfer.sent = min(transfer.received + bytes, data.count)
+            }
+        }
         flow = .snapshot(transfer)
         return pieces
     }

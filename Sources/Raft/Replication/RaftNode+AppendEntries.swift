@@ -23,7 +23,7 @@ extension RaftNode {
                 return take(piece, of: request.previous, from: peer, &step)
             }
             guard !awaitsGap(before: request) else { return }
-            let conflict = log.firstConflict(before: request.previous.index)
+            let conflict = log.firstConflict(before: request.previous.index, committed: commitIndex)
             return answer(false, conflict: conflict, to: peer, &step)
         }
         let request = joiningEarlyEntries(request)

@@ -94,11 +94,16 @@ public struct Log: Hashable, Sendable {
         position.index < base.index || term(at: position.index) == position.term
     }
 
-    /// The first entry of the term at this index; without an entry, the index after the log.
-    func firstConflict(before index: LogIndex) -> LogIndex {
+    /// Where a leader should continue if its entry at this index is not in this log (§5.3).
+    ///
+    /// That skips the conflicting term, and at least 256 entries: a round trip for each of many
+    /// short terms takes longer than sending their entries. Committed entries are never skipped.
+    func firstConflict(before index: LogIndex, committed: LogIndex) -> LogIndex {
         guard let term = self[index]?.term else { return last.index.next }
         var first = index
-        while first.previous > base.index, self.term(at: first.previous) == term {
+        while first.previous > committed,
+            index.number - first.number < 256 || self.term(at: first.previous) == term
+        {
             first = first.previous
         }
         return first

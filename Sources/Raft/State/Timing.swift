@@ -125,6 +125,9 @@ struct RequestSchedule: Hashable, Sendable {
 
     /// A few round trips of a local network.
     static let firstPause = Duration.milliseconds(5)
+
+    /// The first pause in a new cluster, whose processes are starting and creating their files.
+    static let startPause = Duration.milliseconds(25)
 }
 
 /// A small random number generator (Steele, Lea and Flood, 2014), on which nothing secret depends.
