@@ -23,15 +23,20 @@ struct Calm {
     static func measure(_ options: Options) throws -> [CalmReport] {
         // The generators are killed when this array is released.
         let generators = try (0..<options.busy).map { _ in try LoadGenerator() }
-        var calm = try Calm(options)
-        try calm.watch()
-        calm.progress.clear()
-        return [calm.report(generators: generators.count)]
+        return try options.variants.map { variant in
+            var calm = try Calm(variant, options)
+            try calm.watch()
+            calm.progress.clear()
+            return calm.report(of: variant, generators: generators.count)
+        }
     }
 
-    private init(_ options: Options) throws {
+    private init(_ variant: Variant, _ options: Options) throws {
         let isDisturbed = options.loss > 0 || options.delay > 0
-        cluster = try Cluster.started(options) { $0.isProxied = isDisturbed }
+        cluster = try Cluster.started(options) { plan in
+            variant.apply(to: &plan)
+            plan.isProxied = isDisturbed
+        }
         self.options = options
         progress = try Progress("calm")
         first = try cluster.waitUntilCalm()
@@ -88,9 +93,10 @@ struct Calm {
         restarts += 1
     }
 
-    private func report(generators: Int) -> CalmReport {
+    private func report(of variant: Variant, generators: Int) -> CalmReport {
         CalmReport(
-            peers: options.peers, loss: options.loss, delay: options.delay, restarts: restarts,
+            variant: variant, peers: options.peers, loss: options.loss, delay: options.delay,
+            restarts: restarts,
             generators: generators, span: Instant.now - start,
             terms: highestTerm.number - first.term.number, changes: changes)
     }
@@ -98,6 +104,7 @@ struct Calm {
 
 /// How often the leader changed although it could have stayed.
 struct CalmReport: Report {
+    let variant: Variant
     let peers: Int
     let loss: Int
     let delay: Int
@@ -120,7 +127,7 @@ struct CalmReport: Report {
         if delay > 0 { words.append("0 to \(delay) ms delay") }
         if restarts > 0 { words.append("\(restarts) restarts of followers") }
         if generators > 0 { words.append("\(generators) busy processes") }
-        return words.joined(separator: ", ")
+        return words.joined(separator: ", ") + variant.title
     }
 
     func lines(columns: Int) -> [String] {
@@ -130,6 +137,7 @@ struct CalmReport: Report {
 
     func write(to json: inout JSONWriter) {
         json.write(UInt64(peers), "peers")
+        if let program = variant.program { json.write(program, "program") }
         json.write(UInt64(loss), "lossPercent")
         json.write(UInt64(delay), "delayMilliseconds")
         json.write(UInt64(restarts), "restarts")

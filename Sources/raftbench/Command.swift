@@ -77,7 +77,7 @@ enum Command: String, CaseIterable {
                     Counts changes of leader while the network loses and delays datagrams, followers
                     restart, or other processes keep the machine busy.
                     """,
-                flags: [.minutes, .loss, .delay, .restarts, .busy],
+                flags: [.minutes, .loss, .delay, .restarts, .busy, .against],
                 examples: ["raftbench calm --loss 10 --delay 27 --minutes 10"])
         case .service:
             CommandSyntax(
