@@ -72,17 +72,20 @@ def events():
 
 def chunks(text):
     """The declarations; if one names several events, its cases."""
-    for part in re.split(r"\n +(?:public |package )?static ", text):
+    for part in re.split(r"\n +(?:public |package |private |fileprivate )?static ", text):
         yield from re.split(r"\n +case \.", part) if len(NAME.findall(part)) > 1 else [part]
 
 
 def sentence(chunk, start):
-    """The longest text after the event's name; if that consists only of values, the texts before it."""
+    """The longest text after the event's name; if that consists only of values, the texts before it.
+
+    An event that only passes on a sentence has an ellipsis.
+    """
     after, before = texts(chunk[start:]), texts(chunk[:start])
     line = max(after, key=len, default="")
     if not re.search("[a-z]{4}", line):
         line = " / ".join(text.strip(" ;") for text in before if " " in text)
-    return "`" + line.replace("|", "\\|") + "`" if line else ""
+    return "`" + line.replace("|", "\\|") + "`" if line else "`…`"
 
 
 def texts(code):
