@@ -87,7 +87,8 @@ def go_on_elsewhere(cluster):
     """After a failover, each item is handled at least once and in order, and each hour's report is made
     once."""
     cluster.write("typed", "")
-    wait(lambda: len(lines(cluster, "items")) > 5, "the worker works")
+    # A leader that dies between writing the hour and the report makes no report.
+    wait(lambda: len(lines(cluster, "items")) > 5 and lines(cluster, "reports"), "both scripts work")
     cluster.kill(cluster.wait_for_leader())
     count = len(lines(cluster, "items"))
     wait(lambda: len(lines(cluster, "items")) > count + 5, "another peer goes on")
@@ -118,7 +119,7 @@ def lose_a_majority(cluster):
     subprocess.run(["bash", "-emc", block], cwd=cluster.directory, check=True, timeout=60,
                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     shutil.rmtree(cluster.path(f"data-{left}"))
-    cluster.configure(left, cluster="store-test-2")
+    cluster.configure(cluster="store-test-2")
     command, cluster.command = cluster.command, lambda id: []
     for id in IDS:
         cluster.start_peer(id)
