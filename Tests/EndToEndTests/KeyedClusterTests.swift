@@ -36,6 +36,12 @@ extension Cluster {
             return lines.count > count ? lines.last : nil
         }
     }
+
+    /// Replaces a peer's key file, and waits until the peer has read it.
+    fileprivate func reload(_ id: NodeID, keys: [String]) throws {
+        try writeKeys(keys, of: id)
+        try reload(id, until: "keysRead")
+    }
 }
 
 extension PeerProcess {
@@ -48,6 +54,9 @@ extension PeerProcess {
 extension RealProcesses {
     @Suite("Clusters with keys")
     struct KeyedClusterTests {
+        /// The machine on which the operator types.
+        private let machine = NodeID(1)
+
         @Test("a killed leader is replaced as soon as its guard reports the death")
         func kill() throws {
             let cluster = try startedKeyedCluster(3, timing: .patient)
@@ -77,24 +86,59 @@ extension RealProcesses {
         @Test(
             "a key is rotated without a change of leader: add it, put it first, remove the old one")
         func rotation() throws {
-            let cluster = try startedKeyedCluster(3, timing: .patient)
-            let leadership = try cluster.waitForLeader()
-            let steps = [
-                [TestKey.old, TestKey.new], [TestKey.new, TestKey.old], [TestKey.new],
-            ]
-            for lines in steps {
+            let (old, new) = (try generatedKey(), try generatedKey())
+            let stage = try ServiceStage(peers: 3, timing: .patient, keys: [old])
+            let (cluster, person) = (stage.cluster, Operator(of: stage.cluster))
+            let leadership = try person.settle(on: machine)
+            let signer = try commonKey(seenBy: person)
+            for lines in [[old, new], [new, old], [new]] {
                 for id in cluster.ids {
-                    try cluster.writeKeys(lines, of: id)
-                    try cluster.reload(id, until: "keysRead")
+                    try cluster.reload(id, keys: lines)
                     try cluster.expectUnchanged(leadership, for: .milliseconds(200))
+                    #expect(try person.settle(on: machine) == leadership)
                 }
             }
             try cluster.expectUnchanged(leadership, for: .seconds(1))
-            for id in cluster.ids {
-                #expect(cluster[id].distrust == [])
-            }
+            #expect(try ![signer, nil].contains(commonKey(seenBy: person)))
+            #expect(cluster.peers.flatMap(\.distrust) == [])
             // The will must be signed with the new key too.
             _ = try killed(leadership, in: cluster)
+        }
+
+        @Test("a peer that a rotation skips rejects the others, and returns without an election")
+        func skipped() throws {
+            let (old, new) = (TestKey.old, TestKey.new)
+            let stage = try ServiceStage(peers: 3, timing: .patient, keys: [old])
+            let (cluster, person) = (stage.cluster, Operator(of: stage.cluster))
+            let leadership = try person.settle(on: machine)
+            let skipped = cluster.others(than: leadership.leader)[0]
+            for lines in [[old, new], [new, old]] {
+                for id in cluster.others(than: skipped) { try cluster.reload(id, keys: lines) }
+            }
+            func rejections() throws -> Int {
+                let metrics = try person.run("metrics", "--here", "\(skipped)", on: skipped)
+                let line = metrics.output.split(separator: "\n")
+                    .first { $0.contains(#"reason="unauthenticated"}"#) }
+                return try #require(line?.split(separator: " ").last.flatMap { Int($0) })
+            }
+            let before = try rejections()
+            try cluster.wait(for: "a rejected datagram", upTo: .seconds(30)) { _ in
+                try rejections() > before ? true : nil
+            }
+            #expect(try person.leader(of: leadership.leader) == leadership.leader)
+            try cluster.reload(skipped, keys: [new, old])
+            #expect(try person.settle(on: machine) == leadership)
+        }
+
+        private func generatedKey() throws -> String {
+            String(try ProgramRun(raftctl, ["keygen"]).output.dropLast())
+        }
+
+        /// Expects that all peers sign with one key, and returns its name; `nil` if no peer signs.
+        private func commonKey(seenBy person: Operator) throws -> String? {
+            let keys = try person.state(on: machine).map(\.key)
+            #expect(Set(keys).count == 1)
+            return keys[0]
         }
 
         /// Kills a leader, and returns its successor.
@@ -153,27 +197,24 @@ extension RealProcesses {
 
         @Test("keys are switched on in a running cluster without a change of leader")
         func switchedOn() throws {
-            let secrets = try TemporaryDirectory()
-            let key = try secrets.write(TestKey.old, to: "cluster.key", isSecret: true)
-            let plan = ClusterPlan(raftd, peers: 3)
-            let cluster = try Cluster(plan)
-            try cluster.startAll()
-            try cluster.waitUntilAllMayVote()
-            let leadership = try cluster.waitForLeader()
-            let followers = cluster.others(than: leadership.leader)
-            let plain = cluster.directory.read("cluster.json").dropLast(2)
-            for unsigned in ["accepted", "refused"] {
-                for id in followers + [leadership.leader] {
-                    try cluster.directory.write(
-                        plain + #","keyFile": "\#(key)", "unsigned": "\#(unsigned)"}"#,
-                        to: "cluster-\(id).json")
-                    let before = try cluster.waitForLeader()
-                    cluster[id].send(.terminate)
-                    #expect(try cluster.waitForExit(of: id, upTo: .seconds(5)) == .status(0))
+            let stage = try ServiceStage(peers: 3)
+            let (cluster, person) = (stage.cluster, Operator(of: stage.cluster))
+            var known = try person.settle(on: machine)
+            #expect(try commonKey(seenBy: person) == nil)
+            let key = try generatedKey()
+            for unsigned in [#""unsigned":"accepted","#, ""] {
+                for id in cluster.others(than: known.leader) + [known.leader] {
+                    try cluster.writeKeys([key], of: id)
+                    try cluster.configure(
+                        id, peers: cluster.ids,
+                        fields: #""keyFile":"cluster-\#(id).key","# + unsigned)
+                    let before = known
+                    try cluster.stop(id)
                     try cluster[id].start()
-                    let after = try cluster.waitForLeader()
-                    #expect(before.leader == id || after == before)
+                    known = try person.settle(on: machine)
+                    #expect(before.leader == id || known == before)
                 }
+                #expect(try commonKey(seenBy: person) != nil)
             }
             #expect(cluster.peers.flatMap(\.distrust) == [])
         }

@@ -8,18 +8,18 @@ extension RealProcesses {
     @Suite("A machine that returns with an outdated cluster.json")
     struct OldFileTests {
         private let returning = [NodeID(1), NodeID(2)]
+        private let three = [NodeID(1), NodeID(2), NodeID(3)]
 
         @Test("two of five peers that return with an old three-peer file elect no second leader")
         func oldFile() throws {
             let cluster = try startedCluster(5)
             try cluster.waitForLeader()
-            let file = cluster.directory.read("cluster-1.json")
             for id in returning {
                 try cluster.wait(for: "peer \(id) to save its members", upTo: .seconds(10)) { _ in
                     cluster.directory.read("data-\(id)/peers").isEmpty ? nil : true
                 }
                 try cluster[id].kill()
-                try cluster.directory.write(file.ofFirstThreePeers, to: "cluster-\(id).json")
+                try cluster.configure(id, peers: three)
             }
             for id in returning { try cluster[id].start() }
             for id in returning {
@@ -32,7 +32,7 @@ extension RealProcesses {
             }
             for id in returning {
                 try cluster[id].kill()
-                try cluster.directory.write(file, to: "cluster-\(id).json")
+                try cluster.configure(id, peers: cluster.ids)
                 try cluster[id].start()
             }
             try cluster.waitUntilAllMayVote()
@@ -42,9 +42,8 @@ extension RealProcesses {
         @Test("a cluster grows by two peers with only a stop, a new file and a start")
         func stopAllStartAll() throws {
             let cluster = try Cluster(ClusterPlan(raftd, peers: 5))
-            let files = cluster.ids.map { cluster.directory.read("cluster-\($0).json") }
-            for (id, file) in zip(cluster.ids, files).prefix(3) {
-                try cluster.directory.write(file.ofFirstThreePeers, to: "cluster-\(id).json")
+            for id in three {
+                try cluster.configure(id, peers: three)
                 try cluster[id].start()
             }
             let before = try cluster.wait(for: "the leader of three", upTo: .seconds(10)) { _ in
@@ -54,28 +53,10 @@ extension RealProcesses {
             }
             #expect(before)
             for id in cluster.running { try cluster[id].kill() }
-            for (id, file) in zip(cluster.ids, files) {
-                try cluster.directory.write(file, to: "cluster-\(id).json")
-            }
+            for id in three { try cluster.configure(id, peers: cluster.ids) }
             try cluster.startAll()
             try cluster.waitForLeader()
             try cluster.waitUntilAllMayVote()
         }
-    }
-}
-
-extension String {
-    /// The same `cluster.json` without its last two peers.
-    fileprivate var ofFirstThreePeers: String {
-        let lines = split(separator: "\n", omittingEmptySubsequences: false)
-        let peers = lines.indices.filter { lines[$0].contains("\"id\"") }
-        let last = lines[peers[2]].trimmingSuffix(",")
-        return (lines[..<peers[2]] + [last] + lines[(peers[4] + 1)...]).joined(separator: "\n")
-    }
-}
-
-extension Substring {
-    fileprivate func trimmingSuffix(_ suffix: String) -> Substring {
-        hasSuffix(suffix) ? dropLast(suffix.count) : self
     }
 }

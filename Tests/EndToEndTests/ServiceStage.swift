@@ -68,10 +68,12 @@ final class ServiceStage {
 
     init(
         peers count: Int, proxied isProxied: Bool = false, timing: Timing = Timing(),
-        command: String = ServiceStage.script, disks: [NodeID: SmallDisk] = [:]
+        command: String = ServiceStage.script, disks: [NodeID: SmallDisk] = [:],
+        keys: [String] = [], isStarted: Bool = true
     ) throws {
         var plan = ClusterPlan(raftd, peers: count)
         plan.timing = timing
+        plan.keys = keys
         plan.isProxied = isProxied
         plan.wrapper = ClusterPlan.inDirectory
         plan.argumentsOfPeer = { id in
@@ -81,6 +83,7 @@ final class ServiceStage {
         }
         cluster = try Cluster(plan)
         try cluster.directory.write(command, to: "command.sh")
+        guard isStarted else { return }
         try cluster.startAll()
         try cluster.waitUntilAllMayVote()
     }

@@ -41,11 +41,6 @@ def wait(act, words, seconds=30, pause=0.01):
     raise AssertionError(f"not within {seconds} s: {words}")
 
 
-def free_addresses(ids):
-    """A free loopback address for each of these peers."""
-    return {id: f"127.0.0.1:{port}" for id, port in zip(ids, free_ports(len(ids), socket.SOCK_DGRAM))}
-
-
 class Cluster:
     """Peers that run during a `with` block. If there is a `network`, peer N runs on its host N.
 
@@ -58,7 +53,8 @@ class Cluster:
         self.name, self.flags, self.network, self.settings = name, flags, network, settings
         self.temporary = None if directory else tempfile.TemporaryDirectory()
         self.directory = directory or self.temporary.name
-        self.addresses = addresses or free_addresses(IDS)
+        self.addresses = addresses or {
+            id: f"127.0.0.1:{port}" for id, port in zip(IDS, free_ports(len(IDS), socket.SOCK_DGRAM))}
         self.peers, self.others = {}, []
 
     def __enter__(self):
@@ -76,8 +72,7 @@ class Cluster:
 
     def launch(self):
         """Starts the programs with which the test begins."""
-        for id in IDS:
-            self.configure(id)
+        self.configure()
         for id in IDS:
             self.start_peer(id)
 
@@ -109,13 +104,9 @@ class Cluster:
             os.chmod(file.name, mode)
             file.write(text)
 
-    def home(self, id):
-        """The directory in which a machine's programs run and find cluster.json; `None` if they need --config."""
-        return None
-
-    def configure(self, id, ids=IDS, **settings):
-        """Writes a machine's cluster.json with these peers."""
-        self.write(os.path.join(self.home(id) or "", "cluster.json"), json.dumps(
+    def configure(self, ids=IDS, **settings):
+        """Writes cluster.json with these peers."""
+        self.write("cluster.json", json.dumps(
             {"cluster": self.name, **self.settings, **settings, "peers": [self.entry(one) for one in ids]}))
 
     def entry(self, id):
@@ -126,9 +117,6 @@ class Cluster:
         """The words that run a program on a peer's machine."""
         return self.network.prefix(id) if self.network else []
 
-    def config_flags(self, id):
-        return [] if self.home(id) else ["--config", self.path("cluster.json")]
-
     def start(self, *arguments, **settings):
         """Starts a program that ends with the cluster."""
         self.others.append(subprocess.Popen(arguments, cwd=self.directory, **SILENT | settings))
@@ -136,11 +124,11 @@ class Cluster:
 
     def start_peer(self, id, *flags):
         """Starts a peer. All peers append their standard output to the file "output"."""
-        data = f"data-{id}" if self.home(id) else self.path(f"data-{id}")
         with open(self.path("output"), "ab") as output, open(self.path(f"log-{id}"), "ab") as log:
             self.peers[id] = subprocess.Popen(
-                [*self.prefix(id), self.raftd, *self.config_flags(id), "--id", str(id), "--data-dir", data,
-                 *flags, *self.flags], cwd=self.home(id), stdin=subprocess.DEVNULL, stdout=output, stderr=log)
+                [*self.prefix(id), self.raftd, "--config", self.path("cluster.json"), "--id", str(id),
+                 "--data-dir", self.path(f"data-{id}"), *flags, *self.flags],
+                cwd=self.directory, stdin=subprocess.DEVNULL, stdout=output, stderr=log)
 
     def log(self, id):
         return self.read(f"log-{id}")
@@ -157,8 +145,8 @@ class Cluster:
 
     def attempt(self, id, *arguments, **settings):
         """Runs `raftctl` on a peer's machine, and returns its status and its output."""
-        done = subprocess.run([*self.prefix(id), self.raftctl, *arguments, *self.config_flags(id)],
-                              cwd=self.home(id), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+        done = subprocess.run([*self.prefix(id), self.raftctl, *arguments, "--config", self.path("cluster.json")],
+                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               text=True, timeout=60, **settings)
         return done.returncode, done.stdout
 
@@ -174,18 +162,15 @@ class ServedCluster(Cluster):
         super().__init__(raftd, raftctl, name, directory=directory)
         self.command, self.ports, self.servers = command, dict(zip(IDS, free_ports(3))), {}
 
-    def home(self, id):
-        return self.directory
-
     def launch(self):
-        self.configure(1)
+        self.configure()
         for id in IDS:
             self.start_peer(id)
             self.start_server(id)
 
     def start_peer(self, id):
         command = self.command(id)
-        super().start_peer(id, "--config", "cluster.json", *(["--", *command] if command else []))
+        super().start_peer(id, *(["--", *command] if command else []))
 
     def start_server(self, id):
         self.servers[id] = self.start(

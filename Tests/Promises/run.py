@@ -106,7 +106,7 @@ class Stage(Cluster):
             os.chmod(self.data, 0o700)
 
     def launch(self):
-        self.configure(1, self.addresses)
+        self.configure(self.addresses)
         self.sockets[0].close()
         self.start_peer(1)
 
