@@ -39,6 +39,23 @@ struct AddressWatchTests {
         #expect(findings == [nil, nil, nil, .moved(try Self.place(Self.here))])
     }
 
+    @Test("After a search, a peer waits three seconds before it searches again")
+    func pause() throws {
+        let findings = Self.findings(
+            try Self.configuration(Self.here, Self.other), at: try Self.place(Self.gone),
+            3_000, 3_000, 5_999, 5_999, 6_000, 6_000)
+        let moved = AddressWatch.Finding.moved(try Self.place(Self.here))
+        #expect(findings == [nil, moved, nil, nil, nil, moved])
+    }
+
+    @Test("A peer does not move to an address that this machine lacks")
+    func foreign() throws {
+        let findings = Self.findings(
+            try Self.configuration(Self.gone, Self.other), at: try Self.place(Self.here),
+            3_000, 3_000)
+        #expect(findings == [nil, nil])
+    }
+
     @Test("A peer whose address is gone says so once, and looks again every three seconds")
     func lost() throws {
         let place = try Self.place(Self.gone)

@@ -1,6 +1,7 @@
 import Glibc
 import Raft
 import RaftConfiguration
+import RaftGuard
 import RaftStorage
 import Testing
 
@@ -35,6 +36,7 @@ struct DaemonTests {
         ) {
             let directory = try DaemonDirectory()
             _ = unsafe setenv("RAFT_SOCKET", "/that/of/another/raftd", 1)
+            _ = unsafe setenv("NOTIFY_SOCKET", directory.file("manager"), 1)
             let hook = "test \"$RAFT_LEADER\" && env >\(directory.file("told")) && kill $PPID"
             let options = DaemonOptions(
                 directory: directory.file("data"),
@@ -49,13 +51,55 @@ struct DaemonTests {
             ] {
                 #expect(told.contains { $0 == variable }, "\(variable)")
             }
-            #expect(!told.contains { $0.hasPrefix("RAFT_SOCKET=") })
+            #expect(
+                !told.contains { $0.hasPrefix("RAFT_SOCKET=") || $0.hasPrefix("NOTIFY_SOCKET=") })
         }
         let log = String(decoding: try #require(result).standardErrorContent, as: UTF8.self)
         let events = log.split(separator: "\n").filter { $0.hasPrefix("{") }
         let listening = try #require(events.first { $0.contains("\"listening\"") })
         #expect(listening.contains("1.2.3") && !listening.contains("127.0.0.1:7001"))
         #expect(events.last?.contains("\"stopped\"") == true, "\(log)")
+    }
+
+    @Test("A peer logs its warnings, a command that cannot start and a clean-up that has failed")
+    func problems() async throws {
+        let result = await #expect(
+            processExitsWith: .success, observing: [\.standardErrorContent]
+        ) {
+            let directory = try DaemonDirectory()
+            _ = unsafe setenv("RUNTIME_DIRECTORY", directory.path, 1)
+            var options = DaemonOptions(
+                directory: directory.file("data"),
+                listening: try PeerAddress(listeningOn: "127.0.0.1:0"),
+                guarding: GuardOptions(command: ["/no/such/service"], cleanup: "exit 3"),
+                onChange: "test \"$RAFT_LEADER\" && kill $PPID")
+            options.warnings = ["the timing is odd"]
+            let configuration = try DaemonDirectory.configuration(port: 7_001)
+            #expect(try Daemon.run(NodeID(1), of: configuration, options) == 0)
+        }
+        let log = String(decoding: try #require(result).standardErrorContent, as: UTF8.self)
+        for words in ["the timing is odd", "/no/such/service", "exited with status 3"] {
+            #expect(log.contains(words), "\(log)")
+        }
+    }
+
+    @Test("A peer does not start with an unreadable key file, or with another peer's directory")
+    func refusedStart() async {
+        for hasKeyFile in [false, true] {
+            await #expect(processExitsWith: .success) { [hasKeyFile = hasKeyFile as Bool] in
+                let directory = try DaemonDirectory()
+                let owner = Owner(cluster: "demo", id: NodeID(2))
+                _ = try Storage.open(directory.path, of: owner, in: LocalFiles())
+                let options = DaemonOptions(
+                    directory: directory.path, keyFile: hasKeyFile ? "/no/such/key" : nil)
+                let configuration = try DaemonDirectory.configuration(port: 7_001)
+                let failure = try #require(throws: DaemonFailure.self) {
+                    _ = try Daemon(NodeID(1), of: configuration, options)
+                }
+                #expect(failure.exitStatus == .badConfiguration)
+                #expect("\(failure)".contains(hasKeyFile ? "/no/such/key" : "peer 2"))
+            }
+        }
     }
 
     @Test("A peer that remembers other peers says that its cluster.json may be an old one")

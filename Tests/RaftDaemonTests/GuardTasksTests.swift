@@ -140,6 +140,42 @@ struct GuardTasksTests {
         }
     }
 
+    @Test("each task gets the term, and all except the clean-up get the socket of that term")
+    func environment() async {
+        await #expect(processExitsWith: .success) {
+            let directory = try DaemonDirectory()
+            _ = unsafe setenv("RAFT_SOCKET", "/sockets", 1)
+            let script = "echo $RAFT_TERM $RAFT_SOCKET >>\(directory.file("told"))"
+            var tasks = try GuardTasks(
+                GuardOptions(command: ["/bin/sh", "-c", script], cleanup: script, check: script))
+            for task in [GuardTask.command, .check, .cleanup] {
+                _ = tasks.spawn(task, in: Term(7))
+                #expect(try Self.ends(&tasks) == [.taskEnded(task, .status(0)), .descendantsGone])
+            }
+            #expect(directory.read("told") == "7 /sockets/7\n7 /sockets/7\n7\n")
+        }
+    }
+
+    @Test("the stop signal ends even a frozen command, and only SIGKILL ends its check")
+    func separateEnds() async {
+        await #expect(processExitsWith: .success) {
+            var tasks = try GuardTasks(
+                GuardOptions(command: ["sleep", "1000"], check: "exec sleep 1000"))
+            guard case .spawned = tasks.spawn(.check, in: Term(1)),
+                case .spawned(_, let number) = tasks.spawn(.command, in: Term(1)),
+                let command = ProcessID(rawValue: CInt(number))
+            else { exit(1) }
+            try command.send(.stop)
+            while command.state != .stopped { Poll.pause(microseconds: 1_000) }
+            tasks.terminateAll()
+            let end = Instant.now + .seconds(20)
+            while command.state != .ended, Instant.now < end { Poll.pause(microseconds: 1_000) }
+            #expect(try tasks.next() == .taskEnded(.command, .signal(15)))
+            tasks.kill(.check)
+            #expect(try Self.ends(&tasks) == [.taskEnded(.check, .signal(9)), .descendantsGone])
+        }
+    }
+
     @Test("a service that is frozen by a signal is detected, even behind a shell")
     func stopped() async {
         await #expect(processExitsWith: .success) {

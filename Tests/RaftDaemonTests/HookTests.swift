@@ -22,6 +22,13 @@ struct HookTests {
         #expect(hook.process == nil)
     }
 
+    @Test("without a command, a change is handled at once, and there is nothing to reap")
+    func withoutCommand() {
+        var hook = Hook(nil, environment: .inherited)
+        let (input, hasEnded) = (hook.run(notice), hook.reap())
+        #expect(input == .hookEnded && !hasEnded)
+    }
+
     @Test("killing a hook also kills its children")
     func kill() throws {
         let directory = try DaemonDirectory()

@@ -85,6 +85,29 @@ struct ListeningPlaceTests {
         #expect(place == ["10.0.0.1:7"])
     }
 
+    @Test(
+        "a wildcard address is shown alone; IPv6 in the first or the wildcard address reaches both",
+        arguments: [
+            (["10.0.0.1:7"], ["10.0.0.1:7"], SocketAddress.Family.ipv4),
+            (["10.0.0.1:7", "[fd00::1]:7"], ["10.0.0.1:7", "[fd00::1]:7"], .ipv4),
+            (["[fd00::1]:7"], ["[fd00::1]:7"], .ipv6),
+            (["10.0.0.1:7", "0.0.0.0:7"], ["0.0.0.0:7"], .ipv4),
+            (["10.0.0.1:7", "[::]:7"], ["[::]:7"], .ipv6),
+            (["[fd00::1]:7", "0.0.0.0:7"], ["0.0.0.0:7"], .ipv6),
+        ])
+    func shown(addresses: [String], shown: [String], family: SocketAddress.Family) {
+        let place = ListeningPlace(addresses.map(Self.address))
+        #expect(place.shown.map(\.description) == shown && place.family == family)
+    }
+
+    @Test("a place is on this machine if its first address is, or if that is a wildcard address")
+    func isHere() {
+        let places = [["10.0.0.1:7"], ["0.0.0.0:7"], ["10.0.0.2:7", "10.0.0.1:7"]]
+            .map { ListeningPlace($0.map(Self.address)) }
+        let machine = [Self.address("10.0.0.1:0")]
+        #expect(places.map { $0.isHere(among: machine) } == [true, true, false])
+    }
+
     @Test("A name can resolve differently on each machine, unlike an address or localhost")
     func names() throws {
         let hosts = ["db1:7", "10.0.0.1:7", "localhost:7"]

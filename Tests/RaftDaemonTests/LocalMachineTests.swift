@@ -96,7 +96,10 @@ struct LocalMachineTests {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
             let directory = try DaemonDirectory()
-            var machine = try Self.machine(in: directory, guardedBy: "exec sleep 1000")
+            let ready = String(decoding: GuardReport.ready.bytes, as: UTF8.self)
+            var machine = try Self.machine(
+                in: directory, guardedBy: "printf '\(ready)' >&3; exec sleep 1000")
+            _ = try Self.wait(for: .guardReport(.ready), on: &machine)
             _ = machine.perform(Self.start(Term(1), leaseUntil: .now + .milliseconds(50)))
             _ = try Self.wait(for: .guardGone, on: &machine)
         }

@@ -1,3 +1,4 @@
+import Glibc
 import POSIX
 import Raft
 import Testing
@@ -212,6 +213,68 @@ final class PeerSocketsTests {
             if source == address { return }
         }
         Issue.record("the peer still hears the address that it does not know")
+    }
+
+    /// Sends a datagram to the other peer, and returns the source address that this peer sees.
+    private func origin(of sockets: inout PeerSockets) throws -> SocketAddress? {
+        _ = sockets.send(datagram(to: other.localAddress))
+        _ = try Poll.wait(for: [other.descriptor], until: MonotonicClock.now + 5_000_000)
+        return try other.receive(maximumBytes: 9)?.source
+    }
+
+    @Test("a silent peer is tried from each local address, and keeps the one that it answers")
+    func originsInTurn() async throws {
+        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+        let first = common.localAddress
+        let second = try #require(SocketAddress(host: "127.0.0.2", port: first.port))
+        var sockets = PeerSockets(common, and: [second])
+        var origins = [try origin(of: &sockets)]
+        try await Task.sleep(for: .milliseconds(1_050))
+        origins.append(try origin(of: &sockets))
+        #expect(other.send([3], to: second) == .sent)
+        _ = try sources(&sockets, atMost: 1)
+        // The peer moves away and back, so that it gets a new socket.
+        _ = sockets.send(datagram(to: stranger.localAddress))
+        origins.append(try origin(of: &sockets))
+        try await Task.sleep(for: .milliseconds(1_050))
+        origins.append(try origin(of: &sockets))
+        #expect(origins == [first, second, second, second])
+    }
+
+    /// Gives the other peer a socket, and replaces that by a file that is always readable.
+    private func breakConnection(of sockets: inout PeerSockets) throws {
+        _ = try origin(of: &sockets)
+        let file = FileDescriptor(owning: unsafe open("/dev/null", O_RDWR | O_CLOEXEC))
+        let broken = try #require(sockets.descriptors.last)
+        try #require(dup2(file.rawValue, broken) == broken)
+    }
+
+    @Test(
+        "a socket that cannot send is replaced by the listener only if the system chose its source",
+        arguments: [false, true])
+    func cannotSend(isWildcard: Bool) throws {
+        var sockets = PeerSockets(
+            try UDPSocket(
+                boundTo: isWildcard ? .wildcard(.ipv4, port: 0) : .loopback(.ipv4, port: 0))
+        )
+        try breakConnection(of: &sockets)
+        let outcome = sockets.send(datagram(to: other.localAddress))
+        let count = sockets.descriptors.count
+        #expect(outcome == (isWildcard ? .sent : .failed(ErrorNumber(rawValue: ENOTSOCK))))
+        #expect(count == (isWildcard ? 1 : 2))
+    }
+
+    @Test("a socket that cannot receive is closed, and the peer still gets its datagrams")
+    func cannotReceive() throws {
+        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+        let address = common.localAddress
+        var sockets = PeerSockets(common)
+        try breakConnection(of: &sockets)
+        let ports = try sources(&sockets, atMost: 1)
+        let count = sockets.descriptors.count
+        #expect(ports == [] && count == 1)
+        let source = try origin(of: &sockets)
+        #expect(source == address)
     }
 
     @Test("a datagram to a dead peer is reported once as refused")

@@ -67,6 +67,21 @@ struct StoreDoorTests {
         }
     }
 
+    @Test("If the socket of a leadership cannot be opened, that is logged, and the old one closes")
+    func failure() async {
+        await #expect(processExitsWith: .success) {
+            let directory = try DaemonDirectory()
+            _ = unsafe setenv("RUNTIME_DIRECTORY", directory.path, 1)
+            var door = StoreDoor(
+                for: GuardOptions(command: ["true"]), lock: STDERR_FILENO, in: "/no/such")
+            let path = try #require(door.announced(in: Environment())["RAFT_SOCKET"])
+            #expect(door.problems == [] && door.open(for: Self.start(Term(1))) == nil)
+            SocketDirectory(existing: path).remove()
+            #expect(door.open(for: Self.start(Term(2)))?.event == "socketFailed")
+            #expect(door.descriptor == nil)
+        }
+    }
+
     @Test("Without a command there is no socket, and an inherited RAFT_SOCKET is removed")
     func withoutCommand() {
         var door = StoreDoor(for: GuardOptions(), lock: STDERR_FILENO, in: "/no/such")

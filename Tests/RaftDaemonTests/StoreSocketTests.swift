@@ -134,12 +134,10 @@ struct StoreSocketTests {
             let directory = try DaemonDirectory()
             let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
             let client = try Self.ask("GET /store/a", at: directory.file("3"))
-            let next = dup(client.rawValue)
-            close(next)
             var old = rlimit()
             let files = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
             _ = unsafe getrlimit(files, &old)
-            var limit = rlimit(rlim_cur: rlim_t(next), rlim_max: old.rlim_max)
+            var limit = rlimit(rlim_cur: 3, rlim_max: old.rlim_max)
             _ = unsafe setrlimit(files, &limit)
             let now = Instant.now
             #expect(try socket.receive(from: { _ in true }, at: now) == [])
