@@ -1,4 +1,5 @@
 import FoundationEssentials
+import Glibc
 import POSIX
 import Raft
 import RaftConfiguration
@@ -42,4 +43,15 @@ final class DaemonDirectory {
     }
 
     deinit { try? FileManager.default.removeItem(atPath: path) }
+}
+
+/// Runs these steps while this process can open no file; only for a test in a process of its own.
+func withoutDescriptors<Result>(_ steps: () throws -> Result) rethrows -> Result {
+    var old = rlimit()
+    let files = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
+    _ = unsafe getrlimit(files, &old)
+    var limit = rlimit(rlim_cur: 3, rlim_max: old.rlim_max)
+    _ = unsafe setrlimit(files, &limit)
+    defer { _ = unsafe setrlimit(files, &old) }
+    return try steps()
 }

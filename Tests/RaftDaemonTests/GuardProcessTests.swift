@@ -155,6 +155,23 @@ struct GuardProcessTests {
         }
     }
 
+    @Test("A guard that cannot watch its daemon takes the end of the channel for its death")
+    func endOfChannel() async {
+        await #expect(processExitsWith: .success) {
+            var pair = try Channel()
+            let start = GuardOrder.start(Term(7), leaseUntil: .now + .seconds(3_600))
+            _ = try pair.takeFirst().write(start.bytes[...])
+            let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+            var guardian = try GuardProcess(
+                GuardOptions(command: ["sleep", "1000"]), channel: pair.takeSecond(),
+                socket: FileDescriptor(owning: dup(socket.descriptor)))
+            // SIGALRM ends a guard that would wait for ever.
+            alarm(20)
+            try guardian.guardDaemon(cleaningUpAfter: nil)
+            #expect(try Children.next() == Children.Outcome.none)
+        }
+    }
+
     @Test("After the death of its daemon, a guard ends the command and sends the will")
     func will() async {
         await #expect(processExitsWith: .success) {

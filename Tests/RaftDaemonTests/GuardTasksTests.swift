@@ -156,6 +156,19 @@ struct GuardTasksTests {
         }
     }
 
+    @Test("a check that still runs does not count as a process that the command has left")
+    func checkIsNoLeftover() async {
+        await #expect(processExitsWith: .success) {
+            var tasks = try GuardTasks(GuardOptions(command: ["true"], check: "exec sleep 1000"))
+            for task in [GuardTask.check, .command] { _ = tasks.spawn(task, in: Term(1)) }
+            let end = Instant.now + .seconds(20)
+            var first: GuardInput?
+            while first == nil, Instant.now < end { first = try tasks.next() }
+            #expect(first == .taskEnded(.command, .status(0), leavingOthers: false))
+            _ = try Self.ends(&tasks, killing: true)
+        }
+    }
+
     @Test("the stop signal ends even a frozen command, and only SIGKILL ends its check")
     func separateEnds() async {
         await #expect(processExitsWith: .success) {

@@ -39,6 +39,8 @@ struct HookTests {
         let number = CInt(directory.read("child").dropLast())
         let child = try #require(number.flatMap(ProcessID.init))
         let watch = try ProcessWatch(child)
+        let hasEnded = hook.reap()
+        #expect(!hasEnded)
         hook.kill()
         let limit = MonotonicClock.now + 20_000_000
         #expect(try Poll.wait(for: [watch.descriptor], until: limit) == [.readable])

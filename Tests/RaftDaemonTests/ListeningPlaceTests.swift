@@ -34,6 +34,23 @@ struct ListeningPlaceTests {
         #expect(place == ["10.0.0.1:7", "127.0.1.1:7"])
     }
 
+    /// An IPv4 address of this machine that is not a loopback address.
+    private static let outer = try? SocketAddress.ownAddresses()
+        .first { $0.family == .ipv4 && !$0.isLoopback && !$0.isLinkLocal }?.withPort(7)
+
+    @Test("the system's routes to the other peers count once each", .enabled(if: outer != nil))
+    func routes() throws {
+        let peers = (1...3).map { #"{"id":\#($0),"address":"db\#($0):7"}"# }
+        let json = #"{"cluster":"a","peers":[\#(peers.joined(separator: ","))]}"#
+        let cluster = try ClusterConfiguration(json: Array(json.utf8), fileName: "test")
+        let (inner, outer) = (Self.address("127.0.1.1:7"), try #require(Self.outer))
+        // The route to an address of this machine begins at that address.
+        let place = try ListeningPlace(of: NodeID(1), in: cluster, listening: nil) { address in
+            [address.host == "db1" ? inner : outer]
+        }
+        #expect(place?.addresses == [outer, inner])
+    }
+
     @Test("without a route to another machine, a peer listens at the address of its name")
     func oneMachine() {
         #expect(Self.place(of: ["127.0.1.1:7"], machine: [], routes: []) == ["127.0.1.1:7"])
@@ -75,6 +92,39 @@ struct ListeningPlaceTests {
                 "db1 is 127.0.1.1 on this machine, which has no address that reaches the others: "
                     + "see /etc/hosts and ip route",
             ])
+    }
+
+    @Test("a peer's own name counts as the address where it listens, and other names as resolved")
+    func ownName() throws {
+        let json = """
+            {"cluster":"a","peers":[{"id":1,"address":"db1:7"},{"id":2,"address":"db2:7"}]}
+            """
+        let cluster = try ClusterConfiguration(json: Array(json.utf8), fileName: "test")
+        func problems(at addresses: String...) -> [String] {
+            ListeningPlace(addresses.map(Self.address)).problems(of: NodeID(1), in: cluster) {
+                [Self.address($0.host == "db1" ? "127.0.1.1:7" : "10.0.0.2:7")]
+            }
+        }
+        #expect(problems(at: "10.0.0.1:7", "127.0.1.1:7") == [])
+        #expect(
+            problems(at: "0.0.0.0:7") == [
+                "peer 1 has a loopback address, which peer 2 on another machine cannot reach"
+            ])
+    }
+
+    @Test(
+        "of several loopback or link-local addresses, the first one is kept beside the route's",
+        arguments: [["127.0.1.1:7", "127.0.0.1:7"], ["[fe80::1]:7", "127.0.0.1:7"]])
+    func severalLoopbacks(own: [String]) {
+        let place = Self.place(
+            of: own, machine: ["10.0.0.1:0", "[fe80::1]:0"], routes: ["10.0.0.1:0"])
+        #expect(place == ["10.0.0.1:7", own[0]])
+    }
+
+    @Test("a name that resolves to no address of this machine is used as it is, so that bind fails")
+    func foreignName() {
+        let own = ["10.0.0.8:7", "10.0.0.9:7"]
+        #expect(Self.place(of: own, machine: ["10.0.0.1:0"], routes: ["10.0.0.1:0"]) == [own[0]])
     }
 
     @Test("If a name has several addresses, the first non-loopback address is used")

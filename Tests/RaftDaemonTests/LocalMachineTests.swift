@@ -176,7 +176,7 @@ struct LocalMachineTests {
         }
     }
 
-    @Test("A save, a snapshot and a hook run in the background")
+    @Test("A save, a snapshot, a hook and a look-up run in the background")
     func besideTheLoop() async {
         await #expect(processExitsWith: .success) {
             defer { Self.clear() }
@@ -194,6 +194,48 @@ struct LocalMachineTests {
             let snapshot = ServerInput.event(.snapshotTaken(source.snapshot()))
             let inputs = try Self.wait(for: snapshot, on: &machine)
             if !inputs.contains(.hookEnded) { _ = try Self.wait(for: .hookEnded, on: &machine) }
+
+            var lookup = ServerActions()
+            lookup.lookups = [NodeID(1)]
+            #expect(machine.perform(lookup) == [])
+            _ = try Self.wait(for: .resolved(NodeID(1), [.loopback(.ipv4, port: 1)]), on: &machine)
+        }
+    }
+
+    @Test("Datagrams are sent and received, and one that is too long is reported")
+    func datagrams() async {
+        await #expect(processExitsWith: .success) {
+            defer { Self.clear() }
+            let directory = try DaemonDirectory()
+            var machine = try Self.machine(in: directory, guardedBy: "exec sleep 1000")
+            let peer = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+            var actions = ServerActions()
+            actions.datagrams = [[UInt8](repeating: 0, count: 70_000), [7]].map { bytes in
+                OutgoingDatagram(bytes: bytes, destination: peer.localAddress, envelope: nil)
+            }
+            #expect(machine.perform(actions) == [.undelivered(.tooLong)])
+            let end = Instant.now + .seconds(20)
+            _ = try Poll.wait(for: [peer.descriptor], until: end.microseconds)
+            let sent = try #require(try peer.receive(maximumBytes: 9))
+            #expect(sent.bytes == [7] && peer.send([8], to: sent.source) == .sent)
+            try machine.wait(until: end)
+            guard case .datagram(let answer)? = try machine.nextFromNetwork() else { exit(1) }
+            #expect(answer.bytes == [8])
+        }
+    }
+
+    @Test("A hook that is killed is reported as ended")
+    func killedHook() async {
+        await #expect(processExitsWith: .success) {
+            defer { Self.clear() }
+            let directory = try DaemonDirectory()
+            var machine = try Self.machine(
+                in: directory, guardedBy: "exec sleep 1000", onChange: "sleep 1000")
+            var actions = ServerActions()
+            let notice = ChangeNotice(term: Term(7), leader: nil, address: nil, reason: "silent")
+            actions.hook = [.run(notice), .kill]
+            #expect(machine.perform(actions) == [])
+            _ = try Self.wait(for: .hookEnded, on: &machine)
         }
     }
 
@@ -219,17 +261,11 @@ struct LocalMachineTests {
             defer { Self.clear() }
             let directory = try DaemonDirectory()
             var machine = try Self.machine(in: directory, guardedBy: "exec sleep 1000")
-            var old = rlimit()
-            let files = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
-            _ = unsafe getrlimit(files, &old)
-            var limit = rlimit(rlim_cur: 3, rlim_max: old.rlim_max)
-            _ = unsafe setrlimit(files, &limit)
             var actions = ServerActions()
             let source = try StoreDoorTests.applier(1)
             actions.jobs = [.snapshot(source)]
             actions.lookups = [NodeID(1)]
-            let inputs = machine.perform(actions)
-            _ = unsafe setrlimit(files, &old)
+            let inputs = withoutDescriptors { machine.perform(actions) }
             #expect(inputs.first == .event(.snapshotTaken(source.snapshot())))
             guard case .lookupFailed(NodeID(1), _)? = inputs.last else { exit(2) }
         }

@@ -122,6 +122,22 @@ final class PeerSocketsTests {
         #expect(again == 2)
     }
 
+    @Test("at a wildcard address, a socket that has just received something stays open")
+    func heard() async throws {
+        let common = try UDPSocket(boundTo: .wildcard(.ipv4, port: 0))
+        let address = SocketAddress.loopback(.ipv4, port: common.localAddress.port)
+        var sockets = PeerSockets(common)
+        _ = sockets.send(datagram(to: other.localAddress))
+        try await Task.sleep(for: .milliseconds(1_050))
+        #expect(other.send([3], to: address) == .sent)
+        let before = Instant.now
+        _ = try sources(&sockets, atMost: 1)
+        _ = sockets.send(datagram(to: other.localAddress))
+        let count = sockets.descriptors.count
+        // If this thread stood still for a second, the socket is deaf again.
+        #expect(count == 2 || .now >= before + .seconds(1))
+    }
+
     /// Waits until a port has this many sockets.
     ///
     /// A child that another test is starting holds a copy of the closed socket until it execs.
@@ -223,7 +239,12 @@ final class PeerSocketsTests {
     }
 
     @Test("a silent peer is tried from each local address, and keeps the one that it answers")
-    func originsInTurn() async throws {
+    func originsInTurn() async {
+        // A child that another test is starting would hold the address of a closed socket.
+        await #expect(processExitsWith: .success) { try await PeerSocketsTests().tryOrigins() }
+    }
+
+    private func tryOrigins() async throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let first = common.localAddress
         let second = try #require(SocketAddress(host: "127.0.0.2", port: first.port))
@@ -287,6 +308,70 @@ final class PeerSocketsTests {
         var ready = try sockets.wait()
         let inputs = [try sockets.next(&ready), try sockets.next(&ready)]
         #expect(inputs == [.refused(by: gone), nil])
+    }
+
+    @Test("a refusal does not hide a datagram that waits at the same socket")
+    func refusalAndDatagram() throws {
+        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+        #expect(stranger.send([2], to: common.localAddress) == .sent)
+        _ = try Poll.wait(for: [common.descriptor], until: MonotonicClock.now + 5_000_000)
+        var sockets = PeerSockets(common)
+        let gone = SocketAddress.loopback(.ipv4, port: 1)
+        _ = sockets.send(OutgoingDatagram(bytes: [1], destination: gone, envelope: nil))
+        let ports = try sources(&sockets, atMost: 2)
+        #expect(ports == [stranger.localAddress.port])
+    }
+
+    @Test("a client that has asked nothing gets its datagram from the first address")
+    func firstListener() throws {
+        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+        let first = common.localAddress
+        let second = try #require(SocketAddress(host: "127.0.0.2", port: first.port))
+        var sockets = PeerSockets(common, and: [second])
+        let address = stranger.localAddress
+        _ = sockets.send(OutgoingDatagram(bytes: [1], destination: address, envelope: nil))
+        _ = try Poll.wait(for: [stranger.descriptor], until: MonotonicClock.now + 5_000_000)
+        #expect(try stranger.receive(maximumBytes: 9)?.source == first)
+    }
+
+    @Test("without a free descriptor, the listener sends to a peer, and goes on for a second")
+    func noDescriptor() async {
+        await #expect(processExitsWith: .success) {
+            let test = try PeerSocketsTests()
+            var sockets = PeerSockets(try UDPSocket(boundTo: .loopback(.ipv4, port: 0)))
+            let (datagram, before) = (test.datagram(to: test.other.localAddress), Instant.now)
+            let outcomes = [withoutDescriptors { sockets.send(datagram) }, sockets.send(datagram)]
+            let count = sockets.descriptors.count
+            #expect(outcomes == [.sent, .sent] && (count == 1 || .now >= before + .seconds(1)))
+        }
+    }
+
+    @Test("a datagram that is too long is refused, and the peer keeps its socket")
+    func tooLong() throws {
+        var sockets = PeerSockets(try UDPSocket(boundTo: .wildcard(.ipv4, port: 0)))
+        _ = sockets.send(datagram(to: other.localAddress))
+        let bytes = [UInt8](repeating: 0, count: 70_000)
+        let outcome = sockets.send(
+            OutgoingDatagram(bytes: bytes, destination: other.localAddress, envelope: nil))
+        let count = sockets.descriptors.count
+        #expect(outcome == .tooLong && count == 2)
+    }
+
+    @Test("a further address is left out if another socket has it, and a wildcard address is last")
+    func addresses() throws {
+        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+        let first = common.localAddress
+        let (taken, free) = (
+            try #require(SocketAddress(host: "127.0.0.2", port: first.port)),
+            try #require(SocketAddress(host: "127.0.0.3", port: first.port))
+        )
+        let holder = try UDPSocket(boundTo: taken)
+        let addresses = PeerSockets(common, and: [holder.localAddress, free]).addresses
+        #expect(addresses == [first, free])
+        let widest = try UDPSocket(boundTo: .wildcard(.ipv4, port: 0))
+        let last = widest.localAddress
+        let both = PeerSockets(widest, and: [free]).addresses
+        #expect(both == [free.withPort(last.port), last])
     }
 
     @Test("Only a datagram from another peer shows that the others can reach this one")

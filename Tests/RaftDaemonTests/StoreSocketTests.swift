@@ -134,22 +134,48 @@ struct StoreSocketTests {
             let directory = try DaemonDirectory()
             let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
             let client = try Self.ask("GET /store/a", at: directory.file("3"))
-            var old = rlimit()
-            let files = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
-            _ = unsafe getrlimit(files, &old)
-            var limit = rlimit(rlim_cur: 3, rlim_max: old.rlim_max)
-            _ = unsafe setrlimit(files, &limit)
             let now = Instant.now
-            #expect(try socket.receive(from: { _ in true }, at: now) == [])
+            let inputs = try withoutDescriptors { try socket.receive(from: { _ in true }, at: now) }
+            #expect(inputs == [])
             let deadline = try #require(socket.deadline)
             #expect(deadline > now)
             #expect(try Poll.wait(for: [socket.descriptor], until: now.microseconds) == [[]])
-            _ = unsafe setrlimit(files, &old)
             _ = try socket.receive(from: { _ in true }, at: deadline)
             #expect(socket.deadline != deadline)
             #expect(try Self.hear(socket).count == 1)
             _ = client
         }
+    }
+
+    @Test("A client that has closed its writing side gets its answer, and wakes no loop until then")
+    func halfClosed() throws {
+        let directory = try DaemonDirectory()
+        let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
+        let client = try Self.ask("GET /store/a", at: directory.file("3"))
+        client.endWriting()
+        guard case .read(let ticket)? = try Self.hear(socket).first else {
+            return #expect(Bool(false), "a read is what was asked for")
+        }
+        _ = try socket.receive(from: { _ in true }, at: .now)
+        #expect(try Poll.wait(for: [socket.descriptor], until: 0) == [[]])
+        try socket.take(
+            [ClientAnswer(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
+        let answer = try Self.everything(for: client, from: socket)
+        #expect(answer.starts(with: "HTTP/1.1 404 Not Found".utf8))
+    }
+
+    @Test("A request that stays incomplete is answered with 408 at the deadline")
+    func incomplete() throws {
+        let directory = try DaemonDirectory()
+        let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
+        let client = try FileDescriptor(connectedTo: directory.file("3"))
+        _ = try client.write(Array("GET /store/a HTTP/1.1\r\n".utf8)[...])
+        let now = Instant.now
+        // One turn accepts the connection, and the next one reads from it.
+        for _ in 1...2 { #expect(try socket.receive(from: { _ in true }, at: now) == []) }
+        #expect(try client.read(maximumBytes: 1) == .wouldBlock)
+        _ = try socket.receive(from: { _ in true }, at: try #require(socket.deadline))
+        #expect(try Self.status(client) == "HTTP/1.1 408 Request Timeout")
     }
 
     @Test("A client that leaves is forgotten, so that the event loop has nothing to wait for")
