@@ -55,7 +55,8 @@ struct HookChecker: Sendable {
     /// Compares the changes of leader with the hook that a step orders.
     ///
     /// The peer chooses the notice in this step, even if the hook has to wait for the disk.
-    mutating func note(_ inputs: [ServerInput], _ actions: ServerActions, _ index: Int) -> [String] {
+    mutating func note(_ inputs: [ServerInput], _ actions: ServerActions, _ index: Int) -> [String]
+    {
         for input in inputs {
             switch input {
             case .signal(.terminate), .signal(.interrupt): peers[index].stops += 1
