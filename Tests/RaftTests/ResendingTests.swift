@@ -31,6 +31,26 @@ struct ResendingTests {
         #expect(sent == [2])
     }
 
+    @Test("an old follower's yes does not count if it may answer another request of that instant")
+    func ambiguousReply() {
+        var leader = Scenario.leading()
+        leader.wait(.milliseconds(1))
+        leader.receive(.appended(true, 5), from: 1)
+        leader.wait(.milliseconds(1))
+        leader.step(.proposed(command: [1]))
+        leader.wait(.milliseconds(10))
+        let first = leader.now
+        leader.step(.proposed(command: [2]))
+        // A heartbeat repeats the first entry. In that instant its reply comes, and the second leaves.
+        #expect(leader.wait(.milliseconds(100)).messages(to: 1).count == 1)
+        #expect(leader.receive(.appended(true, 5), from: 1, asked: first).committed.count == 1)
+        let shared = leader.now
+        leader.wait(.milliseconds(1))
+        #expect(leader.receive(.appended(true, 5), from: 1, asked: shared).committed == [])
+        leader.wait(.milliseconds(10))
+        #expect(leader.receive(.appended(true, 5), from: 1).committed.count == 1)
+    }
+
     @Test("a vote counts whether it answers the original request or a retry")
     func answers() {
         var node = Scenario.standing(peers: [0, 1, 2, 3, 4])

@@ -71,6 +71,7 @@ extension Progress {
     private mutating func noteSuccess(sentAt sent: Instant) {
         switch flow {
         case .probe(let request?) where sent >= request.since:
+            guard sent > request.since || !request.isAmbiguous else { return }
             match = max(match, request.last)
             next = request.last.next
             flow = .probe(nil)

@@ -34,6 +34,9 @@ struct Progress: Hashable, Sendable {
     /// What the follower had when entries were sent again; heartbeats do the rest.
     var resentAfter: LogIndex?
 
+    /// When the last request left.
+    var lastSent: Instant?
+
     /// A socket's buffer holds about 90 datagrams.
     static let longestWindow = 64
 
@@ -56,6 +59,9 @@ struct Progress: Hashable, Sendable {
         /// When the request was first sent; a reply to any later copy counts as well.
         var since: Instant
         let previous, last: LogIndex
+
+        /// Whether another request left at `since`, and so has the same sequence number.
+        var isAmbiguous: Bool
     }
 
     /// A follower that is assumed to have everything: "initialized to leader last log index + 1".
@@ -77,7 +83,9 @@ extension Progress {
     ) -> Request? {
         let previous = max(next.previous, log.base.index)
         func request(_ entries: ArraySlice<LogEntry>) -> Request {
-            Request(since: now, previous: previous, last: entries.last?.index ?? previous)
+            Request(
+                since: now, previous: previous, last: entries.last?.index ?? previous,
+                isAmbiguous: lastSent == now)
         }
         switch flow {
         case .probe(let unanswered?): return asHeartbeat ? unanswered : nil
@@ -174,12 +182,12 @@ extension Progress {
     /// Replaces each instant by another date, and forgets how long anything takes.
     mutating func date(_ dating: Dating) {
         (roundTrip, steadySince, window) = (nil, nil, Self.longestWindow)
-        (resendAt, resentAfter) = (nil, nil)
+        (resendAt, resentAfter, lastSent) = (nil, nil, nil)
         answered = answered.map { dating(.contact, $0) }
         switch flow {
         case .probe(nil): break
         case .probe(var request?):
-            request.since = dating(.request, request.since)
+            (request.since, request.isAmbiguous) = (dating(.request, request.since), false)
             flow = .probe(request)
         case .replicate(let ends, let since):
             flow = .replicate(ends: ends, since: dating(.request, since))

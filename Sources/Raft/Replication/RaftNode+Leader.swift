@@ -30,6 +30,7 @@ extension RaftNode {
     /// starting at nextIndex" (Figure 2, Leaders).
     mutating func replicate(to peer: NodeID, asHeartbeat: Bool = false, _ step: inout Step) {
         guard var follower = role.leader?[peer] else { return }
+        let earlierRequests = step.output.requests.count
         if let snapshot = neededSnapshot(of: follower) {
             let pieces = follower.nextPieces(
                 of: snapshot, bytes: limits.commandBytes, asHeartbeat: asHeartbeat, at: step.now)
@@ -50,6 +51,7 @@ extension RaftNode {
                 isHeartbeat = false
             }
         }
+        if step.output.requests.count > earlierRequests { follower.lastSent = step.now }
         role.leader?[peer] = follower
     }
 
