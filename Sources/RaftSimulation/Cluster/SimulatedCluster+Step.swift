@@ -62,8 +62,9 @@ extension SimulatedCluster {
             let steps = output.steps.filter { min($0.input, inputs.count - 1) == place }
             trace.recorder?.noteReading(of: flight?.datagram)
             trace.recorder?.noteStep(
-                of: index, by: input, steps, to: steps.last?.new ?? peers[index].node,
-                peers[index].clock, at: now)
+                of: index, by: input, steps,
+                to: steps.last?.new ?? output.steps.first { $0.input > place }?.old
+                    ?? peers[index].node, peers[index].clock, at: now)
             for step in steps {
                 note(step.output.observations, at: index)
                 checker.note(step, of: index, at: clock(index), now)

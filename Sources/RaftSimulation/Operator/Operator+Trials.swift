@@ -128,6 +128,19 @@ extension Operator {
         cluster.report(["a command is stopped because of its lease in a healthy cluster"])
     }
 
+    /// Runs until the leader no longer remembers round trips that were slow because of the faults.
+    ///
+    /// The followers of a deposed leader wait for that round trip before they stand for election.
+    private mutating func forgetSlowRoundTrips() {
+        let (end, usual) = (cluster.now + Self.patience, cluster.settings.longestRoundTrip + 10_000)
+        while violations.isEmpty, cluster.now < end,
+            let leader = cluster.peers.first(where: \.isLeading)?.node,
+            leader.others.contains(where: { leader.roundTrip(to: $0)?.microseconds ?? 0 > usual })
+        {
+            run(for: .seconds(1))
+        }
+    }
+
     /// Runs the seed's trial on the healed cluster, and checks the result against its limit.
     mutating func proveTrial() {
         guard violations.isEmpty, cluster.settings.isTimingFit, let trial = cluster.settings.trial,
@@ -136,6 +149,7 @@ extension Operator {
         guard levelLogs() else { return }
         proveCommit()
         leadInPeace(for: .microseconds(cluster.chance.faults.number(in: 3_000_000...4_000_000)))
+        if trial == .higherTerm { forgetSlowRoundTrips() }
         guard violations.isEmpty, let leader = cluster.peers.firstIndex(where: \.isLeading),
             !mayGiveWay(leader)
         else { return }
