@@ -219,9 +219,10 @@ extension Rig {
                     .requestVoteReply(reply), from: sent.to, sequence: sent.sequence,
                     configuration: server.settings.digest)
                 oblige(peers)
-            case .appendEntries:
+            case .appendEntries(let request):
                 let reply = AppendEntries.Reply(
-                    term: term, isSuccess: true, isWilling: isWillingToLead)
+                    term: term, isSuccess: true, isWilling: isWillingToLead,
+                    match: request.entries.last?.index ?? request.previous.index)
                 hear(
                     .appendEntriesReply(reply), from: sent.to, sequence: sent.sequence,
                     configuration: server.settings.digest)

@@ -167,7 +167,7 @@ struct VoteStories {
                 52 peer 3 follows peer 1, the leader of term 1
                 150 peer 3 refuses peer 2 its vote in term 1: it may not vote before every other peer \
                 has answered
-                207 peer 3 heard from every other peer; may now vote in terms above 1
+                227 peer 3 heard from every other peer; may now vote in terms above 1
                 """)
     }
 
