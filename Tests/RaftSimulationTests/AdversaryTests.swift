@@ -48,6 +48,19 @@ struct AdversaryTests {
         // One attack in nine replays. Three misdirect, sometimes to the original receiver.
         #expect(repeated > 90 && misdirected > 90 && changed > 400)
     }
+
+    @Test("a datagram that went to a former address is genuine if it is forwarded to its addressee")
+    func forwarded() {
+        var (adversary, chance) = (Adversary(), SeededGenerator(seed: 5))
+        var astray = heard[0]
+        astray.receiver = 2
+        adversary.hear(astray)
+        adversary.hear(heard[5])
+        let forwarded = (0..<900).compactMap { _ in adversary.attack(addresses, using: &chance) }
+            .filter { $0.bytes == astray.bytes && $0.sender == 0 && $0.receiver == 1 }
+        #expect(!forwarded.isEmpty)
+        #expect(forwarded.allSatisfy { $0.envelope == astray.envelope })
+    }
 }
 
 extension Flight {

@@ -69,7 +69,7 @@ extension SimulatedCluster {
         numbers.datagrams += 1
         flight.serial = numbers.datagrams
         flight.senderLife = life ?? peers[flight.sender].incarnation
-        flight.receiverLife = peers[flight.receiver].incarnation
+        flight.receiverLife = peers[flight.addressee].incarnation
         if isFaulty, settings.hasKeys, settings.mix[.adversary] > 0 {
             network.adversary.hear(flight)
         }

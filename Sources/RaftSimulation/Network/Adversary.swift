@@ -93,7 +93,8 @@ struct Adversary: Sendable {
     /// Returns a forged datagram, or the original if the same bytes were really sent.
     ///
     /// The original can come from its sender's new address. Recombining two copies of one message
-    /// also yields an original.
+    /// also yields an original. So does forwarding a datagram that went to its addressee's former
+    /// address.
     private func forged(
         _ flight: Flight, _ bytes: [UInt8], from sender: Int? = nil, to receiver: Int? = nil,
         _ addresses: SimulatedAddresses
@@ -103,10 +104,10 @@ struct Adversary: Sendable {
             ArrivedDatagram(bytes, from: addresses[sender]))
         let original = (first + latest).first { heard in
             guard case .datagram(let datagram) = heard.input else { return false }
-            return heard.sender == sender && heard.receiver == receiver && datagram.bytes == bytes
+            return heard.sender == sender && heard.addressee == receiver && datagram.bytes == bytes
         }
         guard var original else { return Flight(sender: sender, receiver: receiver, input: input) }
-        original.input = input
+        (original.receiver, original.input) = (receiver, input)
         return original
     }
 }

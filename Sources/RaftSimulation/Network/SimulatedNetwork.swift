@@ -186,7 +186,7 @@ struct Flight: Sendable {
     let sender: Int
 
     /// The receiver's index.
-    let receiver: Int
+    var receiver: Int
 
     /// The input that the receiver gets.
     var input: ServerInput
@@ -197,9 +197,12 @@ struct Flight: Sendable {
     /// The datagram's serial number, shared by all its copies.
     var serial: UInt64 = 0
 
-    /// The lives of the two peers when it was sent.
+    /// The lives of the sender and the addressee when it was sent.
     var senderLife = 0, receiverLife = 0
 
     /// Its number in the recording, if there is one.
     var datagram: Int?
+
+    /// The index of the peer that it is meant for, whose address another peer may have taken.
+    var addressee: Int { envelope?.to.index ?? receiver }
 }
