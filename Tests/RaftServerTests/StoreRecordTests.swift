@@ -52,4 +52,18 @@ struct StoreRecordTests {
         #expect(lines.contains { $0.hasPrefix("raft_commits_total{") && $0.hasSuffix(" 2") })
         #expect(lines.contains { $0.hasPrefix("raft_store_bytes{") && $0.hasSuffix(" 67") })
     }
+
+    @Test("requests that carry changes do not count as heartbeats")
+    func heartbeats() throws {
+        var leader = leader()
+        let before = try #require(leader.metric("raft_heartbeats_sent_total").flatMap(Int.init))
+        for ticket: UInt64 in 1...20 {
+            leader.take(.command(try put("a", in: Term(5)), ticket: ticket))
+            leader.oblige()
+        }
+        #expect(leader.server.node.commitIndex == LogIndex(20))
+        #expect(leader.metric("raft_heartbeats_sent_total") == "\(before)")
+        leader.pass(.milliseconds(110))
+        #expect(leader.metric("raft_heartbeats_sent_total") == "\(before + 2)")
+    }
 }

@@ -36,7 +36,12 @@ struct Counters: Hashable, Sendable {
     }
 
     mutating func noteSent(_ message: Message) {
-        if case .appendEntries = message { heartbeatsSent += 1 }
+        // "Log entries to store (empty for heartbeat)" (Figure 2).
+        if case .appendEntries(let request) = message, request.entries.isEmpty,
+            request.snapshot == nil
+        {
+            heartbeatsSent += 1
+        }
         if case .probe = message { probesSent += 1 }
     }
 }
