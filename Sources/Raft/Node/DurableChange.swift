@@ -2,16 +2,16 @@
 /// in which the disk saves it.
 public struct DurableChange: Hashable, Sendable {
     /// The term and the vote, if they changed.
-    public let state: DurableState?
+    public private(set) var state: DurableState?
 
     /// The newest snapshot, if there is a new one; it replaces all entries up to its last one.
-    public let snapshot: Snapshot?
+    public private(set) var snapshot: Snapshot?
 
     /// The change of the log, if any.
-    public let log: LogChange?
+    public private(set) var log: LogChange?
 
     /// Whether the peer is drained, if that changed.
-    public let isDrained: Bool?
+    public private(set) var isDrained: Bool?
 
     /// The number of this change among those of the node; `nil` if a step did not make it.
     var number: Int?
@@ -68,7 +68,7 @@ public struct LogChange: Hashable, Sendable {
     public let start: LogIndex
 
     /// The new entries; the first of them is at ``start``.
-    public let entries: [LogEntry]
+    public private(set) var entries: [LogEntry]
 
     /// The change that puts these entries at this index.
     public init(start: LogIndex, entries: [LogEntry]) {
@@ -120,14 +120,24 @@ extension DurableChange {
 // Merges changes, so that a disk can write them together.
 extension DurableChange {
     /// A single change with the effect of this one and then of `next`.
-    package func followed(by next: DurableChange) -> DurableChange {
-        let log = next.snapshot.map { self.log?.cut(after: $0.last.index) } ?? self.log
-        var change = DurableChange(
-            state: next.state ?? state, snapshot: next.snapshot ?? snapshot,
-            log: next.log.map { log?.followed(by: $0) ?? $0 } ?? log,
-            isDrained: next.isDrained ?? isDrained)
-        change.number = next.number ?? number
-        return change
+    ///
+    /// It appends in place, because a change grows with every step while a disk hangs.
+    package consuming func followed(by next: DurableChange) -> DurableChange {
+        if let last = next.snapshot?.last { log = log?.cut(after: last.index) }
+        if let later = next.log { log = log.take()?.followed(by: later) ?? later }
+        (state, snapshot) = (next.state ?? state, next.snapshot ?? snapshot)
+        (isDrained, number) = (next.isDrained ?? isDrained, next.number ?? number)
+        return self
+    }
+
+    /// A change that stands for these, but only tells their state and where they rewrite the log.
+    static func outline(of changes: ArraySlice<DurableChange>, numbered number: Int?) -> Self {
+        let start = changes.compactMap(\.firstIndex).min()
+        var outline = DurableChange(
+            state: changes.compactMap(\.state).last,
+            log: start.map { LogChange(start: $0, entries: []) })
+        outline.number = number
+        return outline
     }
 }
 
@@ -138,9 +148,10 @@ extension LogChange {
         return LogChange(start: index.next, entries: Array(entries.drop { $0.index <= index }))
     }
 
-    fileprivate func followed(by next: LogChange) -> LogChange {
+    fileprivate consuming func followed(by next: LogChange) -> LogChange {
         guard start < next.start else { return next }
-        return LogChange(
-            start: start, entries: entries.prefix { $0.index < next.start } + next.entries)
+        while let last = entries.last, last.index >= next.start { entries.removeLast() }
+        entries += next.entries
+        return self
     }
 }

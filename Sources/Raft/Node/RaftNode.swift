@@ -166,7 +166,7 @@ public struct RaftNode: Hashable, Sendable {
             var change = DurableChange(
                 state: durable == before ? nil : durable, snapshot: step.snapshot, log: step.log)
             change.number = (unsaved.last?.number ?? 0) + 1
-            unsaved.append(change)
+            noteUnsaved(change)
             step.output.durableChange = change
         }
         return step.output

@@ -21,6 +21,19 @@ extension RaftNode {
 
     var isSavingVote: Bool { durable.vote != nil && unsaved.contains { $0.state != nil } }
 
+    /// The most unsaved changes that a peer tells apart: more than one flush gathers as a rule.
+    private static let mostUnsaved = 256
+
+    /// Remembers a change until it is on the disk.
+    ///
+    /// A leader whose disk hangs goes on, because its followers are a majority without it. So beyond
+    /// the limit, the newest changes become a single one without entries, which is saved with the
+    /// last of them.
+    mutating func noteUnsaved(_ change: DurableChange) {
+        guard unsaved.count >= Self.mostUnsaved else { return unsaved.append(change) }
+        unsaved.append(.outline(of: [unsaved.removeLast(), change], numbered: change.number))
+    }
+
     /// Counts this peer's own vote and its own entries, because they are on its disk.
     mutating func notePersisted(_ change: DurableChange, _ step: inout Step) {
         let last =
@@ -29,11 +42,9 @@ extension RaftNode {
         guard let last else { return }
         let saved = unsaved[...last]
         unsaved.removeFirst(saved.count)
-        if change.isWithoutLog, let start = saved.compactMap(\.firstIndex).min() {
+        if change.isWithoutLog, saved.contains(where: { $0.log != nil }) {
             // A disk may be full for days, so keep no copy of the entries.
-            var rest = DurableChange(state: nil, log: LogChange(start: start, entries: []))
-            rest.number = change.number
-            unsaved.insert(rest, at: 0)
+            unsaved.insert(.outline(of: saved, numbered: change.number).logOnly, at: 0)
         }
         if durable.vote != nil, saved.contains(where: { $0.state != nil }), !isSavingVote {
             noteSavedVote(&step)

@@ -27,7 +27,9 @@ struct GroupCommit: Hashable, Sendable {
 
     /// Adds the output of a step, and returns the actions to do at once, if any.
     mutating func take(_ output: ServerOutput) -> ServerActions? {
-        if let change = output.durableChange { gathered = gathered?.followed(by: change) ?? change }
+        if let change = output.durableChange {
+            gathered = gathered.take()?.followed(by: change) ?? change
+        }
         guard waiting.isEmpty, !output.holdsActions else {
             var (output, urgent) = (output, ServerActions())
             swap(&urgent.guardOrders, &output.actions.guardOrders)

@@ -1,0 +1,49 @@
+import Testing
+
+@testable import Raft
+
+@Suite("A disk that hangs costs a peer a limited amount of memory")
+struct HungDiskTests {
+    private var leader = Scenario.leading()
+
+    /// Proposes this many commands, and returns their changes, which the disk has not saved.
+    private mutating func propose(_ count: Int) throws -> [DurableChange] {
+        try (0..<count).map { _ in
+            try #require(leader.stepWithoutDisk(.proposed(command: [7])).saved)
+        }
+    }
+
+    @Test("a leader keeps the entries of at most 256 unsaved changes")
+    mutating func limit() throws {
+        _ = try propose(600)
+        #expect(leader.node.unsaved.count == 256)
+        #expect(leader.node.unsaved.flatMap { $0.log?.entries ?? [] }.count == 255)
+    }
+
+    @Test("the changes beyond that limit count as saved only when the last of them is saved")
+    mutating func recovery() throws {
+        let changes = try propose(300)
+        for (saved, persisted) in [(1, 1), (255, 255), (256, 255), (299, 255), (300, 300)] {
+            leader.stepWithoutDisk(.persisted(changes[saved - 1]))
+            #expect(leader.node.persisted.number == persisted, "after change \(saved)")
+        }
+        #expect(leader.node.unsaved == [])
+    }
+
+    @Test("a vote beyond that limit stays unsaved when entries follow it")
+    mutating func vote() throws {
+        let changes = try propose(256)
+        let request = RequestVote(
+            term: 6, candidate: 1, lastLog: leader.node.log.last, isLeadershipTransfer: true)
+        leader.stepWithoutDisk(.received(.requestVote(request), from: 1, sequence: 3))
+        let append = Message.append(6, by: 1, LogEntry.of([6], after: 0))
+        let last = try #require(
+            leader.stepWithoutDisk(.received(append, from: 1, sequence: 4)).saved)
+        leader.stepWithoutDisk(.persisted(changes[255]))
+        #expect(leader.node.isSavingVote)
+        #expect(leader.node.persisted == 0)
+        leader.stepWithoutDisk(.persisted(last))
+        #expect(!leader.node.isSavingVote)
+        #expect(leader.node.persisted == 1)
+    }
+}
