@@ -47,5 +47,19 @@ extension DurableState {
 }
 
 extension Explorer.InFlightMessage {
-    fileprivate var summary: String { "\(content.payload.name), term \(content.term)" }
+    fileprivate var summary: String { "\(name), term \(content.term)" }
+
+    private var name: String {
+        switch content {
+        case .requestVote(let request): request.isPreVote ? "pre-vote request" : "vote request"
+        case .requestVoteReply(let reply):
+            "\(reply.isGranted ? "grant" : "refusal") of a \(reply.isPreVote ? "pre-vote" : "vote")"
+        case .appendEntries: "heartbeat"
+        case .appendEntriesReply: "answer to a heartbeat"
+        case .probe: "probe"
+        case .probeReply: "answer to a probe"
+        case .timeoutNow: "order to take over"
+        case .timeoutNowReply: "answer to an order to take over"
+        }
+    }
 }

@@ -50,7 +50,7 @@ package struct HistoryChecker: Sendable {
         let (from, to) = (datagram.route.from, datagram.route.to)
         // A request may be sent before its term and vote are saved; if the process then dies, it
         // forgets them.
-        guard let message = datagram.message, message.payload.kind != .request else { return }
+        guard let message = datagram.message, message.kind != .request else { return }
         if case .requestVoteReply(let reply) = message, reply.isGranted, !reply.isPreVote {
             note(vote: to, of: from, in: reply.term, at: datagram.at)
         }

@@ -80,7 +80,7 @@ extension Invariants {
     /// Checks an outgoing message against the state of its sender, saved or not.
     public mutating func check(_ envelope: Envelope, from node: RaftNode) {
         let state = node.durable
-        switch envelope.message.payload.kind {
+        switch envelope.message.kind {
         case .reply:
             expect(envelope.message.term == state.term, "a reply carries the sender's term (§5.1)")
         case .order:

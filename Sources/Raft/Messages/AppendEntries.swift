@@ -43,6 +43,9 @@ public struct AppendEntries: Hashable, Sendable {
         self.snapshot = snapshot
     }
 
+    /// The index of the last entry, or of ``previous`` if there are no entries.
+    var last: LogIndex { entries.last?.index ?? previous.index }
+
     /// The reply.
     public struct Reply: Hashable, Sendable {
         /// "currentTerm, for leader to update itself".
@@ -84,22 +87,6 @@ public struct AppendEntries: Hashable, Sendable {
             self.isWilling = isWilling
         }
     }
-}
-
-extension AppendEntries: MessagePayload {
-    package var kind: MessageKind { .order }
-    package var claimedSender: NodeID? { leader }
-    package var name: String { "heartbeat" }
-}
-
-extension AppendEntries.Reply: MessagePayload {
-    package var kind: MessageKind { .reply }
-    package var name: String { "answer to a heartbeat" }
-}
-
-extension AppendEntries {
-    /// The index of the last entry, or of ``previous`` if there are no entries.
-    var last: LogIndex { entries.last?.index ?? previous.index }
 }
 
 /// A piece of a snapshot that fits into a datagram (Figure 13, "offset" and "data[]").

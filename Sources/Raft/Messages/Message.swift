@@ -9,25 +9,40 @@ public enum Message: Hashable, Sendable {
     case timeoutNow(TimeoutNow)
     case timeoutNowReply(TimeoutNow.Reply)
 
-    /// The request or the reply, whatever its RPC.
-    package var payload: any MessagePayload {
+    /// The sender's term; in a request for votes, the term of the election.
+    public var term: Term {
         switch self {
-        case .requestVote(let request): request
-        case .requestVoteReply(let reply): reply
-        case .appendEntries(let request): request
-        case .appendEntriesReply(let reply): reply
-        case .probe(let request): request
-        case .probeReply(let reply): reply
-        case .timeoutNow(let request): request
-        case .timeoutNowReply(let reply): reply
+        case .requestVote(let request): request.term
+        case .requestVoteReply(let reply): reply.term
+        case .appendEntries(let request): request.term
+        case .appendEntriesReply(let reply): reply.term
+        case .probe(let request): request.term
+        case .probeReply(let reply): reply.term
+        case .timeoutNow(let request): request.term
+        case .timeoutNowReply(let reply): reply.term
         }
     }
 
-    /// The sender's term; in a request for votes, the term of the election.
-    public var term: Term { payload.term }
+    /// What a message promises, and so what must be saved before it leaves.
+    package enum Kind: Hashable, Sendable {
+        /// Any peer may send it. The state behind it may be saved later.
+        case request
+        /// Only the leader of its term sends it. That term must be saved.
+        case order
+        /// All state of the sender must be saved (Figure 2, "before responding to RPCs").
+        case reply
+    }
+
+    package var kind: Kind {
+        switch self {
+        case .requestVote, .probe: .request
+        case .appendEntries, .timeoutNow: .order
+        case .requestVoteReply, .appendEntriesReply, .probeReply, .timeoutNowReply: .reply
+        }
+    }
 
     /// Whether this answers a request.
-    public var isReply: Bool { payload.kind == .reply }
+    public var isReply: Bool { kind == .reply }
 
     /// Whether this grants a pre-vote: no peer relies on such a reply, or adopts its term.
     package var grantsPreVote: Bool {
@@ -39,7 +54,14 @@ public enum Message: Hashable, Sendable {
     }
 
     /// The candidate or leader that the message names; it must be the sender.
-    public var claimedSender: NodeID? { payload.claimedSender }
+    public var claimedSender: NodeID? {
+        switch self {
+        case .requestVote(let request): request.candidate
+        case .appendEntries(let request): request.leader
+        case .timeoutNow(let request): request.leader
+        case .probe, .requestVoteReply, .appendEntriesReply, .probeReply, .timeoutNowReply: nil
+        }
+    }
 }
 
 /// A message and its destination.
@@ -63,26 +85,4 @@ public struct Envelope: Hashable, Sendable {
         self.sequence = sequence
         self.message = message
     }
-}
-
-/// What a message promises, and so what must be saved before it leaves.
-package enum MessageKind: Hashable, Sendable {
-    /// Any peer may send it. The state behind it may be saved later.
-    case request
-    /// Only the leader of its term sends it. That term must be saved.
-    case order
-    /// A reply. All state of the sender must be saved (Figure 2, "before responding to RPCs").
-    case reply
-}
-
-/// The properties that every request and reply has, whatever its RPC.
-package protocol MessagePayload {
-    var term: Term { get }
-    var kind: MessageKind { get }
-    var claimedSender: NodeID? { get }
-    var name: String { get }
-}
-
-extension MessagePayload {
-    package var claimedSender: NodeID? { nil }
 }

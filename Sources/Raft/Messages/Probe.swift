@@ -53,13 +53,3 @@ public struct Probe: Hashable, Sendable {
         }
     }
 }
-
-extension Probe: MessagePayload {
-    package var kind: MessageKind { .request }
-    package var name: String { "probe" }
-}
-
-extension Probe.Reply: MessagePayload {
-    package var kind: MessageKind { .reply }
-    package var name: String { "answer to a probe" }
-}

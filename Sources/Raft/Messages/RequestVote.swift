@@ -62,18 +62,3 @@ public struct RequestVote: Hashable, Sendable {
         }
     }
 }
-
-extension RequestVote: MessagePayload {
-    package var kind: MessageKind { .request }
-    package var claimedSender: NodeID? { candidate }
-    package var name: String { isPreVote ? "pre-vote request" : "vote request" }
-}
-
-extension RequestVote.Reply: MessagePayload {
-    package var kind: MessageKind { .reply }
-    package var name: String {
-        isGranted
-            ? (isPreVote ? "grant of a pre-vote" : "grant of a vote")
-            : (isPreVote ? "refusal of a pre-vote" : "refusal of a vote")
-    }
-}

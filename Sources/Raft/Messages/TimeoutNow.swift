@@ -36,14 +36,3 @@ public struct TimeoutNow: Hashable, Sendable {
         public init(term: Term) { self.term = term }
     }
 }
-
-extension TimeoutNow: MessagePayload {
-    package var kind: MessageKind { .order }
-    package var claimedSender: NodeID? { leader }
-    package var name: String { "order to take over" }
-}
-
-extension TimeoutNow.Reply: MessagePayload {
-    package var kind: MessageKind { .reply }
-    package var name: String { "answer to an order to take over" }
-}

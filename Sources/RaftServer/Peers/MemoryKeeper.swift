@@ -131,7 +131,7 @@ extension Message {
     /// Whether its term was on the sender's disk when it left, unlike that of a pre-vote.
     fileprivate var isPromise: Bool {
         if case .requestVoteReply(let reply) = self, reply.isPreVote { return false }
-        return payload.kind != .request
+        return kind != .request
     }
 }
 

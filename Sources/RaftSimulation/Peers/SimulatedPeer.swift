@@ -111,7 +111,7 @@ package struct SimulatedPeer: Sendable {
 
     /// Whether the term, vote and entries that this message acknowledges are on disk.
     func hasSaved(before message: Message, to receiver: NodeID) -> Bool {
-        guard message.payload.kind != .request, !message.grantsPreVote else { return true }
+        guard message.kind != .request, !message.grantsPreVote else { return true }
         guard disk.state.term >= message.term else { return false }
         switch message {
         case .requestVoteReply(let reply) where reply.isGranted:
