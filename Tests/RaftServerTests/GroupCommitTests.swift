@@ -64,6 +64,26 @@ struct GroupCommitTests {
         #expect(commit.beginWrite() == nil)
     }
 
+    @Test("while a vote hangs on the disk, only the first 1,024 steps keep their replies")
+    func hungDisk() {
+        var commit = GroupCommit()
+        _ = commit.take(step(0, saving: vote(in: 1)))
+        _ = commit.beginWrite()
+        var reply = ServerOutput()
+        reply.actions.datagrams = [
+            OutgoingDatagram(bytes: [], destination: Rig.endpoint(2), envelope: nil)
+        ]
+        for _ in 0..<2_000 { #expect(commit.take(reply) == nil) }
+        _ = commit.take(step(1))
+        _ = commit.take(ServerOutput(durableChange: vote(in: 2), actions: reply.actions))
+        _ = commit.take(step(2))
+        let released = commit.endWrite().actions
+        #expect(released.count == 1_025)
+        #expect(numbers(released) == [0, 1], "other actions are kept")
+        #expect(commit.beginWrite() == vote(in: 2))
+        #expect(numbers(commit.endWrite().actions) == [2], "a later vote still holds them back")
+    }
+
     @Test("a full disk delays entries until there is space, but does not delay a vote")
     func fullDisk() {
         var commit = GroupCommit()

@@ -25,6 +25,9 @@ struct GroupCommit: Hashable, Sendable {
     /// How many of them wait for the current write, and not for the next one.
     private var covered = 0
 
+    /// Further steps lose their replies, as on a network, because a disk may hang for days.
+    private static let mostWaiting = 1_024
+
     /// Adds the output of a step, and returns the actions to do at once, if any.
     mutating func take(_ output: ServerOutput) -> ServerActions? {
         if let change = output.durableChange {
@@ -33,7 +36,8 @@ struct GroupCommit: Hashable, Sendable {
         guard waiting.isEmpty, !output.holdsActions else {
             var (output, urgent) = (output, ServerActions())
             swap(&urgent.guardOrders, &output.actions.guardOrders)
-            waiting.append(output)
+            if waiting.count >= Self.mostWaiting { output.actions.datagrams = [] }
+            if output.holdsActions || output.actions != ServerActions() { waiting.append(output) }
             return urgent.guardOrders.isEmpty ? nil : urgent
         }
         return output.actions
