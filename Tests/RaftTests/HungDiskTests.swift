@@ -30,20 +30,18 @@ struct HungDiskTests {
         #expect(leader.node.unsaved == [])
     }
 
-    @Test("a vote beyond that limit stays unsaved when entries follow it")
+    @Test("a vote beyond that limit counts as soon as it is saved, and no sooner")
     mutating func vote() throws {
         let changes = try propose(256)
         let request = RequestVote(
             term: 6, candidate: 1, lastLog: leader.node.log.last, isLeadershipTransfer: true)
-        leader.stepWithoutDisk(.received(.requestVote(request), from: 1, sequence: 3))
+        let vote = leader.stepWithoutDisk(.received(.requestVote(request), from: 1, sequence: 3))
         let append = Message.append(6, by: 1, LogEntry.of([6], after: 0))
-        let last = try #require(
-            leader.stepWithoutDisk(.received(append, from: 1, sequence: 4)).saved)
+        leader.stepWithoutDisk(.received(append, from: 1, sequence: 4))
         leader.stepWithoutDisk(.persisted(changes[255]))
         #expect(leader.node.isSavingVote)
-        #expect(leader.node.persisted == 0)
-        leader.stepWithoutDisk(.persisted(last))
+        leader.stepWithoutDisk(.persisted(try #require(vote.saved)))
         #expect(!leader.node.isSavingVote)
-        #expect(leader.node.persisted == 1)
+        #expect(leader.node.persisted == 0)
     }
 }

@@ -130,12 +130,11 @@ extension DurableChange {
         return self
     }
 
-    /// A change that stands for these, but only tells their state and where they rewrite the log.
+    /// A change without entries, which only tells from where these changes rewrite the log.
     static func outline(of changes: ArraySlice<DurableChange>, numbered number: Int?) -> Self {
         let start = changes.compactMap(\.firstIndex).min()
         var outline = DurableChange(
-            state: changes.compactMap(\.state).last,
-            log: start.map { LogChange(start: $0, entries: []) })
+            state: nil, log: start.map { LogChange(start: $0, entries: []) })
         outline.number = number
         return outline
     }

@@ -21,16 +21,16 @@ extension RaftNode {
 
     var isSavingVote: Bool { durable.vote != nil && unsaved.contains { $0.state != nil } }
 
-    /// The most unsaved changes that a peer tells apart: more than one flush gathers as a rule.
+    /// How many unsaved changes of the log a peer tells apart: far more than a flush gathers.
     private static let mostUnsaved = 256
 
     /// Remembers a change until it is on the disk.
     ///
     /// A leader whose disk hangs goes on, because its followers are a majority without it. So beyond
-    /// the limit, the newest changes become a single one without entries, which is saved with the
-    /// last of them.
+    /// the limit, changes of the log are merged, and count as saved with the last of them.
     mutating func noteUnsaved(_ change: DurableChange) {
-        guard unsaved.count >= Self.mostUnsaved else { return unsaved.append(change) }
+        guard unsaved.count >= Self.mostUnsaved, change.state == nil, unsaved.last?.state == nil
+        else { return unsaved.append(change) }
         unsaved.append(.outline(of: [unsaved.removeLast(), change], numbered: change.number))
     }
 
@@ -44,7 +44,7 @@ extension RaftNode {
         unsaved.removeFirst(saved.count)
         if change.isWithoutLog, saved.contains(where: { $0.log != nil }) {
             // A disk may be full for days, so keep no copy of the entries.
-            unsaved.insert(.outline(of: saved, numbered: change.number).logOnly, at: 0)
+            unsaved.insert(.outline(of: saved, numbered: change.number), at: 0)
         }
         if durable.vote != nil, saved.contains(where: { $0.state != nil }), !isSavingVote {
             noteSavedVote(&step)
