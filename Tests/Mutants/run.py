@@ -239,7 +239,8 @@ class Copy:
         if status == 0 and not re.search(r"Test run with [1-9]", said):
             sys.exit(f"{pattern} runs no test")
         failed = re.findall(r'Test "(.*)" recorded an issue', said)
-        return None if status == 0 else (failed or re.findall(r"Fatal error: .*", said) or ["it fails"])[0]
+        others = re.findall(r"Fatal error: .*|it takes too long", said)
+        return None if status == 0 else (failed or others or ["it fails"])[0]
 
 
 def judge(copy, bug, limit):
