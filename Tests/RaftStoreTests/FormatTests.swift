@@ -1,0 +1,97 @@
+import Raft
+import RaftStore
+import Testing
+
+/// Logs, snapshots and peers of earlier releases have these bytes, so they must never change.
+@Suite("The store's bytes")
+struct FormatTests {
+    private let request = StoreRequest(
+        once: .init(number: 7, since: LogIndex(5)), term: Term(3),
+        conditions: [StoreCondition("a", .revision(LogIndex(9))), StoreCondition("b", .present)],
+        changes: [put("a", "xy"), .delete("b")])
+
+    private let command = [
+        numbers(1, 7, 5, 3, 2), text("a"), numbers(0, 9), text("b"), numbers(1, 0),
+        text("a"), numbers(1), text("xy"), text("b"), numbers(0),
+    ].flatMap(\.self)
+
+    @Test("a request has its identity, its term, its conditions, and then its changes")
+    func requests() {
+        #expect(request.encoded == command)
+        #expect(StoreRequest(command) == request)
+        #expect(StoreRequest(term: nil, changes: []).encoded == numbers(0, .max, 0))
+    }
+
+    @Test(
+        "an outcome begins with its kind, and nothing follows it",
+        arguments: [
+            (StoreOutcome.done(LogIndex(9)), numbers(0, 9)),
+            (.conflict("a", LogIndex(9)), numbers(1, 9) + text("a")),
+            (.fenced(Term(3)), numbers(2, 3)), (.full, numbers(3)), (.forgotten, numbers(4)),
+        ])
+    func outcomes(_ outcome: StoreOutcome, _ bytes: [UInt8]) {
+        #expect(outcome.encoded == bytes)
+        #expect(StoreOutcome(bytes) == outcome)
+        #expect(StoreOutcome(bytes + [0]) == nil)
+    }
+
+    @Test("a snapshot has the positions, the remembered outcomes, and then the keys in order")
+    func snapshots() {
+        var run = StoreRun()
+        _ = run.apply(put("b", "2"))
+        _ = run.apply(once: run.once(7), put("a", "1"))
+        _ = run.apply(.delete("c"))
+        let outcomes = numbers(0, 1, 7, 2) + text(numbers(0, 2))
+        let keys = [text("a"), numbers(2), text("1"), text("b"), numbers(1), text("2")].joined()
+        #expect(run.store.snapshot() == numbers(2, 3) + outcomes + keys)
+        #expect(Store(snapshot: numbers(2, 3) + outcomes + keys) == run.store)
+    }
+
+    @Test("a question begins with its kind")
+    func questions() {
+        let cases: [(StoreQuestion, [UInt8])] = [
+            (.position, numbers(0)), (.change(request), numbers(1) + text(command)),
+            (.value("a", unless: nil), numbers(2) + text("a") + numbers(.max)),
+            (.value("a", unless: LogIndex(9)), numbers(2) + text("a") + numbers(9)),
+            (.keys(withPrefix: "a", hasValues: true), numbers(3) + text("a") + numbers(1)),
+        ]
+        for (question, bytes) in cases {
+            #expect(question.encoded == bytes)
+            #expect(StoreQuestion(bytes) == question)
+        }
+        #expect(StoreQuestion(numbers(4)) == nil)
+    }
+
+    @Test("an answer begins with its kind")
+    func answers() {
+        let listing = StoreListing(
+            revision: LogIndex(9),
+            elements: [
+                .init("a", LogIndex(8), bytes: 1, value: [120]),
+                .init("b", LogIndex(9), bytes: 5, value: nil),
+            ])
+        let keys = [text("a"), numbers(8, 1, 1), text("x"), text("b"), numbers(9, 5, 0)].joined()
+        let cases: [(StoreAnswer, [UInt8])] = [
+            (.position(LogIndex(9)), numbers(0, 9)),
+            (.outcome(.full), numbers(1) + text(numbers(3))),
+            (.value(.init(value: [120], revision: LogIndex(9))), numbers(2, 9) + text("x")),
+            (.value(nil), numbers(2, 0, 0)), (.unchanged, numbers(3)),
+            (.keys(listing), numbers(4, 9) + keys), (.notUnderstood, numbers(5)),
+        ]
+        for (answer, bytes) in cases {
+            #expect(answer.encoded == bytes)
+            #expect(StoreAnswer(bytes) == answer)
+        }
+        #expect(StoreAnswer(numbers(6)) == nil)
+    }
+}
+
+/// Numbers of eight bytes each, little-endian.
+private func numbers(_ numbers: UInt64...) -> [UInt8] {
+    numbers.flatMap { number in (0..<8).map { UInt8(truncatingIfNeeded: number >> (8 * $0)) } }
+}
+
+/// Bytes after their count.
+private func text(_ bytes: [UInt8]) -> [UInt8] { numbers(UInt64(bytes.count)) + bytes }
+
+private func text(_ string: String) -> [UInt8] { text(Array(string.utf8)) }
