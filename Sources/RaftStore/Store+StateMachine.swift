@@ -31,75 +31,23 @@ extension Store: StateMachine {
 
     /// Restores the store from a snapshot; `nil` if the bytes are no valid snapshot.
     package init?(snapshot: [UInt8]) {
-        var reader = ByteReader(snapshot)
-        guard let revision = reader.number(), let position = reader.number(),
-            let outcomes = RememberedOutcomes(&reader)
-        else { return nil }
-        self.revision = LogIndex(revision)
-        self.position = LogIndex(position)
-        self.outcomes = outcomes
+        guard let store = ByteReader.decode(snapshot, Self.read) else { return nil }
+        self = store
+    }
+
+    private static func read(_ reader: inout ByteReader) throws -> Store {
+        var store = Store()
+        (store.revision, store.position) = try (reader.index(), reader.index())
+        store.outcomes = RememberedOutcomes(lastForgotten: try reader.index())
+        for _ in try 0..<reader.number() {
+            let (number, index) = try (reader.number(), reader.index())
+            store.outcomes.add(try reader.text { StoreOutcome($0) }, of: number, at: index)
+        }
         while !reader.isAtEnd {
-            guard let key = reader.text().flatMap({ StoreKey($0) }), let revision = reader.number(),
-                let value = reader.text()
-            else { return nil }
-            size += StoreLimits.cost(of: key, value)
-            entries[key] = Entry(value: value, revision: LogIndex(revision))
+            let (key, revision, value) = try (reader.key(), reader.index(), reader.text())
+            store.size += StoreLimits.cost(of: key, value)
+            store.entries[key] = Entry(value: value, revision: revision)
         }
-    }
-}
-
-extension RememberedOutcomes {
-    fileprivate init?(_ reader: inout ByteReader) {
-        guard let forgotten = reader.number(), let count = reader.number() else { return nil }
-        self.init(lastForgotten: LogIndex(forgotten))
-        while requests.count < count {
-            guard let number = reader.number(), let index = reader.number(),
-                let outcome = reader.text().flatMap({ StoreOutcome($0) })
-            else { return nil }
-            add(outcome, of: number, at: LogIndex(index))
-        }
-    }
-}
-
-extension StoreOutcome {
-    /// The outcome as the response to a command.
-    package var encoded: [UInt8] {
-        var writer = ByteWriter()
-        switch self {
-        case .done(let revision):
-            writer.add(0)
-            writer.add(revision.number)
-        case .conflict(let key, let revision):
-            writer.add(1)
-            writer.add(revision.number)
-            writer.add(text: key.bytes)
-        case .fenced(let term):
-            writer.add(2)
-            writer.add(term.number)
-        case .full: writer.add(3)
-        case .forgotten: writer.add(4)
-        }
-        return writer.bytes
-    }
-
-    /// Decodes the response to a command; `nil` if it is not valid.
-    package init?(_ response: [UInt8]) {
-        var reader = ByteReader(response)
-        switch reader.number() {
-        case 0:
-            guard let revision = reader.number() else { return nil }
-            self = .done(LogIndex(revision))
-        case 1:
-            guard let revision = reader.number(), let key = reader.text().flatMap({ StoreKey($0) })
-            else { return nil }
-            self = .conflict(key, LogIndex(revision))
-        case 2:
-            guard let term = reader.number() else { return nil }
-            self = .fenced(Term(term))
-        case 3: self = .full
-        case 4: self = .forgotten
-        case _: return nil
-        }
-        guard reader.isAtEnd else { return nil }
+        return store
     }
 }

@@ -24,20 +24,19 @@ extension StoreQuestion {
 
     /// Decodes a question; `nil` if it is not valid, or exceeds a limit.
     package init?(_ bytes: [UInt8]) {
-        var reader = ByteReader(bytes)
-        switch reader.number() {
-        case 0: self = .position
-        case 1:
-            guard let request = reader.text().flatMap({ StoreRequest($0) }) else { return nil }
-            self = .change(request)
+        guard let question = ByteReader.decode(bytes, Self.read) else { return nil }
+        self = question
+    }
+
+    private static func read(_ reader: inout ByteReader) throws -> StoreQuestion {
+        switch try reader.number() {
+        case 0: return .position
+        case 1: return .change(try reader.text { StoreRequest($0) })
         case 2:
-            guard let key = reader.text().flatMap({ StoreKey($0) }), let revision = reader.number()
-            else { return nil }
-            self = .value(key, unless: revision == .max ? nil : LogIndex(revision))
-        case 3:
-            guard let prefix = reader.text(), let hasValues = reader.number() else { return nil }
-            self = .keys(withPrefix: StoreKey.Prefix(prefix), hasValues: hasValues == 1)
-        case _: return nil
+            let (key, revision) = try (reader.key(), reader.index())
+            return .value(key, unless: revision.number == .max ? nil : revision)
+        case 3: return try .keys(withPrefix: .init(reader.text()), hasValues: reader.number() == 1)
+        case _: throw Malformed()
         }
     }
 }
@@ -60,7 +59,14 @@ extension StoreAnswer {
         case .unchanged: writer.add(3)
         case .keys(let listing):
             writer.add(4)
-            listing.write(to: &writer)
+            writer.add(listing.revision.number)
+            for element in listing.elements {
+                writer.add(text: element.key.bytes)
+                writer.add(element.revision.number)
+                writer.add(UInt64(element.bytes))
+                writer.add(element.value == nil ? 0 : 1)
+                if let value = element.value { writer.add(text: value) }
+            }
         case .notUnderstood: writer.add(5)
         }
         return writer.bytes
@@ -68,52 +74,30 @@ extension StoreAnswer {
 
     /// Decodes an answer; `nil` if it is not valid.
     package init?(_ bytes: [UInt8]) {
-        var reader = ByteReader(bytes)
-        switch reader.number() {
-        case 0:
-            guard let position = reader.number() else { return nil }
-            self = .position(LogIndex(position))
-        case 1:
-            guard let outcome = reader.text().flatMap({ StoreOutcome($0) }) else { return nil }
-            self = .outcome(outcome)
+        guard let answer = ByteReader.decode(bytes, Self.read) else { return nil }
+        self = answer
+    }
+
+    private static func read(_ reader: inout ByteReader) throws -> StoreAnswer {
+        switch try reader.number() {
+        case 0: return .position(try reader.index())
+        case 1: return .outcome(try reader.text { StoreOutcome($0) })
         case 2:
-            guard let revision = reader.number(), let value = reader.text() else { return nil }
-            self = .value(
-                revision == 0 ? nil : Store.Entry(value: value, revision: LogIndex(revision)))
-        case 3: self = .unchanged
-        case 4:
-            guard let listing = StoreListing(&reader) else { return nil }
-            self = .keys(listing)
-        case 5: self = .notUnderstood
-        case _: return nil
-        }
-    }
-}
-
-extension StoreListing {
-    fileprivate func write(to writer: inout ByteWriter) {
-        writer.add(revision.number)
-        for element in elements {
-            writer.add(text: element.key.bytes)
-            writer.add(element.revision.number)
-            writer.add(UInt64(element.bytes))
-            writer.add(element.value == nil ? 0 : 1)
-            if let value = element.value { writer.add(text: value) }
+            let (revision, value) = try (reader.index(), reader.text())
+            return .value(revision == .zero ? nil : Store.Entry(value: value, revision: revision))
+        case 3: return .unchanged
+        case 4: return try .keys(.init(revision: reader.index(), elements: reader.rest(element)))
+        case 5: return .notUnderstood
+        case _: throw Malformed()
         }
     }
 
-    fileprivate init?(_ reader: inout ByteReader) {
-        guard let revision = reader.number() else { return nil }
-        var elements: [Element] = []
-        while !reader.isAtEnd {
-            guard let key = reader.text().flatMap({ StoreKey($0) }), let revision = reader.number(),
-                let bytes = reader.number(), let hasValue = reader.number()
-            else { return nil }
-            let value = hasValue == 1 ? reader.text() : nil
-            guard hasValue == 0 || value != nil else { return nil }
-            elements.append(
-                Element(key, LogIndex(revision), bytes: Int(clamping: bytes), value: value))
-        }
-        self.init(revision: LogIndex(revision), elements: elements)
+    private static func element(_ reader: inout ByteReader) throws -> StoreListing.Element {
+        let (key, revision, bytes) = try (reader.key(), reader.index(), reader.number())
+        let hasValue = try reader.number()
+        guard hasValue <= 1 else { throw Malformed() }
+        return StoreListing.Element(
+            key, revision, bytes: Int(clamping: bytes),
+            value: hasValue == 1 ? try reader.text() : nil)
     }
 }

@@ -1,6 +1,6 @@
 internal import Raft
 
-// The format in the log: numbers are little-endian, and each text follows its length.
+// The format in the log.
 extension StoreRequest {
     /// The request as a command of the log.
     package var encoded: [UInt8] {
@@ -14,9 +14,13 @@ extension StoreRequest {
         writer.add(UInt64(conditions.count))
         for condition in conditions {
             writer.add(text: condition.key.bytes)
-            let (kind, revision) = condition.expected.code
-            writer.add(kind)
-            writer.add(revision.number)
+            if case .revision(let revision) = condition.expected {
+                writer.add(0)
+                writer.add(revision.number)
+            } else {
+                writer.add(1)
+                writer.add(0)
+            }
         }
         for change in changes {
             writer.add(text: change.key.bytes)
@@ -32,106 +36,84 @@ extension StoreRequest {
 
     /// Decodes a command of the log; `nil` if it is no valid request, or exceeds a limit.
     package init?(_ command: [UInt8]) {
-        var reader = ByteReader(command)
-        var once: Once?
-        switch reader.number() {
-        case 0: break
-        case 1:
-            guard let number = reader.number(), let since = reader.number() else { return nil }
-            once = Once(number: number, since: LogIndex(since))
-        case _: return nil
-        }
-        guard let term = reader.number(), let count = reader.number() else { return nil }
-        var conditions: [StoreCondition] = []
-        while conditions.count < count {
-            guard let condition = StoreCondition(&reader) else { return nil }
-            conditions.append(condition)
-        }
-        var changes: [StoreChange] = []
-        while !reader.isAtEnd {
-            guard let change = StoreChange(&reader) else { return nil }
-            changes.append(change)
-        }
-        self.init(
-            once: once, term: term == .max ? nil : Term(term), conditions: conditions,
-            changes: changes)
-        guard exceededLimit == nil, repeatedKey == nil else { return nil }
-    }
-}
-
-extension StoreCondition {
-    fileprivate init?(_ reader: inout ByteReader) {
-        guard let key = reader.text().flatMap({ StoreKey($0) }), let kind = reader.number(),
-            let revision = reader.number(), let expected = Expectation(kind, LogIndex(revision))
+        guard let request = ByteReader.decode(command, Self.read), request.exceededLimit == nil,
+            request.repeatedKey == nil
         else { return nil }
-        self.init(key, expected)
+        self = request
+    }
+
+    private static func read(_ reader: inout ByteReader) throws -> StoreRequest {
+        let once: Once? =
+            switch try reader.number() {
+            case 0: nil
+            case 1: try Once(number: reader.number(), since: reader.index())
+            case _: throw Malformed()
+            }
+        let term = try reader.number()
+        var conditions: [StoreCondition] = []
+        for _ in try 0..<reader.number() { conditions.append(try condition(&reader)) }
+        return StoreRequest(
+            once: once, term: term == .max ? nil : Term(term), conditions: conditions,
+            changes: try reader.rest(change))
+    }
+
+    private static func condition(_ reader: inout ByteReader) throws -> StoreCondition {
+        switch try (reader.key(), reader.number(), reader.index()) {
+        case (let key, 0, let revision): StoreCondition(key, .revision(revision))
+        case (let key, 1, _): StoreCondition(key, .present)
+        case _: throw Malformed()
+        }
+    }
+
+    private static func change(_ reader: inout ByteReader) throws -> StoreChange {
+        switch try (reader.key(), reader.number()) {
+        case (let key, 0): .delete(key)
+        case (let key, 1): .put(key, value: try reader.text())
+        case _: throw Malformed()
+        }
     }
 }
 
-extension StoreCondition.Expectation {
-    fileprivate var code: (kind: UInt64, revision: LogIndex) {
+extension StoreOutcome {
+    /// The outcome as the response to a command.
+    package var encoded: [UInt8] {
+        var writer = ByteWriter()
         switch self {
-        case .revision(let revision): (0, revision)
-        case .present: (1, .zero)
+        case .done(let revision):
+            writer.add(0)
+            writer.add(revision.number)
+        case .conflict(let key, let revision):
+            writer.add(1)
+            writer.add(revision.number)
+            writer.add(text: key.bytes)
+        case .fenced(let term):
+            writer.add(2)
+            writer.add(term.number)
+        case .full: writer.add(3)
+        case .forgotten: writer.add(4)
         }
+        return writer.bytes
     }
 
-    fileprivate init?(_ kind: UInt64, _ revision: LogIndex) {
-        switch kind {
-        case 0: self = .revision(revision)
-        case 1: self = .present
-        default: return nil
-        }
+    /// Decodes the response to a command; `nil` if it is not valid.
+    package init?(_ response: [UInt8]) {
+        guard let outcome = ByteReader.decode(response, Self.read) else { return nil }
+        self = outcome
     }
-}
 
-extension StoreChange {
-    fileprivate init?(_ reader: inout ByteReader) {
-        guard let key = reader.text().flatMap({ StoreKey($0) }), let kind = reader.number() else {
-            return nil
-        }
-        switch kind {
-        case 0: self = .delete(key)
+    private static func read(_ reader: inout ByteReader) throws -> StoreOutcome {
+        let outcome: StoreOutcome
+        switch try reader.number() {
+        case 0: outcome = .done(try reader.index())
         case 1:
-            guard let value = reader.text() else { return nil }
-            self = .put(key, value: value)
-        default: return nil
+            let revision = try reader.index()
+            outcome = .conflict(try reader.key(), revision)
+        case 2: outcome = .fenced(Term(try reader.number()))
+        case 3: outcome = .full
+        case 4: outcome = .forgotten
+        case _: throw Malformed()
         }
-    }
-}
-
-/// Encodes numbers and texts, one after the other.
-struct ByteWriter {
-    private(set) var bytes: [UInt8] = []
-
-    mutating func add(_ number: UInt64) {
-        unsafe withUnsafeBytes(of: number.littleEndian) { unsafe bytes += $0 }
-    }
-
-    mutating func add(text: [UInt8]) {
-        add(UInt64(text.count))
-        bytes += text
-    }
-}
-
-/// Decodes numbers and texts; `nil` if the next one is not complete.
-struct ByteReader {
-    private let bytes: [UInt8]
-    private var position = 0
-
-    var isAtEnd: Bool { position == bytes.count }
-
-    init(_ bytes: [UInt8]) { self.bytes = bytes }
-
-    mutating func number() -> UInt64? {
-        guard bytes.count - position >= 8 else { return nil }
-        defer { position += 8 }
-        return (0..<8).reduce(0) { $0 | UInt64(bytes[position + $1]) << (8 * $1) }
-    }
-
-    mutating func text() -> [UInt8]? {
-        guard let count = number(), count <= UInt64(bytes.count - position) else { return nil }
-        defer { position += Int(count) }
-        return Array(bytes[position..<position + Int(count)])
+        guard reader.isAtEnd else { throw Malformed() }
+        return outcome
     }
 }
