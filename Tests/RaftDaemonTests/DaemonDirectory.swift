@@ -45,6 +45,16 @@ final class DaemonDirectory {
     deinit { try? FileManager.default.removeItem(atPath: path) }
 }
 
+/// Ends a test that cannot go on, and names the line.
+///
+/// A test in a process of its own throws this instead of calling `exit`, which would leave its
+/// directory behind.
+struct Unexpected: Error {
+    let place: String
+
+    init(file: String = #fileID, line: Int = #line) { place = "\(file):\(line)" }
+}
+
 /// Runs these steps while this process can open no file; only for a test in a process of its own.
 func withoutDescriptors<Result>(_ steps: () throws -> Result) rethrows -> Result {
     var old = rlimit()

@@ -21,19 +21,23 @@ struct GuardProcessTests {
         let ours = pair.takeFirst()
         let theirs = pair.takeSecond()
         let start = GuardOrder.start(Term(7), leaseUntil: .now + .seconds(60))
-        guard try ours.write(start.bytes[...]) == .written(start.bytes.count) else { exit(90) }
+        guard try ours.write(start.bytes[...]) == .written(start.bytes.count) else {
+            throw Unexpected()
+        }
         // The script must not be a child of this process, because the guard kills all its children.
         var starter = try ChildProcess(
             Launch(
                 "/bin/sh", ["-c", "cd \(directory.path); timeout 30 sh -c '\(script)' &"],
                 inherited: [ours.rawValue]))
-        guard try starter.wait() == .status(0) else { exit(92) }
+        #expect(try starter.wait() == .status(0))
         let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         var guardian = try GuardProcess(
             options, channel: theirs, socket: FileDescriptor(owning: dup(socket.descriptor)))
         try guardian.guardDaemon(cleaningUpAfter: nil)
         var lines = GuardLines<GuardReport>()
-        guard case .bytes(let bytes) = try ours.read(maximumBytes: 65_536) else { exit(91) }
+        guard case .bytes(let bytes) = try ours.read(maximumBytes: 65_536) else {
+            throw Unexpected()
+        }
         return lines.take(bytes)
     }
 
@@ -60,8 +64,8 @@ struct GuardProcessTests {
             let reports = try Self.reports(
                 "sh -c \"\(service)\"; echo ended", in: directory,
                 daemon: Self.waitUntilReady + "echo quit >&3")
-            guard Self.end(reports) == CommandEnd(.signal(15), because: .ordered) else { exit(1) }
-            exit(directory.has("saved") ? 0 : 2)
+            #expect(Self.end(reports) == CommandEnd(.signal(15), because: .ordered))
+            #expect(directory.has("saved"))
         }
     }
 
@@ -73,7 +77,7 @@ struct GuardProcessTests {
             let reports = try Self.reports(
                 "trap '' TERM; touch ready; while :; do sleep 0.01; done", in: directory,
                 daemon: Self.waitUntilReady + "echo \(stop) >&3; echo quit >&3")
-            exit(Self.end(reports) == CommandEnd(.signal(9), because: .ordered) ? 0 : 1)
+            #expect(Self.end(reports) == CommandEnd(.signal(9), because: .ordered))
         }
     }
 
@@ -87,7 +91,7 @@ struct GuardProcessTests {
                     "echo $$ >pid; \(command)", in: directory,
                     daemon: Self.waitUntilEnded + "echo quit >&3")
                 let end = CommandEnd(.status(0), because: .itself, leavingOthers: leavesOthers)
-                exit(Self.end(reports) == end ? 0 : 1)
+                #expect(Self.end(reports) == end)
             }
         }
     }
@@ -107,8 +111,8 @@ struct GuardProcessTests {
             }
             let failing = GuardReport.checked(
                 .failing(inARow: 1, .ended(.status(22)), output: "503"))
-            guard reports.contains(failing) else { exit(1) }
-            exit(Self.end(reports) == CommandEnd(.signal(15), because: .check) ? 0 : 2)
+            #expect(reports.contains(failing))
+            #expect(Self.end(reports) == CommandEnd(.signal(15), because: .check))
         }
     }
 
@@ -119,8 +123,8 @@ struct GuardProcessTests {
             let reports = try Self.reports(
                 "touch ready; exec sleep 1000", in: directory,
                 daemon: Self.waitUntilReady + "echo nonsense >&3; echo quit >&3")
-            guard reports.first == .ready else { exit(1) }
-            exit(Self.end(reports) == CommandEnd(.signal(15), because: .ordered) ? 0 : 2)
+            #expect(reports.first == .ready)
+            #expect(Self.end(reports) == CommandEnd(.signal(15), because: .ordered))
         }
     }
 
@@ -180,7 +184,7 @@ struct GuardProcessTests {
             var starter = try ChildProcess(.shell("\(place) sleep 1000 & echo $! >daemon"))
             guard try starter.wait() == .status(0),
                 let daemon = CInt(directory.read("daemon").dropLast()).flatMap(ProcessID.init)
-            else { exit(1) }
+            else { throw Unexpected() }
             let peer = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
             let message = Will.Message(
                 to: Array("\(peer.localAddress)".utf8), after: [.zero],

@@ -61,9 +61,9 @@ struct GuardTasksTests {
         await #expect(processExitsWith: .success) {
             let check = "sleep 1000 & exit 3"
             var tasks = try GuardTasks(GuardOptions(command: ["true"], check: check))
-            guard case .spawned = tasks.spawn(.check, in: Term(1)) else { exit(1) }
+            guard case .spawned = tasks.spawn(.check, in: Term(1)) else { throw Unexpected() }
             let inputs = try Self.ends(&tasks)
-            exit(inputs == [.taskEnded(.check, .status(3)), .descendantsGone] ? 0 : 2)
+            #expect(inputs == [.taskEnded(.check, .status(3)), .descendantsGone])
         }
     }
 
@@ -77,16 +77,16 @@ struct GuardTasksTests {
                 let check =
                     #"head -c 200000 /dev/zero; echo; printf "one\\n\\033[2Jtwo" >&2; exit 22"#
                 var tasks = try GuardTasks(GuardOptions(command: ["true"], check: check))
-                guard case .spawned = tasks.spawn(.check, in: Term(1)) else { exit(1) }
+                guard case .spawned = tasks.spawn(.check, in: Term(1)) else { throw Unexpected() }
                 guard try Self.ends(&tasks).first == .taskEnded(.check, .status(22)) else {
-                    exit(2)
+                    throw Unexpected()
                 }
                 let failure = GuardReport.checked(.failing(inARow: 1, .ended(.status(22))))
                 guard
                     case .checked(.failing(1, .ended(.status(22)), let text)) = tasks.explain(
                         failure)
-                else { exit(3) }
-                exit(text == "one; [2Jtwo" ? 0 : 4)
+                else { throw Unexpected() }
+                #expect(text == "one; [2Jtwo")
             })
     }
 
@@ -97,11 +97,11 @@ struct GuardTasksTests {
             let script = try directory.write("#!/no/such/python\n", to: "svc")
             var tasks = try GuardTasks(GuardOptions(command: [script]))
             guard tasks.spawn(.command, in: Term(1)) == .spawnFailed(.command, errno: 2) else {
-                exit(1)
+                throw Unexpected()
             }
             let words = "its interpreter /no/such/python is missing"
             let told = tasks.explain(.cannotStart(Term(1), errno: 2))
-            exit(told == .cannotStart(Term(1), errno: 2, because: words) ? 0 : 2)
+            #expect(told == .cannotStart(Term(1), errno: 2, because: words))
         }
     }
 
@@ -122,7 +122,7 @@ struct GuardTasksTests {
                         stopSignal: StopSignal("USR1") ?? .terminate))
                 guard case .spawned = tasks.spawn(.command, in: Term(1)),
                     Self.wait(for: "ready", in: directory)
-                else { exit(1) }
+                else { throw Unexpected() }
                 if isMainFirst { tasks.terminateMain() } else { tasks.terminateAll() }
                 if isMainFirst {
                     // The worker keeps running, and exits later by itself.
@@ -130,12 +130,12 @@ struct GuardTasksTests {
                     var first: GuardInput?
                     while first == nil, Instant.now < end { first = try tasks.next() }
                     guard first == .taskEnded(.command, .status(0), leavingOthers: true) else {
-                        exit(2)
+                        throw Unexpected()
                     }
                     try directory.write("", to: "end")
                 }
-                guard try Self.ends(&tasks).last == .descendantsGone else { exit(3) }
-                exit(directory.has("asked") == isMainFirst ? 4 : 0)
+                guard try Self.ends(&tasks).last == .descendantsGone else { throw Unexpected() }
+                #expect(directory.has("asked") != isMainFirst)
             }
         }
     }
@@ -177,7 +177,7 @@ struct GuardTasksTests {
             guard case .spawned = tasks.spawn(.check, in: Term(1)),
                 case .spawned(_, let number) = tasks.spawn(.command, in: Term(1)),
                 let command = ProcessID(rawValue: CInt(number))
-            else { exit(1) }
+            else { throw Unexpected() }
             try command.send(.stop)
             while command.state != .stopped { Poll.pause(microseconds: 1_000) }
             tasks.terminateAll()
@@ -197,16 +197,16 @@ struct GuardTasksTests {
             var tasks = try GuardTasks(GuardOptions(command: ["/bin/sh", "-c", script]))
             guard case .spawned = tasks.spawn(.command, in: Term(1)),
                 Self.wait(for: "service", in: directory)
-            else { exit(1) }
+            else { throw Unexpected() }
             while directory.read("service").isEmpty { Poll.pause(microseconds: 1_000) }
-            guard let service = CInt(directory.read("service").dropLast()).flatMap(ProcessID.init)
-            else { exit(2) }
-            guard tasks.stopped == nil else { exit(3) }
+            let number = CInt(directory.read("service").dropLast())
+            let service = try #require(number.flatMap(ProcessID.init))
+            #expect(tasks.stopped == nil)
             try service.send(.stop)
             let end = Instant.now + .seconds(20)
-            while tasks.stopped != UInt32(service.rawValue) { if Instant.now > end { exit(4) } }
+            while tasks.stopped != UInt32(service.rawValue) { try #require(Instant.now < end) }
             _ = tasks.killAll()
-            guard try Self.ends(&tasks).last == .descendantsGone else { exit(5) }
+            guard try Self.ends(&tasks).last == .descendantsGone else { throw Unexpected() }
         }
     }
 
@@ -217,7 +217,7 @@ struct GuardTasksTests {
             let nothing = "no process of it can be found"
             #expect(tasks.explain(.lingers(Term(1))) == .lingers(Term(1), because: nothing))
             guard case .spawned(_, let process) = tasks.spawn(.command, in: Term(1)) else {
-                exit(1)
+                throw Unexpected()
             }
             let words = "process \(process) (sleep) has not ended yet"
             #expect(tasks.explain(.lingers(Term(1))) == .lingers(Term(1), because: words))

@@ -146,9 +146,11 @@ struct LocalMachineTests {
             var lookups = NameLookups(try DaemonDirectory.configuration(port: 1))
             var limit = rlimit(rlim_cur: 3, rlim_max: 3)
             guard unsafe setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else {
-                exit(1)
+                throw Unexpected()
             }
-            guard case .lookupFailed(NodeID(1), _)? = lookups.start(NodeID(1)) else { exit(2) }
+            guard case .lookupFailed(NodeID(1), _)? = lookups.start(NodeID(1)) else {
+                throw Unexpected()
+            }
         }
     }
 
@@ -219,7 +221,9 @@ struct LocalMachineTests {
             let sent = try #require(try peer.receive(maximumBytes: 9))
             #expect(sent.bytes == [7] && peer.send([8], to: sent.source) == .sent)
             try machine.wait(until: end)
-            guard case .datagram(let answer)? = try machine.nextFromNetwork() else { exit(1) }
+            guard case .datagram(let answer)? = try machine.nextFromNetwork() else {
+                throw Unexpected()
+            }
             #expect(answer.bytes == [8])
         }
     }
@@ -267,7 +271,7 @@ struct LocalMachineTests {
             actions.lookups = [NodeID(1)]
             let inputs = withoutDescriptors { machine.perform(actions) }
             #expect(inputs.first == .event(.snapshotTaken(source.snapshot())))
-            guard case .lookupFailed(NodeID(1), _)? = inputs.last else { exit(2) }
+            guard case .lookupFailed(NodeID(1), _)? = inputs.last else { throw Unexpected() }
         }
     }
 
@@ -287,7 +291,9 @@ struct LocalMachineTests {
                     var actions = ServerActions()
                     actions.readsFiles = true
                     let inputs = machine.perform(actions)
-                    guard case .configurationRead(let read)? = inputs.first else { exit(1) }
+                    guard case .configurationRead(let read)? = inputs.first else {
+                        throw Unexpected()
+                    }
                     machine.write([.linesLost(1)])
                     var change = ServerActions()
                     change.logLevel = read.logLevel
@@ -320,7 +326,7 @@ struct LocalMachineTests {
                 try machine.wait(until: end)
                 inputs = try machine.takeFromElsewhere()
             }
-            guard case .read(let ticket)? = inputs.first else { exit(1) }
+            guard case .read(let ticket)? = inputs.first else { throw Unexpected() }
             machine.serve([ClientAnswer(ticket: ticket, outcome: .readable)], by: leader)
             #expect(try StoreSocketTests.status(client) == "HTTP/1.1 404 Not Found")
         }
@@ -358,7 +364,7 @@ struct LocalMachineTests {
             let listener = try LocalListener(at: directory.file("socket"))
             let client = try FileDescriptor(connectedTo: directory.file("socket"))
             guard let stream = try listener.accept(), let known = LocalClient(of: stream) else {
-                exit(1)
+                throw Unexpected()
             }
             let isStarted = door.hasStarted(known)
             #expect(!isStarted)

@@ -17,6 +17,8 @@ struct LogWriterTests {
     @Test("lines dropped while the reader hangs are counted, and reported when it resumes")
     func lost() async {
         await #expect(processExitsWith: .success) {
+            // The test library writes to standard error too, after the reader is gone.
+            SignalPipe.ignoreBrokenPipes()
             var pipe = try Pipe()
             let reader = pipe.takeReader()
             let writer = pipe.takeWriter()
@@ -26,9 +28,11 @@ struct LogWriterTests {
             for _ in 1...3 { log.write(.linesLost(99)) }
             while case .bytes = try reader.read(maximumBytes: 65_536) {}
             log.write(.linesLost(99))
-            guard case .bytes(let bytes) = try reader.read(maximumBytes: 4_096) else { exit(1) }
+            guard case .bytes(let bytes) = try reader.read(maximumBytes: 4_096) else {
+                throw Unexpected()
+            }
             let text = String(decoding: bytes, as: UTF8.self)
-            exit(text.contains("lost 3 lines of this log\n") ? 0 : 2)
+            #expect(text.contains("lost 3 lines of this log\n"))
         }
     }
 
@@ -87,7 +91,9 @@ struct LogWriterTests {
             log.write(.linesLost(3))
             let lines = directory.read("log").split(
                 separator: "\n", omittingEmptySubsequences: false)
-            guard lines.count == 5, lines[1] == "bye", lines[4] == "" else { exit(1) }
+            guard lines.count == 5, lines[1] == "bye", lines[4] == "" else { throw Unexpected() }
+            // The test library writes to standard error too, after the reader is gone.
+            SignalPipe.ignoreBrokenPipes()
             var pipe = try Pipe()
             let reader = pipe.takeReader()
             let writer = pipe.takeWriter()
@@ -95,9 +101,11 @@ struct LogWriterTests {
             log.followsCommand = true
             log.write(.linesLost(4))
             log.write(.linesLost(5))
-            guard case .bytes(let bytes) = try reader.read(maximumBytes: 4_096) else { exit(2) }
+            guard case .bytes(let bytes) = try reader.read(maximumBytes: 4_096) else {
+                throw Unexpected()
+            }
             let rest = String(decoding: bytes, as: UTF8.self)
-            exit(rest.hasPrefix("\n2") && rest.split(separator: "\n").count == 2 ? 0 : 3)
+            #expect(rest.hasPrefix("\n2") && rest.split(separator: "\n").count == 2)
         }
     }
 

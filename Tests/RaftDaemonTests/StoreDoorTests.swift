@@ -49,7 +49,7 @@ struct StoreDoorTests {
             var inputs: [ServerInput] = []
             let end = Instant.now + Self.patience
             while inputs.isEmpty, Instant.now < end { inputs = door.receive { _ in true } }
-            guard case .read(let ticket)? = inputs.first else { exit(1) }
+            guard case .read(let ticket)? = inputs.first else { throw Unexpected() }
             door.serve([ClientAnswer(ticket: ticket, outcome: .readable)], by: leader)
             #expect(try StoreSocketTests.status(client) == "HTTP/1.1 404 Not Found")
             #expect(door.descriptor != nil)
