@@ -1,6 +1,7 @@
 import POSIX
 import Raft
 import RaftClient
+import RaftConfiguration
 import RaftTesting
 import RaftWire
 import Testing
@@ -162,6 +163,44 @@ extension RealProcesses {
                         + "of the others\n"), "\(state.output)")
             try cluster[first.leader].start()
             #expect(try cluster.waitForLeader(after: first.term).leader == first.leader)
+        }
+
+        /// The hand-over after 30 s is left to the tests of the server, which has no real clock.
+        @Test(
+            "a peer runs with the preempt of its file; a preferred peer that returns follows at first",
+            arguments: [false, true])
+        func preferred(isPreempting: Bool) throws {
+            let favourite = NodeID(3)
+            var plan = ClusterPlan(raftd, peers: 3)
+            plan.priorities = [favourite: 5]
+            let cluster = try Cluster(plan)
+            let file =
+                #"{"preempt":\#(isPreempting),"#
+                + cluster.directory.read("cluster.json").dropFirst()
+            for id in cluster.ids { try cluster.directory.write(file, to: "cluster-\(id).json") }
+            try cluster.startAll()
+            try cluster.waitUntilAllMayVote()
+            // The other two started before it, so one of them may have been elected.
+            if try cluster.waitForLeader().leader != favourite {
+                #expect(try raftctl(cluster, "transfer", "--to", "\(favourite)").exit == .status(0))
+            }
+            let first = try cluster.waitForLeader()
+            #expect(first.leader == favourite)
+            try cluster[favourite].kill()
+            let second = try cluster.waitForLeader(after: first.term)
+            try cluster[favourite].start()
+            #expect(try cluster.waitForLeader() == second)
+            try cluster.expectUnchanged(second, for: .milliseconds(300))
+
+            // A peer computes its digest from the settings that it decides by.
+            let addresses = cluster.peers.map { ($0.id, "\($0.address)") }
+            let expected = ConfigurationDigest(
+                cluster.configuration.membership, plan.timing,
+                addresses: Dictionary(uniqueKeysWithValues: addresses), isPreempting: isPreempting)
+            let digests = try cluster.wait(for: "all reports", upTo: .seconds(10)) { reports in
+                reports.count == 3 ? reports.values.map(\.configuration) : nil
+            }
+            #expect(digests == [expected, expected, expected])
         }
 
         @Test("--on-exit resign: two broken machines do not keep the healthy one from leading")
