@@ -71,9 +71,9 @@ extension RealProcesses {
             }
             #expect(directory.read("own") == "200")
             let stranger = try ProgramRun(
-                "/bin/sh", ["-c", "RAFT_SOCKET=\(path); \(ask) -f http://raft/store"])
-            #expect(stranger.exit != .status(0))
-            #expect(stranger.output.isEmpty)
+                "/bin/sh", ["-c", "RAFT_SOCKET=\(path); \(ask) http://raft/store"])
+            #expect(stranger.exit == .status(0))
+            #expect(stranger.output.hasPrefix(#"{"error":"forbidden""#))
             let root = try ProgramRun(
                 "curl", ["-s", "--unix-socket", path, "http://raft/store/a"])
             #expect(root.output.hasPrefix(#"{"error":"notFound""#))

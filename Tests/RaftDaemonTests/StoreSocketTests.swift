@@ -10,13 +10,11 @@ import Testing
 @Suite("The socket of a leadership")
 struct StoreSocketTests {
     /// Waits until the socket has received a request.
-    private static func hear(
-        _ socket: StoreSocket, admitting isAdmitted: Bool = true
-    ) throws -> [ServerInput] {
+    private static func hear(_ socket: StoreSocket) throws -> [ServerInput] {
         let end = Instant.now + .seconds(20)
         while Instant.now < end {
             _ = try Poll.wait(for: [socket.descriptor], until: end.microseconds)
-            let inputs = try socket.receive(from: { _ in isAdmitted }, at: .now)
+            let inputs = try socket.receive(from: { _ in true }, at: .now)
             if !inputs.isEmpty { return inputs }
         }
         return []
@@ -85,6 +83,51 @@ struct StoreSocketTests {
         _ = try Poll.wait(for: [client.rawValue], until: MonotonicClock.now + 20_000_000)
         #expect(try client.read(maximumBytes: 1) == .ended)
         #expect(throws: SystemError.self) { _ = try FileDescriptor(connectedTo: path) }
+    }
+
+    @Test(
+        "a stranger gets 403 and no reset, whether it asks before or after it is accepted",
+        arguments: [true, false])
+    func stranger(asksFirst: Bool) async {
+        // A child that another test is starting would keep a closed connection open.
+        await #expect(processExitsWith: .success) { [asksFirst = asksFirst as Bool] in
+            SignalPipe.ignoreBrokenPipes()
+            let directory = try DaemonDirectory()
+            let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
+            let client = try FileDescriptor(connectedTo: directory.file("3"))
+            let request = Array("GET /store/a HTTP/1.1\r\nHost: raft\r\n\r\n".utf8)[...]
+            if asksFirst { #expect(try client.write(request) == .written(request.count)) }
+            #expect(try socket.receive(from: { _ in false }, at: .now) == [])
+            if !asksFirst { #expect(try client.write(request) == .written(request.count)) }
+            #expect(try Self.status(client) == "HTTP/1.1 403 Forbidden")
+            // The system's own call, because `FileDescriptor` takes a reset for the end.
+            var byte: UInt8 = 0
+            let count = unsafe read(client.rawValue, &byte, 1)
+            #expect(count == 0)
+            #expect(try socket.receive(from: { _ in false }, at: .now) == [])
+        }
+    }
+
+    @Test("only the last 16 strangers stay connected, and only until the deadline")
+    func manyStrangers() async {
+        await #expect(processExitsWith: .success) {
+            SignalPipe.ignoreBrokenPipes()
+            let directory = try DaemonDirectory()
+            let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
+            let now = Instant.now
+            let clients = try (1...20).map { _ in
+                let client = try FileDescriptor(connectedTo: directory.file("3"))
+                _ = try socket.receive(from: { _ in false }, at: now)
+                return dup(client.rawValue)
+            }
+            func connected() -> [Int] {
+                clients.indices.filter { unsafe write(clients[$0], "G", 1) == 1 }
+            }
+            #expect(connected() == Array(4..<20))
+            #expect(socket.deadline == now + .seconds(5))
+            _ = try socket.receive(from: { _ in false }, at: now + .seconds(5))
+            #expect(connected() == [] && socket.deadline == nil)
+        }
     }
 
     @Test("the store is listed in the background")

@@ -76,7 +76,7 @@ struct LocalMachine: Machine, ~Copyable {
         if inputs.contains(where: \.isEndOfCommand) { log.followsCommand = true }
         inputs += lookups.answers()
         if isDue || watched.isReady(storeDoor.descriptor) {
-            inputs += storeDoor.receive { guardDoor.hasStarted($0) }
+            inputs += storeDoor.receive { $0.isPrivileged || guardDoor.hasStarted($0) }
         }
         if watched.isReady(jobs.descriptor), let result = jobs.next() { inputs.append(result) }
         return inputs

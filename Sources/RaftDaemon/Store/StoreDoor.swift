@@ -79,8 +79,7 @@ struct StoreDoor {
 
     /// Reads the requests of clients.
     ///
-    /// - Parameter isAdmitted: Decides about a client that runs neither as root nor as this
-    ///   process's user.
+    /// - Parameter isAdmitted: Whether a client may use the store.
     /// - Returns: The requests, as inputs for the server.
     func receive(from isAdmitted: (LocalClient) -> Bool) -> [ServerInput] {
         // After an error of the system, the next turn tries again; a client that waits too long

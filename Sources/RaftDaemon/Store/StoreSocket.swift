@@ -18,6 +18,12 @@ final class StoreSocket {
     private var connections: [Int: Connection] = [:]
     private var lastNumber = 0
 
+    /// The connections of clients that were turned away, the oldest first, and when to close each.
+    private var strangers: [(connection: Connection, until: Instant)] = []
+
+    /// How many of them stay open, and for how long: as long as any client has for its request.
+    private static let (mostStrangers, strangerTime) = (16, Limits().requestTime)
+
     /// When to accept connections again, if the system had no room for one.
     private var acceptsFrom: Instant?
 
@@ -58,8 +64,8 @@ final class StoreSocket {
 
     /// When to call ``receive(from:at:)`` even if nothing comes in.
     var deadline: Instant? {
-        let service = service.deadline.map { Instant.zero + $0 }
-        return service?.orEarlier(acceptsFrom) ?? acceptsFrom
+        [service.deadline.map { Instant.zero + $0 }, acceptsFrom, strangers.first?.until]
+            .compactMap(\.self).min()
     }
 
     // MARK: Receiving
@@ -67,7 +73,7 @@ final class StoreSocket {
     /// Reads the requests of clients.
     ///
     /// - Parameters:
-    ///   - isAdmitted: Decides about a client that runs neither as root nor as this process's user.
+    ///   - isAdmitted: Whether a client may use the store.
     ///   - now: The time.
     /// - Returns: The requests, as inputs for the server.
     /// - Throws: `SystemError`, if the system has no memory for another connection.
@@ -78,6 +84,7 @@ final class StoreSocket {
             acceptsFrom = nil
             try ready.change(listener.descriptor, as: Self.listenerNumber, to: .reading)
         }
+        strangers.removeAll { $0.until <= now }
         // Time may end any connection, and so may a newcomer that needs its place.
         let isDue = service.server.deadline.map { $0 <= now.span } ?? false
         var concerned: [Int] = isDue ? service.server.numbers : []
@@ -104,10 +111,8 @@ final class StoreSocket {
         for _ in 0..<Self.acceptances {
             do throws(SystemError) {
                 guard let stream = try listener.accept() else { return }
-                guard let client = LocalClient(of: stream),
-                    client.isPrivileged || isAdmitted(client)
-                else {
-                    _ = try? stream.write(StoreService.refusal[...])
+                guard let client = LocalClient(of: stream), isAdmitted(client) else {
+                    turnAway(Connection(stream), at: now)
                     continue
                 }
                 lastNumber += 1
@@ -122,6 +127,17 @@ final class StoreSocket {
                 return try ready.change(listener.descriptor, as: Self.listenerNumber, to: [])
             }
         }
+    }
+
+    /// Sends 403 to a client, and keeps its connection open for a while.
+    ///
+    /// If it were closed at once, the client could not send its request, or would get a reset. It is
+    /// never read, and takes no place from the other clients.
+    private func turnAway(_ connection: Connection, at now: Instant) {
+        _ = try? connection.stream.write(StoreService.refusal[...])
+        connection.stream.endWriting()
+        if strangers.count == Self.mostStrangers { strangers.removeFirst() }
+        strangers.append((connection, now + Self.strangerTime))
     }
 
     private func receive(from number: Int, at now: Instant) {
