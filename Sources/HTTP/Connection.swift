@@ -19,7 +19,7 @@ struct Connection: Sendable {
     private(set) var phase = Phase.reading
     private var parser: RequestParser
     private let methods: [Request.Method]
-    private let refusals: [Status: Response]
+    private let refusal: @Sendable (Status, Request.Method?) -> Response
 
     /// The bytes to send next.
     private(set) var output: ArraySlice<UInt8> = []
@@ -45,7 +45,7 @@ struct Connection: Sendable {
         self.client = client
         parser = RequestParser(limits)
         methods = limits.methods
-        refusals = limits.refusals
+        refusal = limits.refusal
         endingBytes = limits.endingBytes
         since = now
     }
@@ -136,7 +136,7 @@ struct Connection: Sendable {
     /// Rejects a request that is invalid or incomplete, and then closes the connection.
     private mutating func refuse(_ status: Status, date: String?, at now: Duration) {
         send(
-            refusals[status] ?? Response(status), for: parser.isHead ? .head : .get,
+            refusal(status, parser.method), for: parser.method == .head ? .head : .get,
             keepsAlive: false, date: date)
         (phase, since) = (.sending(closes: true, from: now), now)
     }
@@ -150,7 +150,7 @@ struct Connection: Sendable {
     /// Rejects a request that there is no room for.
     mutating func refuseForRoom(date: String?, at now: Duration) {
         guard phase == .reading else { return phase = .closed }
-        parser.giveUp()
+        parser.refuse(with: .serviceUnavailable)
         refuse(.serviceUnavailable, date: date, at: now)
     }
 

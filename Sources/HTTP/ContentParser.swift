@@ -47,7 +47,7 @@ struct ContentParser: Sendable {
     /// - Returns: How many bytes were taken, and whether the content is complete.
     mutating func take(
         _ bytes: ArraySlice<UInt8>
-    ) throws(Refusal) -> (count: Int, isComplete: Bool) {
+    ) throws(Status) -> (count: Int, isComplete: Bool) {
         var rest = bytes
         while true {
             switch part {
@@ -71,20 +71,20 @@ struct ContentParser: Sendable {
     /// Takes a line without its end; `nil` if it is not complete (only CR LF ends a line).
     private mutating func takeLine(
         _ rest: inout ArraySlice<UInt8>
-    ) throws(Refusal) -> ArraySlice<UInt8>? {
+    ) throws(Status) -> ArraySlice<UInt8>? {
         while let byte = rest.popFirst() {
             line.append(byte)
-            guard line.count <= Self.lineBytes else { throw Refusal(.badRequest) }
+            guard line.count <= Self.lineBytes else { throw .badRequest }
             guard byte == .lineFeed else { continue }
             let ended = line
             line = []
-            guard ended.dropLast().last == .carriageReturn else { throw Refusal(.badRequest) }
+            guard ended.dropLast().last == .carriageReturn else { throw .badRequest }
             return ended.dropLast(2)
         }
         return nil
     }
 
-    private mutating func end(_ line: ArraySlice<UInt8>) throws(Refusal) {
+    private mutating func end(_ line: ArraySlice<UInt8>) throws(Status) {
         switch part {
         case .sizeOfChunk:
             // "A recipient MUST ignore unrecognized chunk extensions" (RFC 9112, §7.1.1).
@@ -92,15 +92,15 @@ struct ContentParser: Sendable {
             let text = String(decoding: digits, as: UTF8.self)
             guard (1...8).contains(digits.count), digits.allSatisfy(\.isLetterOrDigit),
                 let size = Int(text, radix: 16)
-            else { throw Refusal(.badRequest) }
-            guard content.count + size <= limit else { throw Refusal(.contentTooLarge) }
+            else { throw .badRequest }
+            guard content.count + size <= limit else { throw .contentTooLarge }
             part = size == 0 ? .trailer : .bytes(size, isChunk: true)
         case .endOfChunk:
-            guard line.isEmpty else { throw Refusal(.badRequest) }
+            guard line.isEmpty else { throw .badRequest }
             part = .sizeOfChunk
         case .trailer:
             trailerBytes += line.count
-            guard trailerBytes <= Self.lineBytes else { throw Refusal(.headerFieldsTooLarge) }
+            guard trailerBytes <= Self.lineBytes else { throw .headerFieldsTooLarge }
             if line.isEmpty { part = .nothing }
         case .bytes, .nothing: break
         }

@@ -7,7 +7,7 @@ struct Head {
     /// Parses the request, and finds out where its content ends.
     func request(
         _ limits: Limits
-    ) throws(Refusal) -> (request: Request, framing: ContentParser.Framing, awaitsConsent: Bool) {
+    ) throws(Status) -> (request: Request, framing: ContentParser.Framing, awaitsConsent: Bool) {
         let line = try RequestLine(lines[0])
         var fields = Fields()
         for field in lines.dropFirst() { try fields.take(field) }
@@ -38,9 +38,9 @@ private struct RequestLine {
 
     private let method: String
 
-    init(_ line: ArraySlice<UInt8>) throws(Refusal) {
+    init(_ line: ArraySlice<UInt8>) throws(Status) {
         let parts = line.split(separator: .space, omittingEmptySubsequences: false)
-        guard parts.count == 3, let method = parts[0].token else { throw Refusal(.badRequest) }
+        guard parts.count == 3, let method = parts[0].token else { throw .badRequest }
         isHTTP11 = try Self.isHTTP11(parts[2])
         self.method = method
         let target = try Self.parts(of: parts[1], isAboutServer: method == "OPTIONS")
@@ -51,21 +51,21 @@ private struct RequestLine {
     ///
     /// One that "is unrecognized or not implemented" gets 501, one that is known "but not allowed
     /// for the target resource" 405 (RFC 9110, §9.1).
-    func method(among allowed: [Request.Method]) throws(Refusal) -> Request.Method {
+    func method(among allowed: [Request.Method]) throws(Status) -> Request.Method {
         let known = Request.Method(rawValue: method)
         if let known, allowed.contains(known) { return known }
         let isStandard = known != nil || ["CONNECT", "TRACE", "PATCH"].contains(method)
-        throw Refusal(isStandard ? .methodNotAllowed : .notImplemented)
+        throw isStandard ? .methodNotAllowed : .notImplemented
     }
 
     /// Whether this is HTTP/1.1, or a later version with the same first digit, which is processed
     /// like it (RFC 9110, §2.5).
-    private static func isHTTP11(_ version: ArraySlice<UInt8>) throws(Refusal) -> Bool {
+    private static func isHTTP11(_ version: ArraySlice<UInt8>) throws(Status) -> Bool {
         let version = Array(version)
         guard version.count == 8, version.starts(with: "HTTP/".utf8), version[5].isDigit,
             version[6] == UInt8(ascii: "."), version[7].isDigit
-        else { throw Refusal(.badRequest) }
-        guard version[5] == UInt8(ascii: "1") else { throw Refusal(.versionNotSupported) }
+        else { throw .badRequest }
+        guard version[5] == UInt8(ascii: "1") else { throw .versionNotSupported }
         return version[7] != UInt8(ascii: "0")
     }
 
@@ -75,20 +75,20 @@ private struct RequestLine {
     /// The target `*` is valid only for a method that may ask about the server itself.
     private static func parts(
         of target: ArraySlice<UInt8>, isAboutServer: Bool
-    ) throws(Refusal) -> (host: String?, path: String, query: String?) {
+    ) throws(Status) -> (host: String?, path: String, query: String?) {
         if isAboutServer, target.elementsEqual("*".utf8) { return (nil, "*", nil) }
         guard target.allSatisfy({ (0x21...0x7E).contains($0) && $0 != UInt8(ascii: "#") })
-        else { throw Refusal(.badRequest) }
+        else { throw .badRequest }
         var (rest, host) = (target, String?.none)
         let scheme = Array("http://".utf8)
         if target.starts(with: scheme) {
             let authority = target.dropFirst(scheme.count).prefix { $0 != UInt8(ascii: "/") }
             host = try Authority(authority).host
             // "An 'http' URI with an empty host identifier" is none (RFC 9110, §4.2.1).
-            guard host?.isEmpty == false else { throw Refusal(.badRequest) }
+            guard host?.isEmpty == false else { throw .badRequest }
             rest = target[authority.endIndex...]
         }
-        guard rest.first == UInt8(ascii: "/") else { throw Refusal(.badRequest) }
+        guard rest.first == UInt8(ascii: "/") else { throw .badRequest }
         let path = rest.prefix { $0 != UInt8(ascii: "?") }
         let query = rest.dropFirst(path.count)
         return (
@@ -119,18 +119,18 @@ private struct Fields {
 
     /// "field-name ":" OWS field-value OWS" (RFC 9112, §5); a line that continues the previous
     /// value is rejected, and so is a space before the colon.
-    mutating func take(_ line: ArraySlice<UInt8>) throws(Refusal) {
+    mutating func take(_ line: ArraySlice<UInt8>) throws(Status) {
         guard let colon = line.firstIndex(of: .colon),
             let name = line[..<colon].lowercased.token
-        else { throw Refusal(.badRequest) }
+        else { throw .badRequest }
         let value = line[(colon + 1)...].trimmed
         guard value.allSatisfy({ $0 == .tab || $0 >= .space && $0 != 0x7F }) else {
-            throw Refusal(.badRequest)
+            throw .badRequest
         }
         try take(name, String(decoding: value, as: UTF8.self))
     }
 
-    private mutating func take(_ name: String, _ value: String) throws(Refusal) {
+    private mutating func take(_ name: String, _ value: String) throws(Status) {
         switch name {
         case "host":
             host = try Authority(Array(value.utf8)[...]).host
@@ -147,7 +147,7 @@ private struct Fields {
         case "transfer-encoding": codings.append(value.lowercased())
         case "if-match", "if-none-match":
             guard conditions.updateValue(value, forKey: name) == nil else {
-                throw Refusal(.badRequest)
+                throw .badRequest
             }
         case "expect": awaitsConsent = value.lowercased() == "100-continue"
         default: return
@@ -156,24 +156,24 @@ private struct Fields {
 
     /// "A server MUST respond with a 400 … to any HTTP/1.1 request message that lacks a Host header
     /// field and to any request message that contains more than one" (RFC 9112, §3.2).
-    func check(isHTTP11: Bool) throws(Refusal) {
-        guard hosts == 1 || hosts == 0 && !isHTTP11 else { throw Refusal(.badRequest) }
+    func check(isHTTP11: Bool) throws(Status) {
+        guard hosts == 1 || hosts == 0 && !isHTTP11 else { throw .badRequest }
     }
 
     /// How the end of the content is found.
     ///
     /// The status is 400 if the length is unclear, and 501 for "a transfer coding it does not
     /// understand" (RFC 9112, §6.1 and §6.3).
-    func framing(_ limits: Limits) throws(Refusal) -> ContentParser.Framing {
+    func framing(_ limits: Limits) throws(Status) -> ContentParser.Framing {
         let isClear = lengths.count + codings.count <= 1
         guard isClear, lengths.allSatisfy({ !$0.isEmpty && $0.utf8.allSatisfy(\.isDigit) }) else {
-            throw Refusal(.badRequest)
+            throw .badRequest
         }
-        guard codings.allSatisfy({ $0 == "chunked" }) else { throw Refusal(.notImplemented) }
-        guard codings.isEmpty || limits.contentBytes > 0 else { throw Refusal(.contentTooLarge) }
+        guard codings.allSatisfy({ $0 == "chunked" }) else { throw .notImplemented }
+        guard codings.isEmpty || limits.contentBytes > 0 else { throw .contentTooLarge }
         if !codings.isEmpty { return .chunks }
         let length = lengths.first.map { Int($0) ?? .max } ?? 0
-        guard length <= limits.contentBytes else { throw Refusal(.contentTooLarge) }
+        guard length <= limits.contentBytes else { throw .contentTooLarge }
         return .length(length)
     }
 }

@@ -1,5 +1,5 @@
 /// The limits that a server sets for its clients, each with its reason.
-package struct Limits: Hashable, Sendable {
+package struct Limits: Sendable {
     /// The longest head, in bytes; one line may be as long.
     ///
     /// Browsers send the cookies of other services on the same host, of up to 4,096 bytes each
@@ -17,8 +17,10 @@ package struct Limits: Hashable, Sendable {
     /// has to try again.
     package var receivedBytes = 1 << 24
 
-    /// The responses to invalid or incomplete requests; by default, only the status.
-    package var refusals: [Status: Response] = [:]
+    /// Makes the response to an invalid or incomplete request, whose method may not be known.
+    package var refusal: @Sendable (Status, Request.Method?) -> Response = { status, _ in
+        Response(status)
+    }
 
     /// The methods that are answered.
     var methods: [Request.Method] {

@@ -56,17 +56,17 @@ struct Authority {
     /// The host in lower case, an IPv6 address in its brackets; empty if there is none.
     let host: String
 
-    init(_ text: ArraySlice<UInt8>) throws(Refusal) {
+    init(_ text: ArraySlice<UInt8>) throws(Status) {
         let isLiteral = text.first == UInt8(ascii: "[")
         let inner = text.dropFirst(isLiteral ? 1 : 0).prefix { $0.isHostByte(inLiteral: isLiteral) }
         var port = text[inner.endIndex...]
         if isLiteral {
             guard port.popFirst() == UInt8(ascii: "]"), !inner.isEmpty else {
-                throw Refusal(.badRequest)
+                throw .badRequest
             }
         }
         guard port.isEmpty || port.first == .colon && port.dropFirst().allSatisfy(\.isDigit) else {
-            throw Refusal(.badRequest)
+            throw .badRequest
         }
         host = String(decoding: text[..<port.startIndex].lowercased, as: UTF8.self)
     }

@@ -16,7 +16,7 @@ package struct RequestParser: Sendable {
 
     private let limits: Limits
     private var buffer: [UInt8] = []
-    private var refusal: Refusal?
+    private var refusal: (status: Status, method: Request.Method?)?
 
     /// How far the buffer was searched for the end of the line that begins at `lineStart`.
     private var searched = 0
@@ -34,14 +34,12 @@ package struct RequestParser: Sendable {
     /// Whether a request has begun.
     package var hasBegun: Bool { !buffer.isEmpty || pending != nil }
 
-    /// Whether the request that is being read, or was rejected, is a HEAD, as far as it has
-    /// arrived.
-    var isHead: Bool {
-        refusal.map(\.isHead) ?? pending.map { $0.request.method == .head } ?? begins("HEAD ")
-    }
-
-    private func begins(_ text: String) -> Bool {
-        buffer[(lines.first?.lowerBound ?? lineStart)...].starts(with: text.utf8)
+    /// The method of the request that is being read, or was rejected; `nil` if it is not known.
+    var method: Request.Method? {
+        if let refusal { return refusal.method }
+        if let pending { return pending.request.method }
+        let start = buffer[(lines.first?.lowerBound ?? lineStart)...]
+        return Request.Method.allCases.first { start.starts(with: "\($0.rawValue) ".utf8) }
     }
 
     /// Whether enough of the next requests has arrived, while an earlier one is being answered.
@@ -51,8 +49,8 @@ package struct RequestParser: Sendable {
     var heldBytes: Int { buffer.count + (pending?.content.heldBytes ?? 0) }
 
     /// Drops everything, and reads nothing more.
-    mutating func giveUp() {
-        refusal = Refusal(.serviceUnavailable, isHead: isHead)
+    mutating func refuse(with status: Status) {
+        refusal = (status, method)
         (buffer, pending) = ([], nil)
     }
 
@@ -70,14 +68,14 @@ package struct RequestParser: Sendable {
     /// The next request, if it is complete.
     package mutating func next() -> Outcome {
         if let refusal { return .refused(refusal.status) }
-        do throws(Refusal) {
+        do throws(Status) {
             if pending != nil { return try takeContent() }
             while try takeLine() {
                 guard let last = lines.last, last.isEmpty else { continue }
                 if lines.count == 1 {
                     // "A server … SHOULD ignore at least one empty line … prior to the
                     // request-line" (RFC 9112, §2.2).
-                    guard last.lowerBound == 0 else { throw Refusal(.badRequest) }
+                    guard last.lowerBound == 0 else { throw .badRequest }
                     lines = []
                     continue
                 }
@@ -86,36 +84,35 @@ package struct RequestParser: Sendable {
             }
             return .incomplete
         } catch {
-            refusal = Refusal(error.status, isHead: isHead)
-            (buffer, pending) = ([], nil)
-            return .refused(error.status)
+            refuse(with: error)
+            return .refused(error)
         }
     }
 
     /// Takes a line; false if none is complete (only CR LF ends a line).
-    private mutating func takeLine() throws(Refusal) -> Bool {
+    private mutating func takeLine() throws(Status) -> Bool {
         while searched < buffer.count {
             let byte = buffer[searched]
             searched += 1
             // "A server that receives a request-target longer than any URI it wishes to parse MUST
             // respond with a 414" (RFC 9112, §3).
             guard searched <= limits.headBytes else {
-                throw Refusal(lines.isEmpty ? .uriTooLong : .headerFieldsTooLarge)
+                throw lines.isEmpty ? .uriTooLong : .headerFieldsTooLarge
             }
             guard byte == .lineFeed else { continue }
             let end = searched - 2
             guard end >= lineStart, buffer[end] == .carriageReturn else {
-                throw Refusal(.badRequest)
+                throw .badRequest
             }
             lines.append(lineStart..<end)
             lineStart = searched
-            guard lines.count <= limits.fields + 2 else { throw Refusal(.headerFieldsTooLarge) }
+            guard lines.count <= limits.fields + 2 else { throw .headerFieldsTooLarge }
             return true
         }
         return false
     }
 
-    private mutating func takeHead() throws(Refusal) {
+    private mutating func takeHead() throws(Status) {
         let head = Head(lines.dropLast().map { buffer[$0] })
         let (request, framing, awaitsConsent) = try head.request(limits)
         buffer.removeFirst(searched)
@@ -124,28 +121,11 @@ package struct RequestParser: Sendable {
         pending = (request, ContentParser(framing, atMost: limits.contentBytes))
     }
 
-    private mutating func takeContent() throws(Refusal) -> Outcome {
-        guard var (request, content) = pending.take() else { return .incomplete }
-        let (count, isComplete) = try content.take(buffer[...])
-        buffer.removeFirst(count)
-        guard isComplete else {
-            pending = (request, content)
-            return .incomplete
-        }
-        request.content = content.content
-        return .request(request)
-    }
-}
-
-/// Why a request is rejected.
-struct Refusal: Error {
-    let status: Status
-
-    /// Whether the request was a HEAD, whose response has no body.
-    let isHead: Bool
-
-    init(_ status: Status, isHead: Bool = false) {
-        self.status = status
-        self.isHead = isHead
+    private mutating func takeContent() throws(Status) -> Outcome {
+        guard let taken = try pending?.content.take(buffer[...]) else { return .incomplete }
+        buffer.removeFirst(taken.count)
+        guard taken.isComplete, var whole = pending.take() else { return .incomplete }
+        whole.request.content = whole.content.content
+        return .request(whole.request)
     }
 }

@@ -1,5 +1,7 @@
 /// The statuses that this server answers with (RFC 9110, §15).
-package enum Status: Int, Hashable, Sendable, CaseIterable {
+///
+/// The parsers throw the status with which a request is rejected.
+package enum Status: Int, Error {
     case ok = 200
     /// The request is done, and the response has no content.
     case noContent = 204

@@ -72,14 +72,14 @@ extension Status {
     }
 
     /// The error for an invalid or incomplete request.
-    fileprivate var problem: StoreProblem {
+    fileprivate func problem(of method: Request.Method?) -> StoreProblem {
         switch self {
         case .contentTooLarge:
             StoreProblem(
                 .tooLarge,
                 "the content is too long: a value has at most \(StoreLimits.valueBytes) bytes, and a "
                     + "request \(StoreLimits.requestBytes)",
-                limit: StoreLimits.valueBytes)
+                limit: method == .post ? StoreLimits.requestBytes : StoreLimits.valueBytes)
         case .uriTooLong: .tooLarge("a key", limit: StoreLimits.keyBytes)
         case .headerFieldsTooLarge: StoreProblem(.tooLarge, "the fields are too long")
         case .serviceUnavailable: .busy
@@ -130,12 +130,10 @@ extension Limits {
         // A client that sends too much must be able to read the error before the connection is
         // reset.
         limits.endingBytes = 1 << 26
-        limits.refusals = Dictionary(
-            uniqueKeysWithValues: Status.allCases.map { status in
-                let body = status.problem.object + [UInt8(ascii: "\n")]
-                let shown = status == .uriTooLong ? .contentTooLarge : status
-                return (status, Response(shown, .json, body))
-            })
+        limits.refusal = { status, method in
+            let body = status.problem(of: method).object + [UInt8(ascii: "\n")]
+            return Response(status == .uriTooLong ? .contentTooLarge : status, .json, body)
+        }
         return limits
     }()
 }

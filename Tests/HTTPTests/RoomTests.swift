@@ -131,7 +131,7 @@ struct RoomTests {
     func receivedBytes() {
         var limits = Limits()
         (limits.contentBytes, limits.receivedBytes) = (1 << 20, 1 << 20)
-        limits.refusals[.serviceUnavailable] = Response(.serviceUnavailable, .json, "{}")
+        limits.refusal = { status, _ in Response(status, .json, "{}") }
         var server = HTTPServer(limits)
         let head = Array("PUT /a HTTP/1.1\r\nHost: a\r\nContent-Length: 600000\r\n\r\n".utf8)
         let half = [UInt8](repeating: 1, count: 599_999)

@@ -98,4 +98,19 @@ struct WholeStoreTests {
             #expect(answer?.body.hasSuffix("\"limit\":\(limit)}\n") == true)
         }
     }
+
+    @Test(
+        "a body that is too long to read gets the limit of a request, not that of a value",
+        arguments: [
+            "Content-Length: 1048577\r\n\r\n", "Transfer-Encoding: chunked\r\n\r\n100001\r\n",
+        ])
+    func longBody(framing: String) {
+        var desk = StoreDesk()
+        for (line, limit) in [("POST /store", 131_072), ("PUT /store/a", 65_536)] {
+            let number = desk.send(Array("\(line) HTTP/1.1\r\nHost: raft\r\n\(framing)".utf8))
+            let answer = desk.response(number)
+            #expect(answer?.status == 413)
+            #expect(answer?.body.hasSuffix("\"limit\":\(limit)}\n") == true, "\(line)")
+        }
+    }
 }
