@@ -16,10 +16,12 @@ struct Connection: Sendable {
 
     let client: Client
 
+    /// The value of `Date` in the next response; `nil` if there is no clock.
+    var date: String?
+
     private(set) var phase = Phase.reading
     private var parser: RequestParser
-    private let methods: [Request.Method]
-    private let refusal: @Sendable (Status, Request.Method?) -> Response
+    private var limits: Limits { parser.limits }
 
     /// The bytes to send next.
     private(set) var output: ArraySlice<UInt8> = []
@@ -44,14 +46,12 @@ struct Connection: Sendable {
     init(of client: Client, _ limits: Limits, at now: Duration) {
         self.client = client
         parser = RequestParser(limits)
-        methods = limits.methods
-        refusal = limits.refusal
         endingBytes = limits.endingBytes
         since = now
     }
 
     /// When to close it, if nothing happens before.
-    func deadline(_ limits: Limits) -> Duration? {
+    var deadline: Duration? {
         switch phase {
         case .reading: since + (hasBegun ? limits.requestTime : limits.idleTime)
         case .sending(_, let begin):
@@ -96,11 +96,11 @@ struct Connection: Sendable {
         }
     }
 
-    mutating func receive(_ bytes: [UInt8], date: String?, at now: Duration) {
+    mutating func receive(_ bytes: [UInt8], at now: Duration) {
         switch phase {
         case .reading:
             parser.append(bytes)
-            read(date: date, at: now)
+            read(at: now)
         case .waiting, .sending(closes: false, from: _):
             guard !parser.isFull else { return phase = .closed }
             parser.append(bytes)
@@ -120,7 +120,7 @@ struct Connection: Sendable {
         }
     }
 
-    private mutating func read(date: String?, at now: Duration) {
+    private mutating func read(at now: Duration) {
         if parser.hasBegun, !hasBegun { (hasBegun, since) = (true, now) }
         switch parser.next() {
         case .incomplete:
@@ -129,15 +129,15 @@ struct Connection: Sendable {
         case .request(let request):
             hasBegun = false
             phase = .waiting(request)
-        case .refused(let status): refuse(status, date: date, at: now)
+        case .refused(let status): refuse(status, at: now)
         }
     }
 
     /// Rejects a request that is invalid or incomplete, and then closes the connection.
-    private mutating func refuse(_ status: Status, date: String?, at now: Duration) {
+    private mutating func refuse(_ status: Status, at now: Duration) {
         send(
-            refusal(status, parser.method), for: parser.method == .head ? .head : .get,
-            keepsAlive: false, date: date)
+            limits.refusal(status, parser.method), for: parser.method == .head ? .head : .get,
+            keepsAlive: false)
         (phase, since) = (.sending(closes: true, from: now), now)
     }
 
@@ -148,42 +148,38 @@ struct Connection: Sendable {
     var unsentBytes: Int { output.count + body.count }
 
     /// Rejects a request that there is no room for.
-    mutating func refuseForRoom(date: String?, at now: Duration) {
+    mutating func refuseForRoom(at now: Duration) {
         guard phase == .reading else { return phase = .closed }
         parser.refuse(with: .serviceUnavailable)
-        refuse(.serviceUnavailable, date: date, at: now)
+        refuse(.serviceUnavailable, at: now)
     }
 
     /// Rejects an incomplete request, or closes the connection, because the time is up.
-    mutating func expire(date: String?, at now: Duration) {
+    mutating func expire(at now: Duration) {
         if phase == .reading, hasBegun {
-            refuse(.requestTimeout, date: date, at: now)
+            refuse(.requestTimeout, at: now)
         } else {
             phase = .closed
         }
     }
 
-    /// Closes it because its place is needed.
-    mutating func expireAtOnce() { phase = .closed }
+    mutating func evict() { phase = .closed }
 
     // MARK: Sending
 
     /// The shortest body that is not copied, in bytes.
     private static let longBody = 1 << 14
 
-    mutating func respond(_ response: Response, date: String?, at now: Duration) {
+    mutating func respond(_ response: Response, at now: Duration) {
         guard let request else { return }
         let keepsAlive = request.keepsAlive && (!hasEnded || parser.hasBegun)
-        send(response, for: request.method, keepsAlive: keepsAlive, date: date)
+        send(response, for: request.method, keepsAlive: keepsAlive)
         (phase, since) = (.sending(closes: !keepsAlive, from: now), now)
     }
 
     /// Queues a response; a short body leaves with its head, in one packet.
-    private mutating func send(
-        _ response: Response, for method: Request.Method, keepsAlive: Bool, date: String?
-    ) {
-        output += response.head(
-            for: method, of: methods, keepsAlive: keepsAlive, date: date)
+    private mutating func send(_ response: Response, for method: Request.Method, keepsAlive: Bool) {
+        output += response.head(for: method, of: limits.methods, keepsAlive: keepsAlive, date: date)
         guard method != .head, method != .options, response.status.hasContent else { return }
         if response.body.count < Self.longBody {
             output += response.body
@@ -192,29 +188,30 @@ struct Connection: Sendable {
         }
     }
 
-    /// Begins a response without an end; a HEAD request gets only the head.
-    mutating func beginStream(_ response: Response, date: String?, at now: Duration) {
+    /// Begins a stream of events, which has no end; a HEAD request gets only the head.
+    mutating func beginStream(at now: Duration) {
         guard let request else { return }
-        guard request.method != .options else { return respond(response, date: date, at: now) }
-        output += response.streamHead(date: date)
+        let response = Response(.ok, .events, "")
+        guard request.method != .options else { return respond(response, at: now) }
+        output += response.head(date, keepsAlive: false, [])
         since = now
         phase = request.method == .get ? .streaming(from: now) : .sending(closes: true, from: now)
     }
 
-    mutating func stream(_ bytes: [UInt8], atMost limit: Int, at now: Duration) {
+    mutating func stream(_ bytes: [UInt8], at now: Duration) {
         guard streamingSince != nil else { return }
         if output.isEmpty { since = now }
         output += bytes
-        if output.count > limit { phase = .closed }
+        if output.count > limits.streamBytes { phase = .closed }
     }
 
     /// Notes that the client has taken this many bytes.
-    mutating func noteSent(_ count: Int, date: String?, at now: Duration) {
+    mutating func noteSent(_ count: Int, at now: Duration) {
         output.removeFirst(count)
         if output.isEmpty { (output, body) = (body, []) }
         since = now
         guard output.isEmpty, case .sending(let closes, _) = phase else { return }
         phase = !closes ? .reading : hasEnded ? .closed : .ending(from: now)
-        if phase == .reading { read(date: date, at: now) }
+        if phase == .reading { read(at: now) }
     }
 }

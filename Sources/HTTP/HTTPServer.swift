@@ -38,27 +38,23 @@ package struct HTTPServer: Sendable {
     /// Changes a connection, if there is one with this number.
     private mutating func change(_ number: Int, _ body: (inout Connection) -> Void) {
         guard var connection = connections.removeValue(forKey: number) else { return }
+        connection.date = date
         body(&connection)
         store(connection, as: number)
     }
 
     private mutating func store(_ connection: Connection?, as number: Int) {
         connections[number] = connection
-        deadlines[number] = connection?.deadline(limits)
+        deadlines[number] = connection?.deadline
         waitingNumbers.include(number, if: connection?.request != nil)
         streamingNumbers.include(number, if: connection?.streamingSince != nil)
     }
 
     // MARK: Receiving
 
-    /// Opens a connection.
+    /// Opens a connection, whose number is higher than all before.
     ///
     /// If there is no room, another connection is evicted, so that no new client is kept out.
-    ///
-    /// - Parameters:
-    ///   - number: The number of the connection, higher than all before.
-    ///   - client: The client at its other end.
-    ///   - now: The time.
     package mutating func open(_ number: Int, from client: Client = Client(0, 0), at now: Duration)
     {
         if openConnections >= limits.connections { makeRoom() }
@@ -97,7 +93,7 @@ package struct HTTPServer: Sendable {
             ($0.value.worth, $0.value.since, $0.key) < ($1.value.worth, $1.value.since, $1.key)
         }
         guard let first else { return false }
-        change(first.key) { $0.expireAtOnce() }
+        change(first.key) { $0.evict() }
         return true
     }
 
@@ -111,11 +107,11 @@ package struct HTTPServer: Sendable {
 
     /// Takes bytes that a client has sent.
     package mutating func receive(_ bytes: [UInt8], from number: Int, at now: Duration) {
-        change(number) { [date] in $0.receive(bytes, date: date, at: now) }
+        change(number) { $0.receive(bytes, at: now) }
         guard let held = connections[number]?.receivedBytes, held > limits.headBytes,
             connections.values.reduce(0, { $0 + $1.receivedBytes }) > limits.receivedBytes
         else { return }
-        change(number) { [date] in $0.refuseForRoom(date: date, at: now) }
+        change(number) { $0.refuseForRoom(at: now) }
     }
 
     /// How many bytes of responses the clients still have to take.
@@ -139,7 +135,7 @@ package struct HTTPServer: Sendable {
     /// Disconnects clients that are too slow, and sends comments to event streams.
     package mutating func advance(to now: Duration) {
         for (number, deadline) in deadlines where deadline <= now {
-            change(number) { [date] in $0.expire(date: date, at: now) }
+            change(number) { $0.expire(at: now) }
         }
         guard streams > 0, now >= lastComment + limits.commentTime else { return }
         lastComment = now
@@ -154,10 +150,8 @@ package struct HTTPServer: Sendable {
     }
 
     /// Answers the request of a connection.
-    package mutating func respond(
-        _ response: Response, to number: Int, at now: Duration
-    ) {
-        change(number) { [date] in $0.respond(response, date: date, at: now) }
+    package mutating func respond(_ response: Response, to number: Int, at now: Duration) {
+        change(number) { $0.respond(response, at: now) }
     }
 
     /// Answers the request of a connection with events from now on.
@@ -165,21 +159,19 @@ package struct HTTPServer: Sendable {
     /// If there are too many streams, another one is evicted. Its client connects again by itself.
     /// - Returns: Whether it gets events.
     @discardableResult
-    package mutating func beginStream(
-        to number: Int, at now: Duration
-    ) -> Bool {
+    package mutating func beginStream(to number: Int, at now: Duration) -> Bool {
         guard let request = connections[number]?.request else { return false }
         if request.method == .get, streams >= limits.streams {
             _ = makeRoom { $0.streamingSince != nil }
         }
         if streams == 0 { lastComment = now }
-        change(number) { [date] in $0.beginStream(Response(.ok, .events, ""), date: date, at: now) }
+        change(number) { $0.beginStream(at: now) }
         return connections[number]?.streamingSince != nil
     }
 
     /// Sends an event to one connection.
     package mutating func publish(_ event: ServerSentEvent, to number: Int, at now: Duration) {
-        change(number) { [limits] in $0.stream(event.bytes, atMost: limits.streamBytes, at: now) }
+        change(number) { $0.stream(event.bytes, at: now) }
     }
 
     /// Sends an event to all event streams.
@@ -192,7 +184,7 @@ package struct HTTPServer: Sendable {
 
     /// Notes that a client has taken this many bytes of the output.
     package mutating func noteSent(_ count: Int, to number: Int, at now: Duration) {
-        change(number) { [date] in $0.noteSent(count, date: date, at: now) }
+        change(number) { $0.noteSent(count, at: now) }
     }
 
     /// Whether to close a connection.

@@ -1,13 +1,12 @@
 /// The lines of a request before the empty one.
 struct Head {
-    private let lines: [ArraySlice<UInt8>]
+    let request: Request
+    let framing: ContentParser.Framing
 
-    init(_ lines: [ArraySlice<UInt8>]) { self.lines = lines }
+    /// Whether the client sends the content only when it is told to go on (RFC 9110, §10.1.1).
+    let awaitsConsent: Bool
 
-    /// Parses the request, and finds out where its content ends.
-    func request(
-        _ limits: Limits
-    ) throws(Status) -> (request: Request, framing: ContentParser.Framing, awaitsConsent: Bool) {
+    init(_ lines: [ArraySlice<UInt8>], _ limits: Limits) throws(Status) {
         let line = try RequestLine(lines[0])
         var fields = Fields()
         for field in lines.dropFirst() { try fields.take(field) }
@@ -19,7 +18,9 @@ struct Head {
         request.query = line.query
         request.ifMatch = fields.conditions["if-match"]
         request.ifNoneMatch = fields.conditions["if-none-match"]
-        return (request, try fields.framing(limits), fields.awaitsConsent && line.isHTTP11)
+        self.request = request
+        framing = try fields.framing(limits)
+        awaitsConsent = fields.expectsContinue && line.isHTTP11
     }
 }
 
@@ -43,8 +44,7 @@ private struct RequestLine {
         guard parts.count == 3, let method = parts[0].token else { throw .badRequest }
         isHTTP11 = try Self.isHTTP11(parts[2])
         self.method = method
-        let target = try Self.parts(of: parts[1], isAboutServer: method == "OPTIONS")
-        (host, path, query) = (target.host, target.path, target.query)
+        (host, path, query) = try Self.parts(of: parts[1], isAboutServer: method == "OPTIONS")
     }
 
     /// The method, if it is one of these.
@@ -83,7 +83,7 @@ private struct RequestLine {
         let scheme = Array("http://".utf8)
         if target.starts(with: scheme) {
             let authority = target.dropFirst(scheme.count).prefix { $0 != UInt8(ascii: "/") }
-            host = try Authority(authority).host
+            host = try authority.host()
             // "An 'http' URI with an empty host identifier" is none (RFC 9110, §4.2.1).
             guard host?.isEmpty == false else { throw .badRequest }
             rest = target[authority.endIndex...]
@@ -103,14 +103,12 @@ private struct Fields {
     /// Whether `Connection` asks to keep the connection; `nil` if it does not say.
     private(set) var keepsAlive: Bool?
 
-    /// The value of `Host`.
     private(set) var host: String?
 
     /// The values of the fields that make a request conditional.
     private(set) var conditions: [String: String] = [:]
 
-    /// Whether the client sends the content only when it is told to go on (RFC 9110, §10.1.1).
-    private(set) var awaitsConsent = false
+    private(set) var expectsContinue = false
 
     private var hosts = 0
 
@@ -133,7 +131,7 @@ private struct Fields {
     private mutating func take(_ name: String, _ value: String) throws(Status) {
         switch name {
         case "host":
-            host = try Authority(Array(value.utf8)[...]).host
+            host = try ArraySlice(value.utf8).host()
             hosts += 1
         case "connection":
             for option in value.lowercased().split(separator: ",") {
@@ -149,7 +147,7 @@ private struct Fields {
             guard conditions.updateValue(value, forKey: name) == nil else {
                 throw .badRequest
             }
-        case "expect": awaitsConsent = value.lowercased() == "100-continue"
+        case "expect": expectsContinue = value.lowercased() == "100-continue"
         default: return
         }
     }
@@ -175,43 +173,5 @@ private struct Fields {
         let length = lengths.first.map { Int($0) ?? .max } ?? 0
         guard length <= limits.contentBytes else { throw .contentTooLarge }
         return .length(length)
-    }
-}
-
-extension UInt8 {
-    static let tab = UInt8(ascii: "\t")
-    static let lineFeed = UInt8(ascii: "\n")
-    static let carriageReturn = UInt8(ascii: "\r")
-    static let space = UInt8(ascii: " ")
-
-    var isLetterOrDigit: Bool {
-        switch self {
-        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-            UInt8(ascii: "0")...UInt8(ascii: "9"):
-            true
-        default: false
-        }
-    }
-
-    /// "tchar" (RFC 9110, §5.6.2).
-    fileprivate var isTokenByte: Bool { isLetterOrDigit || "!#$%&'*+-.^_`|~".utf8.contains(self) }
-}
-
-extension ArraySlice<UInt8> {
-    /// The bytes with the letters of ASCII in lower case.
-    var lowercased: ArraySlice<UInt8> {
-        map { UInt8(ascii: "A")...UInt8(ascii: "Z") ~= $0 ? $0 | 0x20 : $0 }[...]
-    }
-
-    /// The text, if it is a token.
-    fileprivate var token: String? {
-        isEmpty || !allSatisfy(\.isTokenByte) ? nil : String(decoding: self, as: UTF8.self)
-    }
-
-    /// The bytes without white space around them.
-    fileprivate var trimmed: ArraySlice<UInt8> {
-        var rest = drop { $0 == .space || $0 == .tab }
-        while let last = rest.last, last == .space || last == .tab { rest.removeLast() }
-        return rest
     }
 }

@@ -69,6 +69,5 @@ package struct Limits: Sendable {
     /// connection for dead.
     package var commentTime = Duration.seconds(10)
 
-    /// The default limits.
     package init() {}
 }

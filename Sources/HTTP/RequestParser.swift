@@ -14,7 +14,7 @@ package struct RequestParser: Sendable {
         case refused(Status)
     }
 
-    private let limits: Limits
+    let limits: Limits
     private var buffer: [UInt8] = []
     private var refusal: (status: Status, method: Request.Method?)?
 
@@ -113,12 +113,11 @@ package struct RequestParser: Sendable {
     }
 
     private mutating func takeHead() throws(Status) {
-        let head = Head(lines.dropLast().map { buffer[$0] })
-        let (request, framing, awaitsConsent) = try head.request(limits)
+        let head = try Head(lines.dropLast().map { buffer[$0] }, limits)
         buffer.removeFirst(searched)
         (searched, lineStart, lines) = (0, 0, [])
-        self.awaitsConsent = awaitsConsent && buffer.isEmpty && framing != .length(0)
-        pending = (request, ContentParser(framing, atMost: limits.contentBytes))
+        awaitsConsent = head.awaitsConsent && buffer.isEmpty && head.framing != .length(0)
+        pending = (head.request, ContentParser(head.framing, atMost: limits.contentBytes))
     }
 
     private mutating func takeContent() throws(Status) -> Outcome {

@@ -2,7 +2,6 @@
 package struct Response: Hashable, Sendable {
     package let status: Status
 
-    /// The media type of the body.
     package let type: MediaType
 
     package let body: [UInt8]
@@ -13,7 +12,6 @@ package struct Response: Hashable, Sendable {
     /// The value of `Content-Security-Policy`, which limits what a page may do.
     package let policy: String
 
-    /// The media types of this server.
     package enum MediaType: String, Hashable, Sendable {
         case html = "text/html; charset=utf-8"
         case json = "application/json"
@@ -46,17 +44,8 @@ package struct Response: Hashable, Sendable {
     package init(_ status: Status) {
         self.init(status, .text, "\(status.rawValue) \(status.reason)\n")
     }
-}
 
-extension Response {
-    /// The head of the response.
-    ///
-    /// - Parameters:
-    ///   - method: The method of the request; OPTIONS gets no body.
-    ///   - methods: The allowed methods.
-    ///   - keepsAlive: Whether another request may follow.
-    ///   - date: The value of `Date`; `nil` if there is no clock.
-    /// - Returns: The status line and the fields, with the empty line.
+    /// The head of the response to a request with this method, where `methods` are allowed.
     func head(
         for method: Request.Method, of methods: [Request.Method], keepsAlive: Bool, date: String?
     ) -> [UInt8] {
@@ -70,10 +59,8 @@ extension Response {
         return head(date, keepsAlive: keepsAlive, fields)
     }
 
-    /// The beginning of a response that goes on until its connection is closed.
-    func streamHead(date: String?) -> [UInt8] { head(date, keepsAlive: false, []) + body }
-
-    private func head(_ date: String?, keepsAlive: Bool, _ fields: [String]) -> [UInt8] {
+    /// The status line, the common fields and these, and the empty line.
+    func head(_ date: String?, keepsAlive: Bool, _ fields: [String]) -> [UInt8] {
         var head: [UInt8] = []
         head.reserveCapacity(512)
         func line(_ name: String, _ value: String = "") {

@@ -3,27 +3,17 @@
 /// The parsers throw the status with which a request is rejected.
 package enum Status: Int, Error {
     case ok = 200
-    /// The request is done, and the response has no content.
     case noContent = 204
-    /// The client already has the latest version.
     case notModified = 304
-    /// The request is not valid.
     case badRequest = 400
-    /// The client may not do this.
     case forbidden = 403
-    /// There is nothing at that path.
     case notFound = 404
-    /// The path does not support this method.
     case methodNotAllowed = 405
-    /// The request did not arrive in time.
     case requestTimeout = 408
     /// The state that the request was made for is over.
     case conflict = 409
-    /// A condition is not met.
     case preconditionFailed = 412
-    /// The content is too long for the path.
     case contentTooLarge = 413
-    /// The request line is too long.
     case uriTooLong = 414
     /// The request is for another server, whose name leads to this address.
     case misdirectedRequest = 421
@@ -35,9 +25,7 @@ package enum Status: Int, Error {
     case serviceUnavailable = 503
     /// The outcome of the request is not known in time.
     case gatewayTimeout = 504
-    /// The request is not HTTP/1.
     case versionNotSupported = 505
-    /// There is no room for the content.
     case insufficientStorage = 507
 
     /// Whether a response may have a body.

@@ -1,0 +1,58 @@
+// The characters and words of HTTP's grammar.
+
+extension UInt8 {
+    static let tab = UInt8(ascii: "\t")
+    static let lineFeed = UInt8(ascii: "\n")
+    static let carriageReturn = UInt8(ascii: "\r")
+    static let space = UInt8(ascii: " ")
+    static let colon = UInt8(ascii: ":")
+
+    var isDigit: Bool { UInt8(ascii: "0")...UInt8(ascii: "9") ~= self }
+
+    var isLetterOrDigit: Bool { isDigit || UInt8(ascii: "a")...UInt8(ascii: "z") ~= lowercased }
+
+    fileprivate var lowercased: UInt8 {
+        UInt8(ascii: "A")...UInt8(ascii: "Z") ~= self ? self | 0x20 : self
+    }
+
+    /// "tchar" (RFC 9110, §5.6.2).
+    fileprivate var isTokenByte: Bool { isLetterOrDigit || "!#$%&'*+-.^_`|~".utf8.contains(self) }
+
+    /// Whether it may stand in a name or an IPv4 address.
+    fileprivate var isHostByte: Bool { isLetterOrDigit || ".-_~%!$&'()*+,;=".utf8.contains(self) }
+}
+
+extension ArraySlice<UInt8> {
+    /// The bytes with the letters of ASCII in lower case.
+    var lowercased: ArraySlice<UInt8> { map(\.lowercased)[...] }
+
+    /// The text, if it is a token.
+    var token: String? {
+        isEmpty || !allSatisfy(\.isTokenByte) ? nil : String(decoding: self, as: UTF8.self)
+    }
+
+    /// The bytes without white space around them.
+    var trimmed: ArraySlice<UInt8> {
+        var rest = drop { $0 == .space || $0 == .tab }
+        while let last = rest.last, last == .space || last == .tab { rest.removeLast() }
+        return rest
+    }
+
+    /// Parses "uri-host [ ":" port ]", as in `Host` and in absolute-form (RFC 9110, §7.2).
+    ///
+    /// - Returns: The host in lower case, an IPv6 address in its brackets; empty if there is none.
+    func host() throws(Status) -> String {
+        let isLiteral = first == UInt8(ascii: "[")
+        let inner = dropFirst(isLiteral ? 1 : 0).prefix {
+            $0.isHostByte || isLiteral && $0 == .colon
+        }
+        var port = self[inner.endIndex...]
+        if isLiteral {
+            guard port.popFirst() == UInt8(ascii: "]"), !inner.isEmpty else { throw .badRequest }
+        }
+        guard port.isEmpty || port.first == .colon && port.dropFirst().allSatisfy(\.isDigit) else {
+            throw .badRequest
+        }
+        return String(decoding: self[..<port.startIndex].lowercased, as: UTF8.self)
+    }
+}
