@@ -11,6 +11,13 @@ package struct FileDescriptor: ~Copyable, Sendable {
         self.rawValue = rawValue
     }
 
+    /// Makes a call that opens a descriptor, as `retrying` does, and takes ownership of the result.
+    init(
+        _ call: String, _ subject: @autoclosure () -> String? = nil, opening: () -> CInt
+    ) throws(SystemError) {
+        self.init(owning: try retrying(call, subject(), opening))
+    }
+
     /// Takes ownership of a descriptor that this process inherited; `nil` if it is not open.
     ///
     /// See ``Launch/inherited``. Programs that this process starts do not inherit it again.

@@ -77,10 +77,10 @@ struct ProcessTests {
     func searched() throws {
         let family = try Family()
         let (shell, program) = (family.shell, family.program)
-        let table = ProcessTable()
-        #expect(table.children(of: shell) == [program])
-        #expect(table.children(of: .current).contains(shell))
-        let found = ProcessID.current.descendants(except: []) { table.children(of: $0) }
+        let table = ProcessID.childrenOfAll()
+        #expect(table[shell] == [program])
+        #expect(table[.current, default: []].contains(shell))
+        let found = ProcessID.current.descendants(except: []) { table[$0] ?? [] }
         let places = [shell, program].map { found.firstIndex(of: $0) }
         #expect(try #require(places[0]) < #require(places[1]), "parents come first")
         #expect(ProcessID.current.descendants().contains(program))

@@ -8,7 +8,6 @@ package struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The address, the path or the option that the call was about, if that helps the reader.
     package let subject: String?
 
-    /// Why it was refused.
     package let number: ErrorNumber
 
     package init(call: String, subject: String? = nil, number: ErrorNumber) {

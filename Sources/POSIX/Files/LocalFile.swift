@@ -19,9 +19,13 @@ package final class LocalFile: File {
     package func read(atMost limit: Int) throws(SystemError) -> [UInt8] {
         var bytes: [UInt8] = []
         while bytes.count < limit {
-            let part = try readPart(at: bytes.count, atMost: min(limit - bytes.count, 1 << 16))
-            guard !part.isEmpty else { break }
-            bytes += part
+            let room = min(limit - bytes.count, 1 << 16)
+            var part = [UInt8](repeating: 0, count: room)
+            let count = try retrying("pread", path) {
+                unsafe pread(descriptor.rawValue, &part, room, bytes.count)
+            }
+            guard count > 0 else { break }
+            bytes += part[..<count]
         }
         return bytes
     }
@@ -49,17 +53,6 @@ package final class LocalFile: File {
     /// `fdatasync` also flushes a change of the size, but not the times of the file.
     package func flush() throws(SystemError) {
         try retrying("fdatasync", path) { fdatasync(descriptor.rawValue) }
-    }
-
-    private func readPart(at offset: Int, atMost limit: Int) throws(SystemError) -> [UInt8] {
-        var part = [UInt8](repeating: 0, count: limit)
-        let count = try retrying("pread", path) {
-            unsafe part.withUnsafeMutableBytes { buffer in
-                unsafe pread(descriptor.rawValue, buffer.baseAddress, buffer.count, offset)
-            }
-        }
-        part.removeSubrange(count...)
-        return part
     }
 
     private func writePart(_ part: ArraySlice<UInt8>, at offset: Int) throws(SystemError) -> Int {

@@ -7,21 +7,17 @@ package struct LocalFiles: FileSystem {
     /// Creates this directory, which only this user may enter.
     package func makeDirectory(_ path: String) throws(SystemError) {
         do {
-            try retrying("mkdir", path) {
-                unsafe path.withSystemString { unsafe mkdir($0, S_IRWXU) }
-            }
+            try retrying("mkdir", path) { unsafe mkdir(path.systemString, S_IRWXU) }
         } catch let error where error.number == .exists {
             return
         }
     }
 
     package func openDirectory(_ path: String) throws(SystemError) -> LocalDirectory {
-        let number = try retrying("open", path) {
-            unsafe path.withSystemString {
-                unsafe Glibc.open($0, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-            }
+        let descriptor = try FileDescriptor("open", path) {
+            unsafe Glibc.open(path.systemString, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         }
-        return LocalDirectory(FileDescriptor(owning: number), path: path)
+        return LocalDirectory(descriptor, path: path)
     }
 }
 
@@ -72,10 +68,10 @@ package final class LocalDirectory: Directory {
     }
 
     private func open(_ name: String, _ flags: CInt) throws(SystemError) -> LocalFile {
-        let number = try retrying("open", file(name)) {
+        let opened = try FileDescriptor("open", file(name)) {
             unsafe openat(descriptor.rawValue, name, flags | O_CLOEXEC, S_IRUSR | S_IWUSR)
         }
-        return LocalFile(FileDescriptor(owning: number), path: file(name))
+        return LocalFile(opened, path: file(name))
     }
 
     private func file(_ name: String) -> String { "\(path)/\(name)" }

@@ -14,9 +14,7 @@ package struct SocketDirectory: Hashable, Sendable {
     /// Sockets that an earlier process has left there are removed. A parent is unsuitable if the
     /// paths of the sockets would be too long.
     ///
-    /// - Parameters:
-    ///   - name: The name of the directory: the same after a restart, and unique on this machine.
-    ///   - parents: The possible parents.
+    /// The name must be the same after a restart, and unique on this machine.
     package init?(named name: String, in parents: [String]) {
         for parent in parents {
             let path = "\(parent)/\(name)"
@@ -31,27 +29,24 @@ package struct SocketDirectory: Hashable, Sendable {
 
     /// Creates the directory; false if that is impossible, or if it is another user's.
     private static func make(_ path: String) -> Bool {
-        unsafe path.withSystemString { path in
-            guard unsafe mkdir(path, 0o711) == 0 || errno == EEXIST else { return false }
-            var status = stat()
-            // Another user may have created this directory in /tmp, or a link in its place.
-            guard unsafe lstat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR,
-                status.st_uid == geteuid()
-            else { return false }
-            return unsafe chmod(path, 0o711) == 0
-        }
+        let path = path.systemString
+        guard unsafe mkdir(path, 0o711) == 0 || errno == EEXIST else { return false }
+        var status = stat()
+        // Another user may have created this directory in /tmp, or a link in its place.
+        guard unsafe lstat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR,
+            status.st_uid == geteuid()
+        else { return false }
+        return unsafe chmod(path, 0o711) == 0
     }
 
     private func removeSockets() {
-        for name in directoryEntries(path) {
-            _ = unsafe "\(path)/\(name)".withSystemString { unsafe unlink($0) }
-        }
+        for name in directoryEntries(path) { _ = unsafe unlink("\(path)/\(name)".systemString) }
     }
 
     /// Removes the directory and the sockets in it.
     package func remove() {
         removeSockets()
-        _ = unsafe path.withSystemString { unsafe rmdir($0) }
+        _ = unsafe rmdir(path.systemString)
     }
 
     /// A name for the directory, from the identity of an open file: unique while the file exists.

@@ -9,20 +9,15 @@ package enum WholeFile {
         package let permissions: UInt32
     }
 
-    /// Reads a file, and the permissions of the very file that was read.
+    /// Reads the start of a file, and the permissions of the very file that was read.
     ///
-    /// - Parameters:
-    ///   - path: The file.
-    ///   - greatest: The most bytes to read; the rest of a longer file is left out.
-    /// - Returns: Its bytes and its permissions.
     /// - Throws: ``SystemError``, if it cannot be read; a directory cannot.
-    package static func content(
-        of path: String, atMost greatest: Int
-    ) throws(SystemError) -> Content {
-        let file = FileDescriptor(
-            owning: try retrying("open", path) {
-                unsafe path.withSystemString { unsafe open($0, O_RDONLY | O_CLOEXEC) }
-            })
+    package static func content(of path: String, atMost greatest: Int) throws(SystemError)
+        -> Content
+    {
+        let file = try FileDescriptor("open", path) {
+            unsafe open(path.systemString, O_RDONLY | O_CLOEXEC)
+        }
         var status = stat()
         try retrying("fstat", path) { unsafe fstat(file.rawValue, &status) }
         var bytes: [UInt8] = []
@@ -48,7 +43,7 @@ package enum WholeFile {
     package static func paths(matching pattern: String) -> [String] {
         var found = unsafe glob_t()
         defer { unsafe globfree(&found) }
-        let status = unsafe pattern.withSystemString { unsafe glob($0, 0, nil, &found) }
+        let status = unsafe glob(pattern.systemString, 0, nil, &found)
         guard status == 0 else { return [] }
         let count = unsafe Int(found.gl_pathc)
         return (0..<count).compactMap { index in
@@ -58,30 +53,24 @@ package enum WholeFile {
 
     /// Whether there is something at this path that this process can see.
     package static func exists(_ path: String) -> Bool {
-        unsafe path.withSystemString { unsafe access($0, F_OK) } == 0
+        unsafe access(path.systemString, F_OK) == 0
     }
 
     /// Whether this process may write to the file or directory at this path.
     package static func isWritable(_ path: String) -> Bool {
-        unsafe path.withSystemString { unsafe access($0, W_OK) } == 0
+        unsafe access(path.systemString, W_OK) == 0
     }
-}
 
-extension WholeFile {
     /// Writes a text to a file, and replaces the file's former content.
     ///
     /// The file is not flushed: this is for files that can be made again, such as a drawing.
     ///
-    /// - Parameters:
-    ///   - text: The text, which is written in UTF-8.
-    ///   - path: The file.
     /// - Throws: ``SystemError``, if there is no such directory or no room left.
     package static func write(_ text: String, to path: String) throws(SystemError) {
         let everybody = mode_t(S_IRUSR | S_IWUSR | S_IRGRP | S_IROTH)
-        let file = FileDescriptor(
-            owning: try retrying("open", path) {
-                unsafe open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, everybody)
-            })
+        let file = try FileDescriptor("open", path) {
+            unsafe open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, everybody)
+        }
         var rest = Array(text.utf8)[...]
         while !rest.isEmpty {
             guard case .written(let count) = try file.write(rest) else { return }

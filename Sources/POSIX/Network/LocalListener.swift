@@ -20,15 +20,12 @@ package struct LocalListener: ~Copyable, Sendable {
     ///
     /// - Throws: ``SystemError``, if the path is too long or the directory cannot be written to.
     package init(at path: String) throws(SystemError) {
-        _ = unsafe path.withSystemString { unsafe unlink($0) }
-        let number = try retrying("listen", path) {
-            unsafe path.withSystemString { unsafe csystem_listen_at($0) }
-        }
-        owner = FileDescriptor(owning: number)
+        _ = unsafe unlink(path.systemString)
+        owner = try FileDescriptor("listen", path) { unsafe csystem_listen_at(path.systemString) }
         self.path = path
     }
 
-    deinit { _ = unsafe path.withSystemString { unsafe unlink($0) } }
+    deinit { _ = unsafe unlink(path.systemString) }
 
     /// Accepts the next connection; `nil` if no client is waiting, or if it has left again.
     ///
@@ -48,10 +45,7 @@ extension FileDescriptor {
     ///
     /// - Throws: ``SystemError``, if no process listens there.
     package init(connectedTo path: String) throws(SystemError) {
-        self.init(
-            owning: try retrying("connect", path) {
-                unsafe path.withSystemString { unsafe csystem_connect_at($0) }
-            })
+        try self.init("connect", path) { unsafe csystem_connect_at(path.systemString) }
     }
 
     /// Closes the writing side of a connection; the other end can still send.

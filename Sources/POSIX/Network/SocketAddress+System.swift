@@ -39,23 +39,24 @@ extension SocketAddress {
             address.sin_family = sa_family_t(AF_INET)
             address.sin_port = port.bigEndian
             address.sin_addr.s_addr = bits.bigEndian
-            return unsafe Self.lend(address, body)
+            return unsafe lend(address, body)
         case (.ipv6, _), (.ipv4, .ipv6):
             var address = sockaddr_in6()
             address.sin6_family = sa_family_t(AF_INET6)
             address.sin6_port = port.bigEndian
             (address.sin6_addr, address.sin6_scope_id) = host.asIPv6
-            return unsafe Self.lend(address, body)
+            return unsafe lend(address, body)
         }
     }
+}
 
-    private static func lend<Address, Result>(
-        _ address: Address, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Result
-    ) -> Result {
-        unsafe withUnsafePointer(to: address) { pointer in
-            unsafe pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { pointer in
-                unsafe body(pointer, socklen_t(MemoryLayout<Address>.size))
-            }
+/// Passes an address of any family to a call, with its size.
+func lend<Address, Result>(
+    _ address: Address, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Result
+) -> Result {
+    unsafe withUnsafePointer(to: address) { pointer in
+        unsafe pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { pointer in
+            unsafe body(pointer, socklen_t(MemoryLayout<Address>.size))
         }
     }
 }

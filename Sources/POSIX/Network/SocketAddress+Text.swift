@@ -47,7 +47,6 @@ extension SocketAddress {
         let number = unsafe if_nametoindex(name)
         return number == 0 ? nil : number
     }
-
 }
 
 extension SocketAddress.Host {
@@ -77,5 +76,4 @@ extension SocketAddress.Host {
         }
         return address
     }
-
 }

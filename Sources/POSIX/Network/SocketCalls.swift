@@ -5,8 +5,7 @@ func openSocket(
     _ family: SocketAddress.Family, _ kind: __socket_type
 ) throws(SystemError) -> FileDescriptor {
     let options = kind.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue
-    return FileDescriptor(
-        owning: try retrying("socket") { socket(family.number, CInt(bitPattern: options), 0) })
+    return try FileDescriptor("socket") { socket(family.number, CInt(bitPattern: options), 0) }
 }
 
 /// Sets a socket option whose value is a number.

@@ -123,7 +123,7 @@ package struct TCPStream: ~Copyable, Sendable {
     }
 
     /// Closes the writing side; the other end can still send.
-    package borrowing func endWriting() { shutdown(owner.rawValue, CInt(SHUT_WR)) }
+    package borrowing func endWriting() { owner.endWriting() }
 }
 
 extension SystemError {

@@ -49,16 +49,11 @@ extension UDPSocket {
 }
 
 extension DeliveryFailure {
-    init(_ number: ErrorNumber, of destination: SocketAddress?) {
-        guard let destination else {
-            self = .other(number, nil)
-            return
-        }
-        switch number.rawValue {
-        case ECONNREFUSED: self = .refused(destination)
-        case EHOSTUNREACH, ENETUNREACH, EHOSTDOWN, ENETDOWN, EACCES:
-            self = .unreachable(destination)
-        case EMSGSIZE: self = .tooLong(destination)
+    fileprivate init(_ number: ErrorNumber, of destination: SocketAddress?) {
+        switch (number.rawValue, destination) {
+        case (ECONNREFUSED, let destination?): self = .refused(destination)
+        case (EMSGSIZE, let destination?): self = .tooLong(destination)
+        case (_, let destination?) where number.isMissingRoute: self = .unreachable(destination)
         default: self = .other(number, destination)
         }
     }

@@ -25,12 +25,8 @@ extension UDPSocket {
     /// The result does not tell whether the destination refuses the datagram.
     /// ``nextDeliveryFailure()`` reports that later.
     ///
-    /// - Parameters:
-    ///   - bytes: The payload.
-    ///   - destination: Where it goes.
-    ///   - source: The address of this machine to send from; `nil` for the socket's, or at a
-    ///     wildcard address for the one that the system chooses.
-    /// - Returns: Whether the system accepted it.
+    /// Without a source, it leaves from the socket's address; at a wildcard address, from the one that
+    /// the system chooses.
     package borrowing func send(
         _ bytes: [UInt8], to destination: SocketAddress, from source: SocketAddress.Host? = nil
     ) -> SendOutcome {
@@ -68,7 +64,7 @@ extension SendOutcome {
         switch number.rawValue {
         case _ where number.isTemporaryShortage: self = .wouldBlock
         case EMSGSIZE: self = .tooLong
-        case ENETUNREACH, EHOSTUNREACH, ENETDOWN, EHOSTDOWN, EACCES, EPERM: self = .unreachable
+        case _ where number.isMissingRoute || number == .notPermitted: self = .unreachable
         default: self = .failed(number)
         }
     }
@@ -77,10 +73,12 @@ extension SendOutcome {
 extension ErrorNumber {
     /// Whether the same call may succeed a moment later.
     var isTemporaryShortage: Bool {
-        switch rawValue {
-        case EAGAIN, ENOBUFS, ENOMEM: true
-        default: false
-        }
+        rawValue == EAGAIN || rawValue == ENOBUFS || rawValue == ENOMEM
+    }
+
+    /// Whether there is no route to a destination, or a firewall rejects the datagram.
+    var isMissingRoute: Bool {
+        [EHOSTUNREACH, ENETUNREACH, EHOSTDOWN, ENETDOWN, EACCES].contains(rawValue)
     }
 
     /// Whether the network may have returned this error for an earlier datagram.

@@ -8,6 +8,10 @@ package enum ChildExit: Hashable, Sendable {
 
     /// A signal with this number ended it.
     case signal(number: CInt)
+
+    init(_ exit: csystem_exit) {
+        self = exit.by_signal ? .signal(number: exit.value) : .status(exit.value)
+    }
 }
 
 /// A program that this process has started, in a process group of its own.
@@ -71,8 +75,7 @@ package struct ChildProcess: ~Copyable {
         let hasEnded = try retrying("waitid", "\(id)") {
             unsafe csystem_reap(id.rawValue, wait, &exit)
         }
-        guard hasEnded == 1 else { return nil }
-        return exit.by_signal ? .signal(number: exit.value) : .status(exit.value)
+        return hasEnded == 1 ? ChildExit(exit) : nil
     }
 
     deinit {
@@ -104,8 +107,7 @@ package final class ProcessWatch {
     ///
     /// - Throws: ``SystemError``, if it has been reaped, or on Linux before 5.3.
     package init(_ id: ProcessID) throws(SystemError) {
-        let number = try retrying("pidfd_open", "\(id)") { csystem_open_process(id.rawValue) }
-        owner = FileDescriptor(owning: number)
+        owner = try FileDescriptor("pidfd_open", "\(id)") { csystem_open_process(id.rawValue) }
     }
 
     /// The watch behind a descriptor that this process has inherited, if it is open.

@@ -1,10 +1,7 @@
 import Glibc
 
 extension Launch {
-    /// The path of the program that a command starts.
-    ///
-    /// - Parameter name: A path, or a name without a slash to look for in this process's `PATH`.
-    /// - Returns: The path; `nil` if there is no such program that this user may run.
+    /// The path of a ``program``; `nil` if there is no such program that this user may run.
     package static func path(ofProgram name: String) -> String? {
         guard !name.contains("/") else { return isProgram(name) ? name : nil }
         // `execvp(3)` uses these directories if there is no `PATH`.
@@ -15,10 +12,8 @@ extension Launch {
 
     private static func isProgram(_ path: String) -> Bool {
         var status = stat()
-        return unsafe path.withSystemString { path in
-            unsafe stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
-                && access(path, X_OK) == 0
-        }
+        return unsafe stat(path.systemString, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+            && access(path.systemString, X_OK) == 0
     }
 
     /// Why a program cannot be started, as far as this can be checked without starting it.

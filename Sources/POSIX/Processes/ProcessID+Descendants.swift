@@ -15,24 +15,21 @@ extension ProcessID {
     /// A process that is started at this moment may be missing. So look again after the ones that
     /// were found have ended.
     package var children: [ProcessID] {
-        Self.areChildrenListed ? listedChildren : ProcessTable().children(of: self)
+        Self.areChildrenListed ? listedChildren : Self.childrenOfAll()[self] ?? []
     }
 
     /// The children of this process, their children, and so on; parents come before their children.
     ///
     /// If this process adopts orphans (``ThisProcess/adoptOrphans()``), the result includes those
-    /// whose parent ends during the search.
-    ///
-    /// - Parameter spared: Processes to leave out, with their descendants.
-    /// - Returns: The rest.
+    /// whose parent ends during the search. The spared processes are left out, with their descendants.
     package func descendants(except spared: [ProcessID] = []) -> [ProcessID] {
         guard !Self.areChildrenListed else {
             return descendants(except: spared) { $0.listedChildren }
         }
-        var table: ProcessTable?
+        var table: [ProcessID: [ProcessID]] = [:]
         return descendants(except: spared) { process in
-            if process == self { table = ProcessTable() }
-            return table?.children(of: process) ?? []
+            if process == self { table = Self.childrenOfAll() }
+            return table[process] ?? []
         }
     }
 
@@ -83,6 +80,15 @@ extension ProcessID {
         return nil
     }
 
+    /// The children of each process of the machine, found through the parent of every process.
+    static func childrenOfAll() -> [ProcessID: [ProcessID]] {
+        var children: [ProcessID: [ProcessID]] = [:]
+        for process in directoryEntries("/proc").compactMap({ CInt($0).flatMap(ProcessID.init) }) {
+            if let parent = process.parent { children[parent, default: []].append(process) }
+        }
+        return children
+    }
+
     private var listedChildren: [ProcessID] {
         directoryEntries("/proc/\(self)/task").flatMap(children(ofThread:))
     }
@@ -91,22 +97,6 @@ extension ProcessID {
         let text = (try? WholeFile.text(of: "/proc/\(self)/task/\(thread)/children")) ?? ""
         return text.split(separator: " ").compactMap { CInt($0).flatMap(ProcessID.init) }
     }
-}
-
-/// The children of each process of the machine, found through the parent of every process.
-struct ProcessTable {
-    private var children: [ProcessID: [ProcessID]] = [:]
-
-    /// Looks at every process once.
-    init() {
-        for name in directoryEntries("/proc") {
-            guard let process = CInt(name).flatMap(ProcessID.init), let parent = process.parent
-            else { continue }
-            children[parent, default: []].append(process)
-        }
-    }
-
-    func children(of process: ProcessID) -> [ProcessID] { children[process] ?? [] }
 }
 
 /// The names in a directory that do not begin with a dot; none if it cannot be read.
@@ -145,24 +135,16 @@ package enum Children {
     /// Looks for a child that has ended, without reaping it.
     package static func next() throws(SystemError) -> Outcome {
         var exit = csystem_exit()
-        let result: CInt
-        do {
-            result = try retrying("waitid") { unsafe csystem_ended_child(&exit) }
-        } catch {
-            if error.number == .noChild { return .none }
-            throw error
+        do throws(SystemError) {
+            let child = try retrying("waitid") { unsafe csystem_ended_child(&exit) }
+            return ProcessID(rawValue: child).map { .ended($0, ChildExit(exit)) } ?? .running
+        } catch let error where error.number == .noChild {
+            return .none
         }
-        guard let id = ProcessID(rawValue: result) else { return .running }
-        return .ended(id, exit.by_signal ? .signal(number: exit.value) : .status(exit.value))
     }
 
     /// Reaps a child that has ended.
     package static func reap(_ id: ProcessID) {
         _ = uninterrupted { waitpid(id.rawValue, nil, WNOHANG) }
-    }
-
-    /// Waits for the end of a child that was killed, and reaps it.
-    package static func wait(for id: ProcessID) {
-        _ = uninterrupted { waitpid(id.rawValue, nil, 0) }
     }
 }

@@ -83,7 +83,6 @@ package struct ProcessID: RawRepresentable, Hashable, Sendable, CustomStringConv
         return unsafe csystem_look_at_process(rawValue, &found) == 0 ? found : nil
     }
 
-    /// The number in decimal.
     package var description: String { "\(rawValue)" }
 }
 

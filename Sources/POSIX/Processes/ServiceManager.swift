@@ -52,15 +52,7 @@ package enum ServiceManager {
     static func withAddress<Result>(
         named name: String, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Result
     ) -> Result? {
-        guard let (address, length) = address(named: Array(name.utf8)) else { return nil }
-        return unsafe withUnsafePointer(to: address) { pointer in
-            unsafe pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { pointer in
-                unsafe body(pointer, length)
-            }
-        }
-    }
-
-    private static func address(named name: [UInt8]) -> (sockaddr_un, socklen_t)? {
+        let name = Array(name.utf8)
         var address = sockaddr_un()
         let isPath = name.first == UInt8(ascii: "/")
         guard isPath || name.first == UInt8(ascii: "@"),
@@ -73,6 +65,6 @@ package enum ServiceManager {
         }
         // The length includes the null of a path; a name outside the file system has no null.
         let length = MemoryLayout<sa_family_t>.size + name.count + (isPath ? 1 : 0)
-        return (address, socklen_t(length))
+        return unsafe lend(address) { pointer, _ in unsafe body(pointer, socklen_t(length)) }
     }
 }

@@ -82,7 +82,7 @@ package struct SignalPipe: ~Copyable {
     }
 
     deinit {
-        for signal in watched { restoreDefault(signal) }
+        for signal in watched { handle(signal, with: SIG_DFL) }
         bell.store(-1, ordering: .sequentiallyConsistent)
     }
 }
@@ -94,18 +94,12 @@ private func isIgnored(_ signal: Signal) -> Bool {
     return unsafe handler == unsafeBitCast(SIG_IGN, to: Int.self)
 }
 
-private func handle(_ signal: Signal, with handler: @escaping @convention(c) (CInt) -> Void) {
+private func handle(_ signal: Signal, with handler: (@convention(c) (CInt) -> Void)?) {
     var action = sigaction()
     unsafe action.__sigaction_handler.sa_handler = handler
     action.sa_flags = SA_RESTART
     let result = unsafe sigaction(signal.rawValue, &action, nil)
     precondition(result == 0, "\(signal) cannot be caught")
-}
-
-private func restoreDefault(_ signal: Signal) {
-    var action = sigaction()
-    unsafe action.__sigaction_handler.sa_handler = SIG_DFL
-    _ = unsafe sigaction(signal.rawValue, &action, nil)
 }
 
 private func unblock(_ signals: [Signal]) {

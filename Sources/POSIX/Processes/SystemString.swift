@@ -58,14 +58,8 @@ extension String {
         self.init(systemBytes: unsafe bytes.map { UInt8(bitPattern: $0) })
     }
 
-    /// Passes the text to a call as a C string.
-    func withSystemString<Result>(_ body: (UnsafePointer<CChar>) -> Result) -> Result {
-        let characters = systemBytes.map { CChar(bitPattern: $0) } + [0]
-        return unsafe characters.withUnsafeBufferPointer { buffer in
-            guard let start = buffer.baseAddress else { preconditionFailure("it has its end") }
-            return unsafe body(start)
-        }
-    }
+    /// The text as a C string, to pass to a call.
+    var systemString: [CChar] { systemBytes.map { CChar(bitPattern: $0) } + [0] }
 }
 
 /// The strings of a list that a null closes, such as the environment.

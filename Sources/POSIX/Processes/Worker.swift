@@ -20,24 +20,14 @@ package final class Worker<Job: Sendable, Answer: Sendable> {
         var back = try Pipe()
         let reader = there.takeReader()
         try reader.makeBlocking()
-        let bench = Bench(work, from: reader, to: back.takeWriter())
+        let writer = back.takeWriter()
         jobs = there.takeWriter()
         answers = back.takeReader()
-        let argument = unsafe Unmanaged.passRetained(ThreadBody(run: bench.run)).toOpaque()
-        var thread = pthread_t()
-        let number = unsafe pthread_create(
-            &thread, nil,
-            { argument in
-                guard let argument = unsafe argument else { return nil }
-                let body = unsafe Unmanaged<ThreadBody>.fromOpaque(argument).takeRetainedValue()
-                body.run()
-                return nil
-            }, argument)
-        guard number == 0 else {
-            unsafe Unmanaged<ThreadBody>.fromOpaque(argument).release()
-            throw SystemError(call: "pthread_create", number: ErrorNumber(rawValue: number))
+        try startThread {
+            while let job: Job = try? Parcel.receive(from: reader) {
+                guard (try? Parcel(work(job)).send(to: writer)) != nil else { return }
+            }
         }
-        pthread_detach(thread)
     }
 
     /// Gives the thread a job, which begins after all earlier ones are done.
@@ -49,38 +39,26 @@ package final class Worker<Job: Sendable, Answer: Sendable> {
     package func answer() throws(SystemError) -> Answer? { try Parcel.receive(from: answers) }
 }
 
-/// The thread's work without its generic types, which a C function cannot have.
-private final class ThreadBody {
-    let run: () -> Void
-
-    init(run: @escaping () -> Void) { self.run = run }
+private func startThread(_ body: @escaping () -> Void) throws(SystemError) {
+    let parcel = unsafe Unmanaged.passRetained(Parcel(body))
+    var thread = pthread_t()
+    let number = unsafe pthread_create(
+        &thread, nil,
+        { argument in
+            guard let argument = unsafe argument else { return nil }
+            let body = unsafe Unmanaged<Parcel<() -> Void>>.fromOpaque(argument).takeRetainedValue()
+            body.value()
+            return nil
+        }, parcel.toOpaque())
+    guard number == 0 else {
+        unsafe parcel.release()
+        throw SystemError(call: "pthread_create", number: ErrorNumber(rawValue: number))
+    }
+    pthread_detach(thread)
 }
 
-/// The values that only the thread uses.
-private final class Bench<Job: Sendable, Answer: Sendable> {
-    private let work: (Job) -> Answer
-    private let reader: FileDescriptor
-    private let writer: FileDescriptor
-
-    init(
-        _ work: @escaping (Job) -> Answer, from reader: consuming FileDescriptor,
-        to writer: consuming FileDescriptor
-    ) {
-        self.work = work
-        self.reader = reader
-        self.writer = writer
-    }
-
-    /// Works until the worker is released.
-    func run() {
-        while let job: Job = try? Parcel.receive(from: reader) {
-            guard (try? Parcel(work(job)).send(to: writer)) != nil else { return }
-        }
-    }
-}
-
-/// A value on its way through a pipe: the pipe carries the address of this box.
-private final class Parcel<Value: Sendable>: Sendable {
+/// A value on its way to another thread, which gets the address of this box.
+private final class Parcel<Value> {
     let value: Value
 
     init(_ value: Value) { self.value = value }

@@ -60,14 +60,7 @@ package enum StandardStream: Hashable, Sendable {
     ///
     /// - Returns: Whether that worked: not if the reader is gone, or the disk behind it is full.
     @discardableResult
-    package func write(_ text: String) -> Bool {
-        do {
-            try print(text)
-            return true
-        } catch {
-            return false
-        }
-    }
+    package func write(_ text: String) -> Bool { (try? print(text)) != nil }
 
     /// Writes the whole text, and blocks until the reader has taken it.
     ///
@@ -92,9 +85,8 @@ package enum StandardStream: Hashable, Sendable {
     /// Writes as much as the reader accepts at once, so that a hanging reader does not block the
     /// writer.
     ///
-    /// - Parameters:
-    ///   - text: The text.
-    ///   - patience: How long a reader may take to make room.
+    /// The reader may take as long as `patience` to make room.
+    ///
     /// - Returns: Whether the reader accepted everything. A pipe accepts a text of up to 4096 bytes
     ///   as a whole or not at all.
     package func offer(_ text: String, for patience: Duration = .zero) -> Bool {

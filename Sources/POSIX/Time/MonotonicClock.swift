@@ -21,11 +21,22 @@ import Synchronization
 package enum MonotonicClock {
     /// Whole microseconds since the machine was started.
     package static var now: UInt64 {
-        let slept = sleep.notice()
+        let slept = slept()
         return (SystemClock.monotonicRaw.nanoseconds + slept) / 1_000
     }
 
-    private static let sleep = Sleep()
+    private static let longestSleep = Atomic<UInt64>(0)
+
+    /// The nanoseconds that the machine has slept so far.
+    ///
+    /// Two clocks cannot be read at the same instant. `CLOCK_MONOTONIC` is read last, so that the
+    /// difference is never too long. The longest difference counts, so that this clock never goes back.
+    private static func slept() -> UInt64 {
+        let everything = SystemClock.sinceBoot.nanoseconds
+        let awake = SystemClock.monotonic.nanoseconds
+        let slept = everything > awake ? everything - awake : 0
+        return longestSleep.max(slept, ordering: .relaxed).newValue
+    }
 }
 
 extension Instant {
@@ -33,32 +44,13 @@ extension Instant {
     package static var now: Instant { Instant(microseconds: MonotonicClock.now) }
 }
 
-/// How long the machine has slept, as far as it is known.
-///
-/// Two clocks cannot be read at the same instant. `CLOCK_MONOTONIC` is read last, so that the
-/// difference is never too long. The longest difference counts, so that this clock never goes back.
-private final class Sleep: Sendable {
-    private let longest = Atomic<UInt64>(0)
+/// A clock of the system that cannot be set; ``MonotonicClock`` says how they differ.
+struct SystemClock {
+    static let monotonic = SystemClock(id: CLOCK_MONOTONIC)
+    static let sinceBoot = SystemClock(id: CLOCK_BOOTTIME)
+    static let monotonicRaw = SystemClock(id: CLOCK_MONOTONIC_RAW)
 
-    /// Measures again, and returns the nanoseconds that the machine has slept so far.
-    func notice() -> UInt64 {
-        let everything = SystemClock.sinceBoot.nanoseconds
-        let awake = SystemClock.monotonic.nanoseconds
-        let slept = everything > awake ? everything - awake : 0
-        return longest.max(slept, ordering: .relaxed).newValue
-    }
-}
-
-/// A clock of the system that cannot be set.
-enum SystemClock {
-    /// Stops while the machine sleeps; time services change its rate.
-    case monotonic
-
-    /// Goes on while the machine sleeps; time services change its rate.
-    case sinceBoot
-
-    /// Stops while the machine sleeps; keeps its rate.
-    case monotonicRaw
+    let id: clockid_t
 
     /// The time of the clock, above zero.
     var nanoseconds: UInt64 {
@@ -67,14 +59,6 @@ enum SystemClock {
         // The call can only fail on Linux before 2.6.39, which lacks some of these clocks.
         precondition(result == 0, "clock_gettime: \(ErrorNumber.last)")
         return UInt64(time.tv_sec) * 1_000_000_000 + UInt64(time.tv_nsec)
-    }
-
-    private var id: clockid_t {
-        switch self {
-        case .monotonic: CLOCK_MONOTONIC
-        case .sinceBoot: CLOCK_BOOTTIME
-        case .monotonicRaw: CLOCK_MONOTONIC_RAW
-        }
     }
 }
 

@@ -3,18 +3,19 @@ import Glibc
 
 /// The state of a descriptor.
 package struct Readiness: OptionSet, Hashable, Sendable {
-    package let rawValue: UInt8
+    /// The bits of `poll(2)`.
+    package let rawValue: Int16
 
-    package init(rawValue: UInt8) { self.rawValue = rawValue }
+    package init(rawValue: Int16) { self.rawValue = rawValue }
 
     /// A read does not block: there is data, or the end.
-    package static let readable = Readiness(rawValue: 1)
+    package static let readable = Readiness(rawValue: Int16(POLLIN))
 
     /// An error is pending; for a ``UDPSocket``, its error queue is not empty.
-    package static let failed = Readiness(rawValue: 2)
+    package static let failed = Readiness(rawValue: Int16(POLLERR))
 
     /// The other end of a pipe is closed.
-    package static let hungUp = Readiness(rawValue: 4)
+    package static let hungUp = Readiness(rawValue: Int16(POLLHUP))
 }
 
 /// Waiting for several descriptors at once, and for a point in time.
@@ -43,7 +44,7 @@ package enum Poll {
         // The system reports a lost reader even if no events are asked for.
         if let output { entries.append(pollfd(fd: output, events: 0, revents: 0)) }
         try wait(for: &entries, until: deadline)
-        return entries.map { Readiness($0.revents) }
+        return entries.map { Readiness(rawValue: $0.revents) }
     }
 
     /// Waits for this many microseconds.
@@ -54,12 +55,8 @@ package enum Poll {
     /// Whether a write would not block; waits for that until the deadline.
     static func isWritable(_ descriptor: CInt, until deadline: UInt64?) -> Bool {
         var entries = [pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)]
-        do {
-            try wait(for: &entries, until: deadline)
-            return entries[0].revents & Int16(POLLOUT) != 0
-        } catch {
-            return false
-        }
+        try? wait(for: &entries, until: deadline)
+        return entries[0].revents & Int16(POLLOUT) != 0
     }
 
     fileprivate static func wait(
@@ -108,7 +105,7 @@ package struct PollList: Sendable {
 
     /// The state of a descriptor after the wait; empty if it is not in the list.
     package subscript(descriptor: CInt?) -> Readiness {
-        Readiness(entries.first { $0.fd == descriptor }?.revents ?? 0)
+        Readiness(rawValue: entries.first { $0.fd == descriptor }?.revents ?? 0)
     }
 
     package func isReady(_ descriptor: CInt?) -> Bool { !self[descriptor].isEmpty }
@@ -117,15 +114,6 @@ package struct PollList: Sendable {
     package mutating func settle(_ descriptor: CInt, isReadable: Bool) {
         guard let index = entries.firstIndex(where: { $0.fd == descriptor }) else { return }
         entries[index].revents = isReadable ? Int16(POLLIN) : 0
-    }
-}
-
-extension Readiness {
-    init(_ events: Int16) {
-        self = []
-        if events & Int16(POLLIN) != 0 { insert(.readable) }
-        if events & Int16(POLLERR) != 0 { insert(.failed) }
-        if events & Int16(POLLHUP) != 0 { insert(.hungUp) }
     }
 }
 
@@ -143,7 +131,7 @@ package struct WakeTimer: ~Copyable {
     ///
     /// - Throws: ``SystemError``, if this process or the machine has too many open files.
     package init() throws(SystemError) {
-        owner = FileDescriptor(owning: try retrying("timerfd_create") { csystem_timer() })
+        owner = try FileDescriptor("timerfd_create") { csystem_timer() }
     }
 
     /// Sets the timer to a time of ``MonotonicClock``, in microseconds; `nil` is never.

@@ -35,7 +35,7 @@ package struct ReadySet: ~Copyable, Sendable {
     ///
     /// - Throws: ``SystemError``, if this process or the machine has too many open files.
     package init() throws(SystemError) {
-        owner = FileDescriptor(owning: try retrying("epoll_create1") { csystem_ready_set() })
+        owner = try FileDescriptor("epoll_create1") { csystem_ready_set() }
     }
 
     /// Adds an open descriptor under a number; closing the descriptor removes it.
