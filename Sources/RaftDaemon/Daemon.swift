@@ -20,12 +20,8 @@ package struct Daemon: ~Copyable {
 
     /// Locks the data directory and reads the peer's state; the peer does not listen yet.
     ///
-    /// - Parameters:
-    ///   - id: The peer, one of those in the configuration.
-    ///   - configuration: The cluster.
-    ///   - options: How to run it.
     /// - Throws: the first problem that keeps the peer from starting.
-    package init(
+    init(
         _ id: NodeID, of configuration: ClusterConfiguration, _ options: DaemonOptions
     ) throws(DaemonFailure) {
         // Signals that arrive during the start wait here for the event loop.
@@ -79,7 +75,7 @@ package struct Daemon: ~Copyable {
     private static func bind(to place: ListeningPlace) throws(DaemonFailure) -> PeerSockets {
         // The wildcard address is bound first and alone, so that the system refuses it if another
         // process has the port at any address.
-        let first = place.addresses.last.flatMap { $0.isWildcard ? $0 : nil } ?? place.addresses[0]
+        let first = place.shown[0]
         return PeerSockets(try bind(to: first), and: place.addresses.filter { $0 != first })
     }
 
@@ -116,10 +112,7 @@ package struct Daemon: ~Copyable {
     ///
     /// If the machine's address changes, the peer starts again in this process, at the new address.
     ///
-    /// - Parameters:
-    ///   - id: The peer, one of those in the configuration.
-    ///   - configuration: The cluster.
-    ///   - options: How to run it.
+    /// - Precondition: the peer is one of those in the configuration.
     /// - Returns: The status to exit with: 0, or the command's under the exit policy `exit`.
     /// - Throws: if the disk or a system call failed for good.
     package static func run(
@@ -175,13 +168,15 @@ package struct Daemon: ~Copyable {
         }
         var machine = LocalMachine(
             sockets: sockets, signals: signals, disk: try Disk(storage), guardDoor: guardDoor,
-            hook: Hook(options.onChange, environment: environment),
-            lookups: NameLookups(configuration), files: SettingsFiles(configuration, options),
+            hook: Hook(command: options.onChange, environment: environment),
+            lookups: NameLookups(configuration),
+            files: SettingsFiles(configuration: configuration, options: options),
             log: LogWriter(
                 cluster: configuration.cluster, peer: id,
                 level: options.logLevel(under: configuration), format: options.logFormat),
             addresses: AddressWatch(
-                id, of: configuration, listening: options.listening, at: found.place),
+                id: id, configuration: configuration, listening: options.listening,
+                place: found.place),
             storeDoor: storeDoor)
         loop.add(.started(startup))
         return try machine.run(&loop, using: &generator)

@@ -5,7 +5,7 @@ package import RaftServer
 /// How to run one peer.
 package struct DaemonOptions: Sendable {
     /// The path of the data directory, created if it is missing.
-    package var directory: String
+    package var directory = ""
 
     /// The path of the configuration, which SIGHUP reloads; `nil` if it is in no file.
     package var configurationPath: String?
@@ -17,12 +17,10 @@ package struct DaemonOptions: Sendable {
     package var keyFile: String?
 
     /// The command that runs while this peer holds the lease, with its check and its clean-up.
-    package var guarding: GuardOptions
+    package var guarding = GuardOptions.defaults
 
     /// How to react when the command ends by itself.
-    package var exitPolicy: ExitPolicy
-
-    package typealias ExitPolicy = CommandSettings.ExitPolicy
+    package var exitPolicy = CommandSettings.ExitPolicy.restart
 
     /// A shell command to run on every change of leader.
     package var onChange: String?
@@ -33,26 +31,10 @@ package struct DaemonOptions: Sendable {
     /// The least severe level to log; `nil` for the configuration's.
     package var logLevel: LogLevel?
 
-    package var logFormat: LogFormat
+    package var logFormat = LogFormat.text
 
     /// The program's version, for the log and for clients; `nil` to leave it out.
     package var version: String?
 
-    package init(
-        directory: String, configurationPath: String? = nil, listening: PeerAddress? = nil,
-        keyFile: String? = nil, guarding: GuardOptions = GuardOptions(),
-        exitPolicy: ExitPolicy = .restart, onChange: String? = nil, logLevel: LogLevel? = nil,
-        logFormat: LogFormat = .text, version: String? = nil
-    ) {
-        self.directory = directory
-        self.configurationPath = configurationPath
-        self.listening = listening
-        self.keyFile = keyFile
-        self.guarding = guarding
-        self.exitPolicy = exitPolicy
-        self.onChange = onChange
-        self.logLevel = logLevel
-        self.logFormat = logFormat
-        self.version = version
-    }
+    package static let defaults = DaemonOptions()
 }

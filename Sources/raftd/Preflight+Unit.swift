@@ -46,7 +46,6 @@ extension Preflight {
     /// unit has `DynamicUser=`, its directory is in `/var/lib/private`, and there is a link in
     /// `/var/lib`.
     private mutating func checkOtherDirectories() {
-        let owner = Owner(cluster: run.configuration.cluster, id: run.id)
         let files = ["/var/lib/raft", "/var/lib/private/raft"].flatMap {
             WholeFile.paths(matching: "\($0)/*/identity")
         }

@@ -12,26 +12,29 @@ struct Preflight {
     let run: RunOptions
     var checklist = Checklist()
 
-    /// Runs all checks.
-    static func checklist(_ run: RunOptions) -> Checklist {
-        var preflight = Preflight(run: run)
-        preflight.checkConfiguration()
-        preflight.checkPriorities()
-        preflight.checkKeys()
-        let isRunning = preflight.checkDirectory()
-        var addresses = AddressCheck(run)
-        addresses.add(to: &preflight.checklist, isRunning: isRunning)
-        preflight.checkCommand()
-        preflight.checkTiming()
-        let service = run.options.guarding
-        preflight.checkShell("--cleanup", service.cleanup)
-        preflight.checkShell("--check-command", service.check)
-        preflight.checkShell("--on-change", run.options.onChange)
-        if ProcessID.isRoot { preflight.checkUnit() }
-        return preflight.checklist
-    }
+    /// The addresses of the peers that have a name.
+    var resolved: [PeerAddress: [SocketAddress]] = [:]
 
-    private init(run: RunOptions) { self.run = run }
+    var owner: Owner { Owner(cluster: run.configuration.cluster, id: run.id) }
+
+    /// Runs all checks.
+    init(_ run: RunOptions) {
+        self.run = run
+        let service = run.options.guarding
+        checkConfiguration()
+        checkPriorities()
+        checkKeys()
+        let isRunning = checkDirectory()
+        checkAddresses(isRunning: isRunning)
+        if let name = service.command.first {
+            addProgram(name, called: "command")
+            checkTiming()
+        }
+        checkShell("--cleanup", service.cleanup)
+        checkShell("--check-command", service.check)
+        checkShell("--on-change", run.options.onChange)
+        if ProcessID.isRoot { checkUnit() }
+    }
 
     private mutating func checkConfiguration() {
         let count = run.configuration.peers.count
@@ -97,11 +100,15 @@ struct Preflight {
     }
 
     private mutating func examineDirectory(_ path: String) -> Bool {
-        let owner = Owner(cluster: run.configuration.cluster, id: run.id)
         do throws(StorageError) {
             let occupancy = try Storage.examine(path, of: owner, in: LocalFiles())
-            let mark: Checklist.Mark = occupancy == .inUse ? .doubtful : .good
-            checklist.add(mark, "data directory \(path.printable): \(occupancy.words(for: owner))")
+            let (mark, state): (Checklist.Mark, String) =
+                switch occupancy {
+                case .blank: (.good, "empty, a new peer")
+                case .idle: (.good, "that of \(owner)")
+                case .inUse: (.doubtful, "in use, \(owner) is running")
+                }
+            checklist.add(mark, "data directory \(path.printable): \(state)")
             checkMembers(Storage.examineMemory(path, of: owner, in: LocalFiles()))
             return occupancy == .inUse
         } catch {
@@ -121,15 +128,9 @@ struct Preflight {
                 + "leader of peers \(list(memory.members)): if the file is old, replace it")
     }
 
-    private mutating func checkCommand() {
-        guard let name = run.options.guarding.command.first else { return }
-        addProgram(name, called: "command")
-    }
-
     /// Checks whether the lease is long enough for a command: a short lease ends the command before
     /// the next round renews it, however near the peers are.
     private mutating func checkTiming() {
-        guard !run.options.guarding.command.isEmpty else { return }
         var timing = run.configuration.timing
         timing.leaseNotice = run.options.guarding.plan.noticeBeforeEnd
         guard !timing.fits(roundTrip: .zero) else { return }
@@ -165,17 +166,6 @@ struct Preflight {
         let launch = Launch("/bin/sh", ["-c", "exec >/dev/null 2>&1; \(script)", "sh"] + arguments)
         guard var child = try? ChildProcess(launch) else { return false }
         return (try? child.wait()) == .status(0)
-    }
-}
-
-extension Occupancy {
-    /// The state of the data directory, for a peer that is about to start.
-    fileprivate func words(for owner: Owner) -> String {
-        switch self {
-        case .blank: "empty, a new peer"
-        case .idle: "that of \(owner)"
-        case .inUse: "in use, \(owner) is running"
-        }
     }
 }
 

@@ -27,12 +27,14 @@ struct RunOptions {
     /// - Throws: `UsageError` or `ConfigurationError`, which names the first mistake.
     init(_ arguments: ParsedArguments) throws {
         let given = try arguments.number(.id, in: 0...Term.last.number).map { NodeID($0) }
-        var options = DaemonOptions(
-            directory: "", listening: try arguments.address(.listen),
-            guarding: try GuardOptions(arguments),
-            exitPolicy: try arguments.choice(.onExit) ?? .restart,
-            onChange: arguments.shellCommand(.onChange), logLevel: try arguments.choice(.logLevel),
-            logFormat: try arguments.choice(.logFormat) ?? .text, version: ProgramSyntax.version)
+        var options = DaemonOptions.defaults
+        options.listening = try arguments.address(.listen)
+        try options.guarding.read(arguments)
+        options.exitPolicy = try arguments.choice(.onExit) ?? options.exitPolicy
+        options.onChange = arguments.shellCommand(.onChange)
+        options.logLevel = try arguments.choice(.logLevel)
+        options.logFormat = try arguments.choice(.logFormat) ?? options.logFormat
+        options.version = ProgramSyntax.version
         path = ClusterConfiguration.path(given: arguments.value(.configuration))
         configuration = try ClusterConfiguration.load(path)
         id = try given ?? configuration.onlyPeerHere(named: path)
@@ -65,18 +67,20 @@ struct RunOptions {
 }
 
 extension GuardOptions {
-    fileprivate init(_ arguments: ParsedArguments) throws(UsageError) {
-        self.init(
-            command: arguments.rest ?? [], cleanup: arguments.shellCommand(.cleanup),
-            check: arguments.shellCommand(.checkCommand),
-            checkPlan: CheckPlan(
-                interval: try arguments.time(.checkInterval, atLeast: .seconds(1)) ?? .seconds(1),
-                timeout: try arguments.time(.checkTimeout, atLeast: .seconds(1)) ?? .seconds(1),
-                failures: UInt32(try arguments.number(.checkFailures, in: 1...1_000) ?? 3),
-                grace: try arguments.time(.checkGrace) ?? .seconds(10)),
-            grace: try arguments.time(.grace) ?? .seconds(10),
-            stopSignal: try arguments.stopSignal() ?? .terminate,
-            stopsMainFirst: arguments.has(.stopMainFirst))
+    /// Replaces the defaults by the flags that are given.
+    fileprivate mutating func read(_ arguments: ParsedArguments) throws(UsageError) {
+        command = arguments.rest ?? []
+        cleanup = arguments.shellCommand(.cleanup)
+        check = arguments.shellCommand(.checkCommand)
+        checkPlan = try CheckPlan(
+            interval: arguments.time(.checkInterval, atLeast: .seconds(1)) ?? checkPlan.interval,
+            timeout: arguments.time(.checkTimeout, atLeast: .seconds(1)) ?? checkPlan.timeout,
+            failures: arguments.number(.checkFailures, in: 1...1_000).map { UInt32($0) }
+                ?? checkPlan.failures,
+            grace: arguments.time(.checkGrace) ?? checkPlan.grace)
+        grace = try arguments.time(.grace) ?? grace
+        stopSignal = try arguments.stopSignal() ?? stopSignal
+        stopsMainFirst = arguments.has(.stopMainFirst)
     }
 }
 

@@ -67,11 +67,10 @@ func run(_ run: RunOptions, checkOnly: Bool, _ format: LogFormat) throws -> Neve
             .joined(separator: ", ")
         leave(
             .badConfiguration, "\(run.path): there is no peer \(run.id); its peers are \(ids)",
-            as: format,
-            of: run)
+            as: format, of: run)
     }
     if checkOnly {
-        let checklist = Preflight.checklist(run)
+        let checklist = Preflight(run).checklist
         let text = checklist.lines.map { $0 + "\n" }.joined()
         try finish(checklist.isGood ? .done : .badConfiguration, printing: text)
     }

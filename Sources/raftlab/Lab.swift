@@ -117,7 +117,7 @@ struct Lab: ~Copyable {
         if index > snapshotCount, index - snapshotCount <= UInt64(positions.count) {
             let count = Int(index - snapshotCount)
             let snapshot = Snapshot(
-                last: positions[count - 1], data: Service(after: index, data: data).snapshot())
+                last: positions[count - 1], data: Service(count: index, data: data).snapshot())
             (snapshotCount, positions) = (index, Array(positions.dropFirst(count)))
             try take(.event(.snapshotTaken(snapshot)))
         }
@@ -180,22 +180,15 @@ struct Lab: ~Copyable {
 }
 
 /// The state machine of the peer: it counts commands, and the program outside does the rest.
-struct Service: StateMachine {
+struct Service {
     /// How many commands were applied.
-    private(set) var count: UInt64 = 0
+    var count: UInt64 = 0
 
     /// The state of the program outside, as the last snapshot has it.
-    private(set) var data: [UInt8] = []
+    var data: [UInt8] = []
+}
 
-    /// Nothing was applied yet.
-    init() {}
-
-    /// The state after so many commands.
-    init(after count: UInt64, data: [UInt8]) {
-        self.count = count
-        self.data = data
-    }
-
+extension Service: StateMachine {
     init?(snapshot: [UInt8]) {
         guard snapshot.count >= 8 else { return nil }
         count = snapshot.prefix(8).reversed().reduce(0) { $0 << 8 | UInt64($1) }

@@ -35,8 +35,9 @@ final class GuardStage {
         let theirs = pair.takeFirst()
         let watch = try ProcessWatch(daemon.id)
         let lock = try WakeTimer()
-        var options = GuardOptions(
-            command: ["/bin/bash", "-c", script, directory.path], cleanup: cleanup)
+        var options = GuardOptions.defaults
+        options.command = ["/bin/bash", "-c", script, directory.path]
+        options.cleanup = cleanup
         options.grace = .seconds(2)
         var launch = Launch(raftd, options.arguments)
         launch.name = GuardProcess.name

@@ -23,7 +23,8 @@ struct AddressWatchTests {
     private static func findings(
         _ configuration: ClusterConfiguration, at place: ListeningPlace, _ times: Int64...
     ) -> [AddressWatch.Finding?] {
-        var watch = AddressWatch(NodeID(1), of: configuration, listening: nil, at: place)
+        var watch = AddressWatch(
+            id: NodeID(1), configuration: configuration, listening: nil, place: place)
         let heard = Instant.now
         return times.map { watch.look(heard: heard, at: heard + .milliseconds($0)) }
     }

@@ -14,7 +14,8 @@ struct HookTests {
     func environment() throws {
         let directory = try DaemonDirectory()
         var hook = Hook(
-            "echo $RAFT_TERM $RAFT_LEADER $RAFT_LEADER_ADDRESS $RAFT_REASON >\(directory.file("told"))",
+            command:
+                "echo $RAFT_TERM $RAFT_LEADER $RAFT_LEADER_ADDRESS $RAFT_REASON >\(directory.file("told"))",
             environment: .inherited)
         #expect(hook.run(notice) == nil)
         try wait { hook.reap() }
@@ -24,7 +25,7 @@ struct HookTests {
 
     @Test("without a command, a change is handled at once, and there is nothing to reap")
     func withoutCommand() {
-        var hook = Hook(nil, environment: .inherited)
+        var hook = Hook(command: nil, environment: .inherited)
         let (input, hasEnded) = (hook.run(notice), hook.reap())
         #expect(input == .hookEnded && !hasEnded)
     }
@@ -33,7 +34,8 @@ struct HookTests {
     func kill() throws {
         let directory = try DaemonDirectory()
         var hook = Hook(
-            "sleep 1000 & echo $! >\(directory.file("child")); wait", environment: .inherited)
+            command: "sleep 1000 & echo $! >\(directory.file("child")); wait",
+            environment: .inherited)
         #expect(hook.run(notice) == nil)
         try wait { directory.read("child").hasSuffix("\n") }
         let number = CInt(directory.read("child").dropLast())

@@ -16,7 +16,7 @@ struct LocalMachineTests {
     private static func machine(
         in directory: DaemonDirectory, guardedBy script: String, cleanup: String? = nil,
         onChange: String? = nil, configurationPath: String? = nil,
-        storeDoor: StoreDoor = StoreDoor()
+        storeDoor: StoreDoor = StoreDoor(for: .defaults, lock: STDERR_FILENO, in: "/no/such")
     ) throws -> LocalMachine {
         let program = try directory.write("#!/bin/sh\n\(script)\n", to: "guard")
         let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
@@ -32,10 +32,12 @@ struct LocalMachineTests {
         return LocalMachine(
             sockets: PeerSockets(socket), signals: signals, disk: try Disk(storage),
             guardDoor: door,
-            hook: Hook(onChange, environment: .inherited), lookups: NameLookups(configuration),
+            hook: Hook(command: onChange, environment: .inherited),
+            lookups: NameLookups(configuration),
             files: SettingsFiles(
-                configuration,
-                DaemonOptions(directory: directory.path, configurationPath: configurationPath)),
+                configuration: configuration,
+                options: DaemonOptions(
+                    directory: directory.path, configurationPath: configurationPath)),
             log: LogWriter(cluster: "demo", peer: NodeID(1), level: .error, format: .text),
             storeDoor: storeDoor)
     }

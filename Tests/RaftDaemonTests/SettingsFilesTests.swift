@@ -30,7 +30,8 @@ struct SettingsFilesTests {
         func level(_ flag: LogLevel?, at present: LogLevel) throws -> [LogLevel?] {
             let options = DaemonOptions(
                 directory: directory.path, configurationPath: path, logLevel: flag)
-            let files = SettingsFiles(try DaemonDirectory.configuration(port: 1), options)
+            let files = SettingsFiles(
+                configuration: try DaemonDirectory.configuration(port: 1), options: options)
             return files.read(at: present).map { input in
                 if case .configurationRead(let change) = input { change.logLevel } else { nil }
             }
@@ -45,7 +46,8 @@ struct SettingsFilesTests {
     @Test("A key file that cannot be read again is refused, with the reason")
     func keys() throws {
         let options = DaemonOptions(directory: "data", keyFile: "/no/such/key")
-        let files = SettingsFiles(try DaemonDirectory.configuration(port: 1), options)
+        let files = SettingsFiles(
+            configuration: try DaemonDirectory.configuration(port: 1), options: options)
         let inputs = files.read(at: .info)
         guard case .keysRefused(let reason)? = inputs.first else {
             return #expect(Bool(false), "\(inputs)")

@@ -21,17 +21,11 @@ struct AddressSearch {
     private let listening: PeerAddress?
     private let isAlone: Bool
     private let limit = Instant.now + patience
-    private var lookups: [(address: PeerAddress, lookup: NameLookup)] = []
-    private var found: [PeerAddress: [SocketAddress]] = [:]
-    private var failures: [PeerAddress: ResolveError] = [:]
+    private var lookups: [PeerAddress: NameLookup] = [:]
+    private var answers: [PeerAddress: NameLookup.Answer] = [:]
 
-    /// Starts to look up the names.
+    /// Starts to look up the names; the arguments are those of a ``ListeningPlace``.
     ///
-    /// - Parameters:
-    ///   - id: The peer.
-    ///   - configuration: Its cluster.
-    ///   - listening: The address of `--listen`; `nil` for the one in the configuration.
-    ///   - isAlone: Whether the peer has listened before and heard no other peer.
     /// - Throws: `SystemError`, if this process has too many open files or threads.
     init(
         _ id: NodeID, of configuration: ClusterConfiguration, listening: PeerAddress?,
@@ -42,7 +36,7 @@ struct AddressSearch {
         self.listening = listening
         self.isAlone = isAlone
         for address in names {
-            lookups.append((address, try NameLookup(host: address.host, port: address.port)))
+            lookups[address] = try NameLookup(host: address.host, port: address.port)
         }
     }
 
@@ -58,19 +52,18 @@ struct AddressSearch {
         return configuration.peers.map(\.address).filter(\.isName)
     }
 
-    /// The descriptors to wait on.
-    private var descriptors: [CInt] { lookups.map { $0.lookup.descriptor } }
-
     /// The outcome; `nil` while the search goes on.
     ///
     /// - Throws: ``DaemonFailure/unknownAddress(_:)``, if the name has no address.
     mutating func outcome(at now: Instant) throws(DaemonFailure) -> Outcome? {
-        takeAnswers()
+        for (address, lookup) in lookups {
+            guard let answer = lookup.answer() else { continue }
+            (answers[address], lookups[address]) = (answer, nil)
+        }
         guard let decisive = listening ?? configuration.peer(id)?.address,
-            !lookups.contains(where: { $0.address == decisive }),
-            lookups.isEmpty || now >= limit
+            lookups[decisive] == nil, lookups.isEmpty || now >= limit
         else { return nil }
-        if let failure = failures[decisive] { throw .unknownAddress(failure) }
+        if case .failure(let failure)? = answers[decisive] { throw .unknownAddress(failure) }
         let place = try DaemonFailure.calling { () throws(SystemError) in
             try ListeningPlace(
                 of: id, in: configuration, listening: listening, isAlone: isAlone, lookUp: lookUp)
@@ -82,19 +75,7 @@ struct AddressSearch {
     }
 
     private func lookUp(_ address: PeerAddress) -> [SocketAddress] {
-        address.literal.map { [$0] } ?? found[address] ?? []
-    }
-
-    private mutating func takeAnswers() {
-        let answers = lookups.map { ($0.address, $0.lookup.answer()) }
-        for (address, answer) in answers {
-            switch answer {
-            case .success(let addresses): found[address] = addresses
-            case .failure(let error): failures[address] = error
-            case nil: continue
-            }
-            lookups.removeAll { $0.address == address }
-        }
+        address.literal.map { [$0] } ?? (try? answers[address]?.get()) ?? []
     }
 
     /// Waits for the outcome; `nil` if the peer is asked to stop meanwhile.
@@ -102,9 +83,9 @@ struct AddressSearch {
         while true {
             if let outcome = try outcome(at: .now) { return outcome }
             if signals.asksToStop() { return nil }
-            let (descriptors, limit) = (descriptors, MonotonicClock.now + 20_000)
+            let descriptors = lookups.values.map(\.descriptor)
             _ = try DaemonFailure.calling { () throws(SystemError) in
-                try Poll.wait(for: descriptors, until: limit)
+                try Poll.wait(for: descriptors, until: MonotonicClock.now + 20_000)
             }
         }
     }

@@ -16,29 +16,17 @@ struct AddressWatch {
     /// How long the other peers must be silent before a search, and the pause between two searches.
     static let patience = Duration.seconds(3)
 
-    private let id: NodeID
-    private let configuration: ClusterConfiguration
-    private let listening: PeerAddress?
-    private let place: ListeningPlace
-    private var search: AddressSearch?
-    private var lastLook = Instant.zero
-    private var isLost = false
+    let id: NodeID
+    let configuration: ClusterConfiguration
+    let listening: PeerAddress?
+    let place: ListeningPlace
 
-    init(
-        _ id: NodeID, of configuration: ClusterConfiguration, listening: PeerAddress?,
-        at place: ListeningPlace
-    ) {
-        self.id = id
-        self.configuration = configuration
-        self.listening = listening
-        self.place = place
-    }
+    var search: AddressSearch?
+    var lastLook = Instant.zero
+    var isLost = false
 
-    /// Starts or continues a search, if the other peers have been silent for long enough.
+    /// Starts or continues a search, if no other peer has been heard for long enough.
     ///
-    /// - Parameters:
-    ///   - heard: When another peer was last heard.
-    ///   - now: The time.
     /// - Returns: The change of address; `nil` if there is none.
     mutating func look(heard: Instant, at now: Instant) -> Finding? {
         guard now >= max(heard, lastLook) + Self.patience, configuration.peers.count > 1 else {

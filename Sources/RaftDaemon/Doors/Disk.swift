@@ -7,8 +7,10 @@ internal import RaftStorage
 struct Disk {
     /// The result of one save.
     enum Answer: Sendable {
-        /// The change is on the disk, except for the log if the disk is full, or will never be.
-        case saved(Result<EventLoop.WriteOutcome, StorageError>)
+        /// The change is on the disk, except for the log if the disk is full.
+        case saved(EventLoop.WriteOutcome)
+        /// The change will never be on the disk.
+        case failed(StorageError)
         /// The memory of the other peers is written, unless there is an error.
         case remembered(SystemError?)
     }
@@ -26,22 +28,22 @@ struct Disk {
 
         init(_ storage: consuming Storage) { self.storage = storage }
 
-        func save(_ change: DurableChange) -> Result<EventLoop.WriteOutcome, StorageError> {
+        func save(_ change: DurableChange) -> Answer {
             let start = Instant.now
             do throws(StorageError) {
                 try storage.save(change)
+                return .saved(.saved(Instant.now - start))
             } catch {
                 guard storage.isFull, case .failed(let reason) = error else {
-                    return .failure(error)
+                    return .failed(error)
                 }
-                return .success(.full("\(reason)"))
+                return .saved(.full("\(reason)"))
             }
-            return .success(.saved(Instant.now - start))
         }
 
-        func save(_ memory: ClusterMemory) -> SystemError? {
-            do throws(SystemError) { try storage.save(memory) } catch { return error }
-            return nil
+        func save(_ memory: ClusterMemory) -> Answer {
+            do throws(SystemError) { try storage.save(memory) } catch { return .remembered(error) }
+            return .remembered(nil)
         }
     }
 
@@ -51,8 +53,8 @@ struct Disk {
         worker = try DaemonFailure.calling { () throws(SystemError) in
             try Worker { job in
                 switch job {
-                case .save(let change): .saved(holder.save(change))
-                case .remember(let memory): .remembered(holder.save(memory))
+                case .save(let change): holder.save(change)
+                case .remember(let memory): holder.save(memory)
                 }
             }
         }

@@ -3,14 +3,9 @@ internal import RaftServer
 
 /// Runs the command of `--on-change`, one process at a time.
 struct Hook: ~Copyable {
-    private let command: String?
-    private let environment: Environment
-    private var running: ChildProcess?
-
-    init(_ command: String?, environment: Environment) {
-        self.command = command
-        self.environment = environment
-    }
+    let command: String?
+    let environment: Environment
+    var running: ChildProcess?
 
     /// The running process.
     var process: ProcessID? {

@@ -7,43 +7,25 @@ internal import RaftStorage
 
 /// The machine that the daemon runs on: its clock, its network, its disk and its processes.
 struct LocalMachine: Machine, ~Copyable {
-    private var sockets: PeerSockets
-    private let signals: SignalPipe
-    private let disk: Disk
-    private var guardDoor: GuardDoor
-    private var hook: Hook
-    private var lookups: NameLookups
-    private let files: SettingsFiles
-    private var log: LogWriter
-    private var addresses: AddressWatch?
-    private var storeDoor: StoreDoor
-    private var jobs = Jobs()
+    var sockets: PeerSockets
+    let signals: SignalPipe
+    let disk: Disk
+    var guardDoor: GuardDoor
+    var hook: Hook
+    var lookups: NameLookups
+    let files: SettingsFiles
+    var log: LogWriter
+    var addresses: AddressWatch?
+    var storeDoor: StoreDoor
+    var jobs = Jobs()
 
-    private var isMemoryUnsaved = false
+    var isMemoryUnsaved = false
 
     /// The descriptors of the last wait, and their states.
-    private var watched = PollList()
+    var watched = PollList()
 
     /// The deadline of the last wait; before it, only a ready descriptor has news.
-    private var due = Instant.zero
-
-    init(
-        sockets: consuming PeerSockets, signals: consuming SignalPipe, disk: Disk,
-        guardDoor: consuming GuardDoor, hook: consuming Hook, lookups: NameLookups,
-        files: SettingsFiles, log: LogWriter, addresses: AddressWatch? = nil,
-        storeDoor: StoreDoor = StoreDoor()
-    ) {
-        self.sockets = sockets
-        self.signals = signals
-        self.disk = disk
-        self.guardDoor = guardDoor
-        self.hook = hook
-        self.lookups = lookups
-        self.files = files
-        self.log = log
-        self.addresses = addresses
-        self.storeDoor = storeDoor
-    }
+    var due = Instant.zero
 
     var now: Instant { .now }
 
@@ -118,8 +100,8 @@ struct LocalMachine: Machine, ~Copyable {
         guard watched.isReady(disk.descriptor) else { return nil }
         while let answer = try disk.nextAnswer() {
             switch answer {
-            case .saved(let result):
-                do throws(StorageError) { return try result.get() } catch { throw .storage(error) }
+            case .saved(let outcome): return outcome
+            case .failed(let error): throw .storage(error)
             case .remembered(let failure): noteMemory(failure)
             }
         }
@@ -147,8 +129,7 @@ struct LocalMachine: Machine, ~Copyable {
         if let level = actions.logLevel { log.level = level }
         inputs += actions.lookups.compactMap { lookups.start($0) }
         if !actions.notifications.isEmpty {
-            let lines = actions.notifications.map(\.text).joined(separator: "\n")
-            ServiceManager.notify(lines)
+            ServiceManager.notify(actions.notifications.map(\.text).joined(separator: "\n"))
         }
         if let memory = actions.memory { disk.save(memory) }
         return inputs
@@ -175,6 +156,16 @@ struct LocalMachine: Machine, ~Copyable {
 }
 
 extension ServerInput {
+    init(_ failure: DeliveryFailure) {
+        self =
+            switch failure {
+            case .refused(let address): .refused(by: address)
+            case .unreachable: .undelivered(.unreachable)
+            case .tooLong: .undelivered(.tooLong)
+            case .other: .undelivered(.other)
+            }
+    }
+
     /// Whether a process has ended that writes to this process's own streams.
     fileprivate var isEndOfCommand: Bool {
         switch self {

@@ -27,14 +27,8 @@ struct LogWriter: Sendable {
     /// Whether a command has ended since the last line, perhaps in the middle of a line.
     var followsCommand = false
 
-    private var lost: UInt64 = 0
-
-    init(cluster: String, peer: NodeID, level: LogLevel, format: LogFormat) {
-        self.cluster = cluster
-        self.peer = peer
-        self.level = level
-        self.format = format
-    }
+    /// The lines that were dropped since the last one that was written.
+    var lost: UInt64 = 0
 
     /// Writes the record if its level is enabled.
     mutating func write(_ record: LogRecord) {
@@ -59,8 +53,7 @@ struct LogWriter: Sendable {
     /// their line has ended. A pipe does not tell: after the end of a command, an empty line is
     /// better than an event that no program can parse. The journal drops empty lines.
     ///
-    /// - Parameter endsLine: Whether the stream ends with a line feed; `nil` if that is unknown.
-    /// - Returns: Whether to write one.
+    /// `endsLine` is `nil` if the stream does not tell.
     func beginsNewLine(after endsLine: Bool?) -> Bool {
         if let endsLine { return !endsLine }
         return isJournal || followsCommand
@@ -81,17 +74,11 @@ struct LogWriter: Sendable {
 extension LogFormat {
     /// The last line of a daemon that exits with an error, with its line feed.
     ///
-    /// - Parameters:
-    ///   - reason: The problem, and what to do.
-    ///   - cluster: The name of its cluster; `nil` if that is not known.
-    ///   - peer: The peer; `nil` if that is not known.
-    /// - Returns: The line, in the form that standard error needs.
+    /// The cluster and the peer are `nil` if they are not known yet.
     package func lastLine(_ reason: String, of cluster: String?, _ peer: NodeID?) -> String {
-        let start = StandardStream.error.endsLine == false ? "\n" : ""
-        return start
-            + lastLine(
-                reason, of: cluster, peer, isJournal: StandardStream.error.isJournal,
-                at: WallClock.timestamp)
+        let (stream, time) = (StandardStream.error, WallClock.timestamp)
+        let line = lastLine(reason, of: cluster, peer, isJournal: stream.isJournal, at: time)
+        return stream.endsLine == false ? "\n" + line : line
     }
 
     func lastLine(

@@ -41,14 +41,6 @@ struct PeerSockets: ~Copyable {
         var address: SocketAddress { socket.localAddress }
 
         init(_ socket: consuming UDPSocket) { self.socket = socket }
-
-        init?(beside first: Listener, _ others: [CInt], at address: SocketAddress) {
-            do throws(SystemError) {
-                socket = try UDPSocket(beside: first.socket, others, at: address, connectedTo: nil)
-            } catch {
-                return nil
-            }
-        }
     }
 
     /// A datagram at a listener: the reply must leave from the address that received it.
@@ -92,10 +84,14 @@ struct PeerSockets: ~Copyable {
         let widest = Listener(first)
         var more: [Listener] = []
         for address in others {
-            let port = widest.address.port
-            let listener = Listener(
-                beside: widest, more.map(\.descriptor), at: address.withPort(port))
-            if let listener { more.append(listener) }
+            do throws(SystemError) {
+                let socket = try UDPSocket(
+                    beside: widest.socket, more.map(\.descriptor),
+                    at: address.withPort(widest.address.port), connectedTo: nil)
+                more.append(Listener(socket))
+            } catch {
+                continue
+            }
         }
         listeners = widest.address.isWildcard ? more + [widest] : [widest] + more
         origins = PeerOrigins(listeners.map(\.address))
@@ -105,11 +101,9 @@ struct PeerSockets: ~Copyable {
     var addresses: [SocketAddress] { listeners.map(\.address) }
 
     /// All descriptors, beginning with that of the first address.
-    var descriptors: [CInt] {
-        listeners.map(\.descriptor) + connections.map(\.descriptor)
-    }
+    var descriptors: [CInt] { listeners.map(\.descriptor) + connections.map(\.descriptor) }
 
-    /// Adds the descriptors to wait on.
+    /// Adds the descriptors to wait on, without making an array in each turn.
     func add(to list: inout PollList) {
         for listener in listeners { list.add(listener.descriptor) }
         for connection in connections { list.add(connection.descriptor) }
@@ -203,17 +197,12 @@ struct PeerSockets: ~Copyable {
         -> ServerInput?
     {
         let listener = listeners[index]
-        switch try Self.next(of: listener.socket, &ready) {
-        case .datagram(let datagram):
+        return try Self.next(of: listener.socket, &ready) { datagram in
             if questions.count == Self.mostQuestions { questions.removeFirst() }
             questions.append(
                 Question(
                     source: datagram.source, listener: index, destination: datagram.destination))
-            let asked = datagram.destination ?? listener.address.host
-            noteSpeaker(datagram.source, toldOf: asked)
-            return ServerInput(datagram, arrivedAt: listener.address.family)
-        case .failure(let failure): return ServerInput(failure)
-        case nil: return nil
+            noteSpeaker(datagram.source, toldOf: datagram.destination ?? listener.address.host)
         }
     }
 
@@ -231,13 +220,7 @@ struct PeerSockets: ~Copyable {
     /// The next input from a peer; a broken socket is closed, and a listener replaces it.
     private mutating func next(of connection: Connection, _ ready: inout PollList) -> ServerInput? {
         do throws(DaemonFailure) {
-            switch try Self.next(of: connection.socket, &ready) {
-            case .datagram(let datagram):
-                noteHeard(connection)
-                return ServerInput(datagram, arrivedAt: connection.socket.localAddress.family)
-            case .failure(let failure): return ServerInput(failure)
-            case nil: return nil
-            }
+            return try Self.next(of: connection.socket, &ready) { _ in noteHeard(connection) }
         } catch {
             close(connection)
             return nil
@@ -252,25 +235,29 @@ struct PeerSockets: ~Copyable {
         origins.prove(origin, for: connection.address)
     }
 
-    private enum Arrival {
-        case datagram(POSIX.Datagram)
-        case failure(DeliveryFailure)
-    }
-
+    /// The next input from a socket; if it is a datagram, `note` sees it first.
+    ///
     /// Delivery failures come first; the system is asked for them only if `poll` has reported one.
     private static func next(
-        of socket: borrowing UDPSocket, _ ready: inout PollList
-    ) throws(DaemonFailure) -> Arrival? {
+        of socket: borrowing UDPSocket, _ ready: inout PollList, note: (POSIX.Datagram) -> Void
+    ) throws(DaemonFailure) -> ServerInput? {
         guard ready.isReady(socket.descriptor) else { return nil }
         if ready[socket.descriptor].contains(.failed) {
-            if let failure = socket.nextDeliveryFailure() { return .failure(failure) }
+            if let failure = socket.nextDeliveryFailure() { return ServerInput(failure) }
             ready.settle(socket.descriptor, isReadable: true)
         }
         let datagram = try DaemonFailure.calling { () throws(SystemError) in
             try socket.receive(maximumBytes: Limits.datagramBytes)
         }
-        if datagram == nil { ready.settle(socket.descriptor, isReadable: false) }
-        return datagram.map { .datagram($0) }
+        guard let datagram else {
+            ready.settle(socket.descriptor, isReadable: false)
+            return nil
+        }
+        note(datagram)
+        return .datagram(
+            ArrivedDatagram(
+                datagram.bytes, from: datagram.source, at: socket.localAddress.family,
+                isTruncated: datagram.isTruncated))
     }
 }
 
@@ -278,24 +265,5 @@ extension UDPSocket {
     /// Whether it can send to this family: a socket at IPv6's wildcard address serves IPv4 too.
     fileprivate borrowing func reaches(_ family: SocketAddress.Family) -> Bool {
         localAddress.family == family || (localAddress.isWildcard && localAddress.family == .ipv6)
-    }
-}
-
-extension ServerInput {
-    fileprivate init(_ datagram: POSIX.Datagram, arrivedAt family: SocketAddress.Family) {
-        self = .datagram(
-            ArrivedDatagram(
-                datagram.bytes, from: datagram.source, at: family,
-                isTruncated: datagram.isTruncated))
-    }
-
-    fileprivate init(_ failure: DeliveryFailure) {
-        self =
-            switch failure {
-            case .refused(let address): .refused(by: address)
-            case .unreachable: .undelivered(.unreachable)
-            case .tooLong: .undelivered(.tooLong)
-            case .other: .undelivered(.other)
-            }
     }
 }

@@ -9,11 +9,6 @@ struct SettingsFiles: Sendable {
     let configuration: ClusterConfiguration
     let options: DaemonOptions
 
-    init(_ configuration: ClusterConfiguration, _ options: DaemonOptions) {
-        self.configuration = configuration
-        self.options = options
-    }
-
     /// Reads the files, and compares their log level with the present one.
     func read(at level: LogLevel) -> [ServerInput] {
         let configuration = options.configurationPath.map { readConfiguration($0, at: level) }

@@ -73,19 +73,15 @@ struct GuardDoor: ~Copyable {
     /// When to call ``advance(sparing:)``, if nothing comes in before.
     var deadline: Instant? { supervisor.deadline }
 
-    /// Gives orders to the guard.
+    /// Gives orders to the guard, and returns the changes that this causes.
     ///
-    /// - Parameters:
-    ///   - orders: The orders.
-    ///   - spared: A child of this process that does not belong to the command.
-    /// - Returns: The changes of the guard that this causes.
+    /// Here and below, the spared process is a child that does not belong to the command.
     mutating func give(_ orders: [GuardOrder], sparing spared: ProcessID?) -> [ServerInput] {
         orders.flatMap { handle(.order($0), sparing: spared) }
     }
 
     /// Reads the guard's reports, and acts if a deadline has passed.
     ///
-    /// - Parameter spared: A child of this process that does not belong to the command.
     /// - Returns: The changes of the command and of the guard.
     mutating func advance(sparing spared: ProcessID?) -> [ServerInput] {
         (hear() + [.clockAdvanced]).flatMap { handle($0, sparing: spared) }

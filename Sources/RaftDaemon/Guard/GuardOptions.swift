@@ -5,7 +5,7 @@ package import RaftGuard
 /// The guard's duties, which `raftd` gets from its own command line and passes on.
 package struct GuardOptions: Hashable, Sendable {
     /// The program that runs under the lease, and its arguments; empty for none.
-    package var command: [String]
+    package var command: [String] = []
 
     /// A shell command to run after each end of the command.
     package var cleanup: String?
@@ -14,34 +14,22 @@ package struct GuardOptions: Hashable, Sendable {
     package var check: String?
 
     /// When the check is run, and how often it may fail.
-    package var checkPlan: CheckPlan
+    package var checkPlan = CheckPlan()
 
     /// How long the command and its descendants may take to end before they are killed.
-    package var grace: Duration
+    package var grace = Duration.seconds(10)
 
     /// The signal that asks the command to end.
-    package var stopSignal: StopSignal
+    package var stopSignal = StopSignal.terminate
 
     /// Whether only the main process gets the stop signal at first, and the others after its end.
-    package var stopsMainFirst: Bool
+    package var stopsMainFirst = false
 
     /// The term of a lost guard's command, if this guard has to clean up after that first.
     var lostTerm: Term?
 
-    /// The duties of a guard; without any, it only announces the daemon's death.
-    package init(
-        command: [String] = [], cleanup: String? = nil, check: String? = nil,
-        checkPlan: CheckPlan = CheckPlan(), grace: Duration = .seconds(10),
-        stopSignal: StopSignal = .terminate, stopsMainFirst: Bool = false
-    ) {
-        self.command = command
-        self.cleanup = cleanup
-        self.check = check
-        self.checkPlan = checkPlan
-        self.grace = grace
-        self.stopSignal = stopSignal
-        self.stopsMainFirst = stopsMainFirst
-    }
+    /// No command: the guard only announces the daemon's death.
+    package static let defaults = GuardOptions()
 
     /// The same duties for the guard as a value, which does not need the text of the commands.
     package var plan: GuardPlan {

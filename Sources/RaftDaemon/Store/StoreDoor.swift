@@ -15,14 +15,6 @@ struct StoreDoor {
 
     private var socket: StoreSocket?
 
-    /// For a peer without a command.
-    init() { self.init(in: nil, problems: []) }
-
-    private init(in directory: SocketDirectory?, problems: [String]) {
-        self.directory = directory
-        self.problems = problems
-    }
-
     /// Chooses the directory of the sockets, if there is a command.
     ///
     /// The data directory is the last resort. Its path may be too long for the address of a socket,
@@ -34,16 +26,16 @@ struct StoreDoor {
     ///   - data: The path of the data directory.
     init(for options: GuardOptions, lock: CInt, in data: String) {
         guard !options.command.isEmpty else {
-            self.init()
+            (directory, problems) = (nil, [])
             return
         }
         // systemd separates the directories of a service with colons.
         let given = Environment.inherited["RUNTIME_DIRECTORY"]?.split(separator: ":").first
-        let directory = SocketDirectory(
+        directory = SocketDirectory(
             named: SocketDirectory.name(for: lock, of: "raftd"),
             in: (given.map { [String($0)] } ?? []) + ["/run", "/tmp", data])
         let problem = "cannot create a socket in /run or /tmp, so the command has no RAFT_SOCKET"
-        self.init(in: directory, problems: directory == nil ? [problem] : [])
+        problems = directory == nil ? [problem] : []
     }
 
     /// The guard's environment: `RAFT_SOCKET` is the directory, from which the guard makes the path
@@ -66,21 +58,17 @@ struct StoreDoor {
     mutating func open(for orders: [GuardOrder]) -> LogRecord? {
         guard let directory else { return nil }
         for case .start(let term, _) in orders where socket?.term != term {
-            socket?.end(at: .now)
+            closeSocket()
             do throws(SystemError) {
                 socket = try StoreSocket(at: "\(directory.path)/\(term)", in: term)
             } catch {
-                socket = nil
                 return .socketFailed("\(error)")
             }
         }
         return nil
     }
 
-    /// Reads the requests of clients.
-    ///
-    /// - Parameter isAdmitted: Whether a client may use the store.
-    /// - Returns: The requests, as inputs for the server.
+    /// Reads the requests of the clients that are admitted, as inputs for the server.
     func receive(from isAdmitted: (LocalClient) -> Bool) -> [ServerInput] {
         // After an error of the system, the next turn tries again; a client that waits too long
         // gets an error.
@@ -93,15 +81,14 @@ struct StoreDoor {
         if let store = server.machine as? Store {
             try? socket.take(answers, from: store, at: .now)
         }
-        guard !server.node.isLeader || server.node.durable.term != socket.term else { return }
-        socket.end(at: .now)
-        self.socket = nil
+        if !server.node.isLeader || server.node.durable.term != socket.term { closeSocket() }
     }
+
+    private mutating func closeSocket() { socket.take()?.end(at: .now) }
 
     /// Closes the socket, and removes the directory.
     mutating func close() {
-        socket?.end(at: .now)
-        socket = nil
+        closeSocket()
         directory?.remove()
     }
 }

@@ -70,12 +70,8 @@ final class StoreSocket {
 
     // MARK: Receiving
 
-    /// Reads the requests of clients.
+    /// Reads the requests of the clients that are admitted, as inputs for the server.
     ///
-    /// - Parameters:
-    ///   - isAdmitted: Whether a client may use the store.
-    ///   - now: The time.
-    /// - Returns: The requests, as inputs for the server.
     /// - Throws: `SystemError`, if the system has no memory for another connection.
     func receive(
         from isAdmitted: (LocalClient) -> Bool, at now: Instant
@@ -183,15 +179,10 @@ final class StoreSocket {
     /// once.
     func end(at now: Instant) {
         service.end(at: now.span)
-        try? send(at: now)
+        for number in service.server.numbers { try? send(to: number, at: now) }
     }
 
-    /// Sends as much as the clients accept, and closes the connections that are finished.
-    private func send(at now: Instant) throws(SystemError) {
-        _ = service.takeAnswered()
-        for number in service.server.numbers { try send(to: number, at: now) }
-    }
-
+    /// Sends as much as a client accepts, and closes its connection if it is finished.
     private func send(to number: Int, at now: Instant) throws(SystemError) {
         guard let connection = connections[number] else { return service.forget(number) }
         var isFull = false

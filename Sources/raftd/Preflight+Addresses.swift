@@ -5,36 +5,27 @@ import RaftDaemon
 
 /// Checks whether the peers can reach each other at their addresses, and whether this one can
 /// listen.
-struct AddressCheck {
-    private let run: RunOptions
-    private var found: [PeerAddress: [SocketAddress]] = [:]
-
-    init(_ run: RunOptions) { self.run = run }
-
+extension Preflight {
     /// Adds a line for each name, for each problem, and for each address where this peer listens.
-    mutating func add(to checklist: inout Checklist, isRunning: Bool) {
+    mutating func checkAddresses(isRunning: Bool) {
         for peer in run.configuration.peers where peer.address.literal == nil {
             do throws(ResolveError) {
                 let addresses = try resolve(host: peer.address.host, port: peer.address.port)
-                found[peer.address] = addresses
+                resolved[peer.address] = addresses
                 checklist.add(.good, "peer \(peer.id): \(peer.address) is \(addresses[0])")
             } catch {
                 checklist.add(.bad, "peer \(peer.id): \(error)")
             }
         }
-        do {
-            try addPlace(to: &checklist, isRunning: isRunning)
-        } catch {
-            checklist.add(.bad, "\(error)")
-        }
+        do { try checkPlace(isRunning: isRunning) } catch { checklist.add(.bad, "\(error)") }
     }
 
     private func lookUp(_ address: PeerAddress) -> [SocketAddress] {
         if let literal = address.literal { return [literal] }
-        return found[address] ?? (try? resolve(host: address.host, port: address.port)) ?? []
+        return resolved[address] ?? (try? resolve(host: address.host, port: address.port)) ?? []
     }
 
-    private func addPlace(to checklist: inout Checklist, isRunning: Bool) throws(SystemError) {
+    private mutating func checkPlace(isRunning: Bool) throws(SystemError) {
         let place = try ListeningPlace(
             of: run.id, in: run.configuration, listening: run.options.listening, lookUp: lookUp)
         guard let place else {
@@ -49,7 +40,7 @@ struct AddressCheck {
         if let difference = difference(of: place) { checklist.add(.good, difference) }
         // A link-local address without its interface was already reported as a problem above.
         for address in place.shown where !address.isLinkLocal || address.scope != 0 {
-            add(address, to: &checklist, isRunning: isRunning)
+            checkFree(address, isRunning: isRunning)
         }
     }
 
@@ -63,7 +54,7 @@ struct AddressCheck {
             + "\(place.addresses[0].hostText), from where it reaches the others"
     }
 
-    private func add(_ address: SocketAddress, to checklist: inout Checklist, isRunning: Bool) {
+    private mutating func checkFree(_ address: SocketAddress, isRunning: Bool) {
         do throws(SystemError) {
             _ = try UDPSocket(boundTo: address)
             checklist.add(.good, "\(address): free")
