@@ -58,11 +58,8 @@ extension Cluster {
 
     /// Waits until all these peers name one leader in one term, and so does the leader itself.
     ///
-    /// - Parameters:
-    ///   - limit: How long to wait.
-    ///   - ids: The peers that must agree; `nil` for all that run.
-    ///   - term: The term must be later than this one.
-    /// - Returns: The leader.
+    /// Without `ids`, all running peers must agree. The term must be later than `term`.
+    ///
     /// - Throws: ``Timeout`` if they do not agree in time.
     @discardableResult
     package func waitForLeader(
@@ -96,14 +93,8 @@ extension Cluster {
         }
     }
 
-    /// Waits until a peer has logged an event.
+    /// Waits until a peer has logged an event, and returns the last such line that is wanted.
     ///
-    /// - Parameters:
-    ///   - event: The event.
-    ///   - id: The peer.
-    ///   - limit: How long to wait.
-    ///   - isWanted: Selects one of several lines.
-    /// - Returns: The line.
     /// - Throws: ``Timeout`` if there is none in time.
     @discardableResult
     package func wait(

@@ -32,21 +32,19 @@ package final class Cluster {
     /// Prepares the cluster; no peer runs yet.
     package init(_ plan: ClusterPlan) throws {
         let layout = try ClusterLayout(plan)
-        let addresses = plan.ids.indices.map(layout.address)
-        let proxy = plan.isProxied ? try DatagramProxy(layout, addresses) : nil
+        let proxy = plan.isProxied ? try DatagramProxy(layout) : nil
         let directory = try TemporaryDirectory(isInMemory: plan.isInMemory)
-        let spellings = plan.ids.indices.map(layout.spelling)
         let hasKeys = !plan.keys.isEmpty
-        let json = layout.json(spellings, keyFile: hasKeys ? Self.keyFile(nil) : nil)
+        let json = layout.json(layout.spellings, keyFile: hasKeys ? Self.keyFile(nil) : nil)
         try directory.write(json, to: "cluster.json")
-        for (index, id) in plan.ids.enumerated() {
-            let seen = proxy?.addresses(seenBy: index).map(\.description) ?? spellings
+        for id in plan.ids {
+            let seen = proxy?.addresses(seenBy: id).map(\.description) ?? layout.spellings
             try directory.write(
                 layout.json(seen, keyFile: hasKeys ? Self.keyFile(id) : nil),
                 to: "cluster-\(id).json")
         }
         configuration = try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
-        peers = zip(plan.ids, addresses).map { id, address in
+        peers = zip(plan.ids, layout.addresses).map { id, address in
             PeerProcess(id, at: address, command: plan.command(id, in: directory))
         }
         client = try ClusterClient(configuration)

@@ -5,9 +5,7 @@ internal import RaftConfiguration
 /// The peers' addresses for one run: a private loopback host, and non-ephemeral ports.
 struct ClusterLayout {
     let name = "test"
-    let ids: [NodeID]
-    let timing: Timing
-    private let priorities: [NodeID: Int]
+    let plan: ClusterPlan
     private let host: SocketAddress
     private let spelledHost: String
 
@@ -15,9 +13,7 @@ struct ClusterLayout {
     private let firstPort: UInt16
 
     init(_ plan: ClusterPlan) throws {
-        ids = plan.ids
-        timing = plan.timing
-        priorities = plan.priorities
+        self.plan = plan
         let bytes = (0..<3).map { _ in "\(Int.random(in: 1...254))" }
         spelledHost = plan.host ?? "127." + bytes.joined(separator: ".")
         // On a host of its own, every port is free.
@@ -26,23 +22,20 @@ struct ClusterLayout {
         host = try resolve(host: name, port: 1)[0]
     }
 
-    /// The address of the peer with this index in ``ids``.
-    func address(at index: Int) -> SocketAddress { address(port: firstPort + UInt16(index)) }
+    /// The address with this index: those of the peers come first, and the others are free.
+    func address(at index: Int) -> SocketAddress { host.withPort(firstPort + UInt16(index)) }
 
-    /// A free address for the stand-in with this index.
-    func spareAddress(at index: Int) -> SocketAddress {
-        address(port: firstPort + UInt16(ids.count + index))
-    }
+    /// The addresses of the peers, in the order of their ids.
+    var addresses: [SocketAddress] { plan.ids.indices.map(address) }
 
-    private func address(port: UInt16) -> SocketAddress { host.withPort(port) }
+    /// The same, as `cluster.json` spells them.
+    var spellings: [String] { addresses.map { "\(spelledHost):\($0.port)" } }
 
-    /// The address of the peer with this index, as `cluster.json` spells it.
-    func spelling(at index: Int) -> String { "\(spelledHost):\(address(at: index).port)" }
-
-    /// A `cluster.json` in which the peers have these addresses, in the order of ``ids``.
-    func json(_ addresses: [String], keyFile: String? = nil) -> String {
-        let peers = zip(ids, addresses).map { id, address in
-            let priority = priorities[id].map { #", "priority": \#($0)"# } ?? ""
+    /// A `cluster.json` in which the peers have these addresses.
+    func json(_ addresses: [String], keyFile: String?) -> String {
+        let timing = plan.timing
+        let peers = zip(plan.ids, addresses).map { id, address in
+            let priority = plan.priorities[id].map { #", "priority": \#($0)"# } ?? ""
             return #"{ "id": \#(id), "address": "\#(address)"\#(priority) }"#
         }
         let timeouts = [timing.electionTimeout.lowerBound, timing.electionTimeout.upperBound]

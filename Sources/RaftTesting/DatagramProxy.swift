@@ -15,68 +15,62 @@ package final class DatagramProxy {
     /// Whether to add datagrams to ``captured``.
     package var isRecording = true
 
-    private let ids: [NodeID]
-    private let peers: [SocketAddress]
+    private let peers: [(id: NodeID, address: SocketAddress)]
     private let codec: DatagramCodec
-    private let standIns: [StandIn]
-    private var qualities: [Route: LinkQuality] = [:]
-    private var delayed: [Delivery] = []
+    private var standIns: [StandIn] = []
+    private var delayed: [(due: Instant, route: Route, bytes: [UInt8])] = []
 
-    /// A socket that one peer (the observer) sees as another peer (the role).
+    /// The socket that the sender on a route takes for its receiver.
     private final class StandIn {
-        let observer: Int
-        let role: Int
+        let route: Route
         let socket: UDPSocket
+        var quality = LinkQuality.perfect
 
-        init(for role: Int, towards observer: Int, at address: SocketAddress) throws {
-            self.observer = observer
-            self.role = role
+        init(on route: Route, at address: SocketAddress) throws {
+            self.route = route
             socket = try UDPSocket(boundTo: address)
         }
     }
 
-    /// A datagram on its way.
-    private struct Delivery {
-        let due: Instant
-        let sender: StandIn
-        let bytes: [UInt8]
-    }
-
-    init(_ layout: ClusterLayout, _ peers: [SocketAddress]) throws {
-        ids = layout.ids
-        self.peers = peers
+    init(_ layout: ClusterLayout) throws {
+        let ids = layout.plan.ids
+        peers = zip(ids, layout.addresses).map { ($0, $1) }
         codec = DatagramCodec(cluster: layout.name)
-        standIns = try peers.indices.flatMap { observer in
-            try peers.indices.filter { $0 != observer }.map { role in
-                let address = layout.spareAddress(at: observer * peers.count + role)
-                return try StandIn(for: role, towards: observer, at: address)
+        for from in ids {
+            for to in ids where to != from {
+                let address = layout.address(at: ids.count + standIns.count)
+                standIns.append(try StandIn(on: Route(from: from, to: to), at: address))
             }
         }
     }
 
     /// The addresses of all peers as one of them knows them: its own, and those of the stand-ins.
-    func addresses(seenBy observer: Int) -> [SocketAddress] {
-        peers.indices.map { role in
-            standIn(for: role, towards: observer)?.socket.localAddress ?? peers[role]
+    func addresses(seenBy observer: NodeID) -> [SocketAddress] {
+        peers.map { id, address in
+            id == observer
+                ? address : standIn(on: Route(from: observer, to: id)).socket.localAddress
         }
     }
 
-    private func standIn(for role: Int, towards observer: Int) -> StandIn? {
-        standIns.first { $0.role == role && $0.observer == observer }
+    private func standIn(on route: Route) -> StandIn {
+        guard let standIn = standIns.first(where: { $0.route == route }) else {
+            preconditionFailure("there is no way from \(route.from) to \(route.to)")
+        }
+        return standIn
     }
+
+    private func address(of id: NodeID) -> SocketAddress? { peers.first { $0.id == id }?.address }
 
     // MARK: The state of the network
 
     package subscript(route: Route) -> LinkQuality {
-        get { qualities[route] ?? .perfect }
-        set { qualities[route] = newValue }
+        get { standIn(on: route).quality }
+        set { standIn(on: route).quality = newValue }
     }
 
     /// Sets the quality of all routes.
     package func setAll(_ quality: LinkQuality) {
-        for from in ids {
-            for to in ids where from != to { self[Route(from: from, to: to)] = quality }
-        }
+        for standIn in standIns { standIn.quality = quality }
     }
 
     /// Cuts all links of these peers in both directions, and heals all other links.
@@ -90,12 +84,12 @@ package final class DatagramProxy {
 
     /// Drops everything that is sent to a peer.
     package func cutIncoming(of id: NodeID) {
-        for other in ids where other != id { self[Route(from: other, to: id)] = .cut }
+        for standIn in standIns where standIn.route.to == id { standIn.quality = .cut }
     }
 
     /// Drops everything that a peer sends.
     package func cutOutgoing(of id: NodeID) {
-        for other in ids where other != id { self[Route(from: id, to: other)] = .cut }
+        for standIn in standIns where standIn.route.from == id { standIn.quality = .cut }
     }
 
     /// Returns the recorded datagrams, and forgets them.
@@ -121,31 +115,27 @@ extension DatagramProxy {
                 take(datagram, at: standIn)
             }
         }
-        deliverWhatIsDue()
+        let now = Instant.now
+        for (due, route, bytes) in delayed where due <= now { inject(bytes, on: route) }
+        delayed.removeAll { $0.due <= now }
     }
 
     private func take(_ datagram: POSIX.Datagram, at standIn: StandIn) {
-        guard datagram.source == peers[standIn.observer],
-            let sender = self.standIn(for: standIn.observer, towards: standIn.role)
-        else { return }
-        let route = Route(from: ids[standIn.observer], to: ids[standIn.role])
-        let quality = self[route]
+        let (route, quality) = (standIn.route, standIn.quality)
+        guard datagram.source == address(of: route.from) else { return }
         let isForwarded = Double.random(in: 0..<1) >= quality.loss
         record(datagram.bytes, on: route, isForwarded)
         guard isForwarded else { return }
         let range = quality.delay.lowerBound.microseconds...quality.delay.upperBound.microseconds
         let delay = Duration.microseconds(Int64.random(in: range))
-        delayed.append(
-            Delivery(due: .now + delay, sender: sender, bytes: datagram.bytes))
+        delayed.append((.now + delay, route, datagram.bytes))
     }
 
     /// Sends bytes to a peer as if they came from another peer.
     package func inject(_ bytes: [UInt8], on route: Route) {
-        guard let observer = ids.firstIndex(of: route.to),
-            let role = ids.firstIndex(of: route.from),
-            let sender = standIn(for: role, towards: observer)
-        else { preconditionFailure("there is no way from \(route.from) to \(route.to)") }
-        _ = sender.socket.send(bytes, to: peers[observer])
+        let sender = standIn(on: Route(from: route.to, to: route.from))
+        // If the network refuses a datagram, it is lost, as it would be without a proxy.
+        if let receiver = address(of: route.to) { _ = sender.socket.send(bytes, to: receiver) }
     }
 
     private func record(_ bytes: [UInt8], on route: Route, _ isForwarded: Bool) {
@@ -158,15 +148,5 @@ extension DatagramProxy {
             CapturedDatagram(
                 at: .now, route: route, bytes: bytes, sequence: content?.sequence,
                 message: content?.message, isForwarded: isForwarded))
-    }
-
-    private func deliverWhatIsDue() {
-        let now = Instant.now
-        for delivery in delayed where delivery.due <= now {
-            // If the network refuses a datagram, it is lost, as it would be without a proxy.
-            _ = delivery.sender.socket.send(
-                delivery.bytes, to: peers[delivery.sender.observer])
-        }
-        delayed.removeAll { $0.due <= now }
     }
 }

@@ -22,14 +22,7 @@ package final class TemporaryDirectory {
 
     package func file(_ name: String) -> String { "\(path)/\(name)" }
 
-    /// Writes a file, and replaces an existing one.
-    ///
-    /// - Parameters:
-    ///   - text: The content.
-    ///   - name: The name of the file.
-    ///   - isSecret: Whether only its owner may read it.
-    /// - Returns: Its path.
-    /// - Throws: the error of the system.
+    /// Writes or replaces a file, and returns its path; only its owner may read a secret one.
     @discardableResult
     package func write(_ text: String, to name: String, isSecret: Bool = false) throws -> String {
         try Data(text.utf8).write(to: URL(filePath: file(name)))

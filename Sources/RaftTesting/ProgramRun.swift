@@ -4,13 +4,8 @@ internal import RaftClient
 
 /// A program that ran to its end, and its output.
 package struct ProgramRun: Hashable, Sendable {
-    /// How it ended.
     package let exit: ChildExit
-
-    /// Its standard output.
     package let output: String
-
-    /// Its standard error.
     package let error: String
 
     /// Runs a program, and returns when it has ended and its output is closed.
@@ -20,61 +15,48 @@ package struct ProgramRun: Hashable, Sendable {
         _ program: String, _ arguments: [String], upTo limit: Duration = .seconds(10)
     ) throws {
         let end = Instant.now + limit
-        var outputs = try Pipe()
-        var errors = try Pipe()
-        let outputReader = outputs.takeReader()
-        let errorReader = errors.takeReader()
-        var process = try Self.start(program, arguments, &outputs, &errors)
-        let texts = try readToEnd(outputReader, errorReader, until: end)
-        output = texts.output
-        error = texts.error
+        let (output, error) = (try Capture(), try Capture())
+        var process = try ChildProcess(
+            Launch(
+                program, arguments, standardOutput: output.writer?.rawValue,
+                standardError: error.writer?.rawValue, diesWithParent: true))
+        // Close this process's copies, or the pipes would not end with the program.
+        output.writer = nil
+        error.writer = nil
+        // Read both pipes at once, so that the program never waits on a full one.
+        while output.isOpen || error.isOpen {
+            guard Instant.now < end else {
+                throw Timeout(
+                    "a program is still running, and has printed: \(output.text)\(error.text)")
+            }
+            let open = [output, error].filter { $0.isOpen }
+            _ = try Poll.wait(for: open.map { $0.reader.rawValue }, until: end.microseconds)
+            for capture in open { try capture.read() }
+        }
+        (self.output, self.error) = (output.text, error.text)
         exit = try process.wait()
     }
-
-    /// Starts the program, and closes this process's copies of the pipes' write ends.
-    private static func start(
-        _ program: String, _ arguments: [String], _ outputs: inout Pipe, _ errors: inout Pipe
-    ) throws -> ChildProcess {
-        let output = outputs.takeWriter()
-        let error = errors.takeWriter()
-        // Most programs fail if a write to a full pipe does not block.
-        try output.makeBlocking()
-        try error.makeBlocking()
-        return try ChildProcess(
-            Launch(
-                program, arguments, standardOutput: output.rawValue, standardError: error.rawValue,
-                diesWithParent: true))
-    }
 }
 
-/// Reads both pipes at once until they are closed, so that the program never waits on a full one.
-private func readToEnd(
-    _ outputReader: borrowing FileDescriptor, _ errorReader: borrowing FileDescriptor,
-    until end: Instant
-) throws -> (output: String, error: String) {
-    var output = PipeContent()
-    var error = PipeContent()
-    while Instant.now < end {
-        var descriptors: [CInt] = []
-        if output.isOpen { descriptors.append(outputReader.rawValue) }
-        if error.isOpen { descriptors.append(errorReader.rawValue) }
-        _ = try Poll.wait(for: descriptors, until: end.microseconds)
-        try output.read(from: outputReader)
-        try error.read(from: errorReader)
-        if !output.isOpen, !error.isOpen { return (output.text, error.text) }
-    }
-    throw Timeout("a program is still running, and has printed: \(output.text)\(error.text)")
-}
-
-/// The bytes that were read from a pipe so far.
-private struct PipeContent {
-    var bytes: [UInt8] = []
-    var isOpen = true
+/// A pipe for one stream of a program, and the bytes that were read from it so far.
+private final class Capture {
+    let reader: FileDescriptor
+    var writer: FileDescriptor?
+    private(set) var isOpen = true
+    private var bytes: [UInt8] = []
 
     var text: String { String(decoding: bytes, as: UTF8.self) }
 
+    init() throws {
+        var pipe = try Pipe()
+        reader = pipe.takeReader()
+        writer = pipe.takeWriter()
+        // Most programs fail if a write to a full pipe does not block.
+        try writer?.makeBlocking()
+    }
+
     /// Reads the available bytes without waiting.
-    mutating func read(from reader: borrowing FileDescriptor) throws {
+    func read() throws {
         switch try reader.read(maximumBytes: 65_536) {
         case .bytes(let more): bytes += more
         case .wouldBlock: break

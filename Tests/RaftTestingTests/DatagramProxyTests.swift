@@ -16,10 +16,10 @@ struct DatagramProxyTests {
             var plan = ClusterPlan("raftd", peers: 2)
             plan.isProxied = true
             let layout = try ClusterLayout(plan)
-            let addresses = [layout.address(at: 0), layout.address(at: 1)]
+            let addresses = layout.addresses
             let one = try UDPSocket(boundTo: addresses[0])
             let two = try UDPSocket(boundTo: addresses[1])
-            proxy = try DatagramProxy(layout, addresses)
+            proxy = try DatagramProxy(layout)
             self.one = one
             self.two = two
         }
@@ -33,7 +33,7 @@ struct DatagramProxyTests {
 
         /// Sends a probe from the first peer to the address at which it expects the second.
         borrowing func send(term: UInt64) throws {
-            let sent = one.send(try bytes(term: term), to: proxy.addresses(seenBy: 0)[1])
+            let sent = one.send(try bytes(term: term), to: proxy.addresses(seenBy: NodeID(1))[1])
             #expect(sent == .sent)
             try serve()
         }
@@ -62,7 +62,7 @@ struct DatagramProxyTests {
         try stage.send(term: 3)
         let arrived = try #require(try stage.arrival(within: 5_000_000))
         #expect(arrived.bytes == (try stage.bytes(term: 3)))
-        #expect(arrived.source == stage.proxy.addresses(seenBy: 1)[0])
+        #expect(arrived.source == stage.proxy.addresses(seenBy: NodeID(2))[0])
         let captured = stage.proxy.takeCaptured()
         #expect(captured.map(\.message) == [.probe(Probe(term: Term(3)))])
         #expect(captured.map(\.route) == [Stage.way] && captured.map(\.isForwarded) == [true])
@@ -98,7 +98,7 @@ struct DatagramProxyTests {
     func strangers() throws {
         let stage = try Stage()
         let stranger = try UDPSocket(boundTo: stage.one.localAddress.withPort(0))
-        _ = stranger.send(try stage.bytes(term: 3), to: stage.proxy.addresses(seenBy: 0)[1])
+        _ = stranger.send(try stage.bytes(term: 3), to: stage.proxy.addresses(seenBy: NodeID(1))[1])
         try stage.serve()
         #expect(try stage.arrival(within: 20_000) == nil)
         #expect(stage.proxy.captured == [])
