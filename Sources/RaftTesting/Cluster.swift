@@ -45,7 +45,8 @@ package final class Cluster {
         }
         configuration = try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
         peers = zip(plan.ids, layout.addresses).map { id, address in
-            PeerProcess(id, at: address, command: plan.command(id, in: directory))
+            PeerProcess(
+                id, at: address, command: plan.command(id, in: directory), in: directory.path)
         }
         client = try ClusterClient(configuration)
         self.proxy = proxy

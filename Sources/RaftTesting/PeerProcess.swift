@@ -23,13 +23,16 @@ package final class PeerProcess {
     package private(set) var lastExit: ChildExit?
 
     private let command: [String]
+    private var environment = Environment.inherited
     private var process: ChildProcess?
     private var errors: FileDescriptor?
 
-    init(_ id: NodeID, at address: SocketAddress, command: [String]) {
+    init(_ id: NodeID, at address: SocketAddress, command: [String], in directory: String) {
         self.id = id
         self.address = address
         self.command = command
+        // A peer that is killed with its guard cannot remove the directory of its sockets.
+        environment["RUNTIME_DIRECTORY"] = directory
     }
 
     /// Whether there is a process, running or stopped.
@@ -46,7 +49,8 @@ package final class PeerProcess {
         let writer = pipe.takeWriter()
         process = try ChildProcess(
             Launch(
-                command[0], Array(command.dropFirst()), standardError: writer.rawValue,
+                command[0], Array(command.dropFirst()), environment: environment,
+                standardError: writer.rawValue,
                 diesWithParent: true))
         errors = pipe.takeReader()
         lastExit = nil
