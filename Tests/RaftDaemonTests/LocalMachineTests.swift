@@ -13,7 +13,7 @@ import Testing
 @Suite("The machine that a peer runs on")
 struct LocalMachineTests {
     /// A machine whose guard is a script; a process may create only one.
-    private static func machine(
+    static func machine(
         in directory: DaemonDirectory, guardedBy script: String, cleanup: String? = nil,
         onChange: String? = nil, configurationPath: String? = nil,
         storeDoor: StoreDoor = StoreDoor(for: .defaults, lock: STDERR_FILENO, in: "/no/such")
@@ -43,7 +43,7 @@ struct LocalMachineTests {
     }
 
     /// Runs the machine until this input arrives, and returns all inputs.
-    private static func wait(
+    static func wait(
         for input: ServerInput, on machine: inout LocalMachine
     ) throws -> [ServerInput] {
         let end = Instant.now + .seconds(20)
@@ -57,12 +57,12 @@ struct LocalMachineTests {
     }
 
     /// Leaves no guard behind.
-    private static func clear() {
+    static func clear() {
         for process in ProcessID.current.descendants() { try? process.send(.kill) }
     }
 
     /// The lines that this process writes to standard error during these steps.
-    private static func log(_ steps: () throws -> Void) throws -> [Substring] {
+    static func log(_ steps: () throws -> Void) throws -> [Substring] {
         SignalPipe.ignoreBrokenPipes()
         var pipe = try Pipe()
         let reader = pipe.takeReader()
@@ -76,7 +76,7 @@ struct LocalMachineTests {
     }
 
     /// Waits until the machine has saved everything.
-    private static func waitForDisk(_ machine: inout LocalMachine) throws {
+    static func waitForDisk(_ machine: inout LocalMachine) throws {
         let state = DurableState(term: Term(7), vote: nil, votingRights: .unlimited)
         try machine.save(DurableChange(state: state, log: nil))
         let end = Instant.now + .seconds(20)
@@ -87,47 +87,10 @@ struct LocalMachineTests {
         Issue.record("the disk is silent")
     }
 
-    private static func start(_ term: Term, leaseUntil end: Instant) -> ServerActions {
+    static func start(_ term: Term, leaseUntil end: Instant) -> ServerActions {
         var actions = ServerActions()
         actions.guardOrders = [.start(term, leaseUntil: end)]
         return actions
-    }
-
-    @Test("a silent guard does not block the loop beyond the end of its command's lease")
-    func silentGuard() async {
-        await #expect(processExitsWith: .success) {
-            defer { Self.clear() }
-            let directory = try DaemonDirectory()
-            let ready = String(decoding: GuardReport.ready.bytes, as: UTF8.self)
-            var machine = try Self.machine(
-                in: directory, guardedBy: "printf '\(ready)' >&3; exec sleep 1000")
-            _ = try Self.wait(for: .guardReport(.ready), on: &machine)
-            _ = machine.perform(Self.start(Term(1), leaseUntil: .now + .milliseconds(50)))
-            _ = try Self.wait(for: .guardGone, on: &machine)
-        }
-    }
-
-    @Test("only the first guard after a lost command cleans up after it")
-    func lostTerm() async {
-        await #expect(processExitsWith: .success) {
-            defer { Self.clear() }
-            let directory = try DaemonDirectory()
-            try directory.write(
-                String(decoding: GuardReport.ready.bytes, as: UTF8.self), to: "ready")
-            // Each says that it is ready, and ends at its first order.
-            let script =
-                "cd \(directory.path); echo \"$7\" >>told; cat ready >&3;"
-                + " until read order <&3; do sleep 0.01; done"
-            var machine = try Self.machine(in: directory, guardedBy: script, cleanup: "true")
-            _ = try Self.wait(for: .guardReport(.ready), on: &machine)
-            _ = machine.perform(Self.start(Term(7), leaseUntil: .now + .seconds(60)))
-            _ = try Self.wait(for: .guardReport(.ready), on: &machine)
-            var stop = ServerActions()
-            stop.guardOrders = [.stop(by: .now)]
-            _ = machine.perform(stop)
-            _ = try Self.wait(for: .guardReport(.ready), on: &machine)
-            #expect(directory.read("told") == "-\nafter 7\n-\n")
-        }
     }
 
     @Test("signals that arrive together are delivered together")
@@ -153,30 +116,6 @@ struct LocalMachineTests {
             guard case .lookupFailed(NodeID(1), _)? = lookups.start(NodeID(1)) else {
                 throw Unexpected()
             }
-        }
-    }
-
-    @Test("A line feed comes before the next record only if a command has ended")
-    func lineFeed() async {
-        await #expect(processExitsWith: .success) {
-            defer { Self.clear() }
-            let directory = try DaemonDirectory()
-            let end = GuardReport.ended(Term(1), CommandEnd(.status(0), because: .itself))
-            for (report, name) in [(GuardReport.ready, "ready"), (end, "end")] {
-                try directory.write(String(decoding: report.bytes, as: UTF8.self), to: name)
-            }
-            let script =
-                "cd \(directory.path); cat ready >&3; until read order <&3; do sleep 0.01; done;"
-                + " cat end >&3; exec sleep 1000"
-            var machine = try Self.machine(in: directory, guardedBy: script)
-            let lines = try Self.log {
-                _ = try Self.wait(for: .guardReport(.ready), on: &machine)
-                machine.write([.fatal("a")])
-                _ = machine.perform(Self.start(Term(1), leaseUntil: .now + .seconds(60)))
-                _ = try Self.wait(for: .guardReport(end), on: &machine)
-                machine.write([.fatal("b"), .fatal("c")])
-            }
-            #expect(lines.map { $0.last.map(String.init) ?? "" } == ["a", "", "b", "c"])
         }
     }
 
@@ -307,33 +246,6 @@ struct LocalMachineTests {
         }
     }
 
-    @Test("The socket of the store exists before the command starts, and its clients are answered")
-    func store() async {
-        await #expect(processExitsWith: .success) {
-            defer { Self.clear() }
-            let directory = try DaemonDirectory()
-            _ = unsafe setenv("RUNTIME_DIRECTORY", directory.path, 1)
-            let door = StoreDoor(
-                for: GuardOptions(command: ["true"]), lock: STDERR_FILENO, in: directory.path)
-            let path = try #require(door.announced(in: Environment())["RAFT_SOCKET"])
-            var machine = try Self.machine(
-                in: directory, guardedBy: "exec sleep 1000", storeDoor: door)
-            let leader = StoreDoorTests.leader()
-            let term = leader.node.durable.term
-            _ = machine.perform(Self.start(term, leaseUntil: .now + .seconds(60)))
-            let client = try StoreSocketTests.ask("GET /store/a", at: "\(path)/\(term)")
-            let end = Instant.now + .seconds(20)
-            var inputs: [ServerInput] = []
-            while inputs.isEmpty, Instant.now < end {
-                try machine.wait(until: end)
-                inputs = try machine.takeFromElsewhere()
-            }
-            guard case .read(let ticket)? = inputs.first else { throw Unexpected() }
-            machine.serve([ClientAnswer(ticket: ticket, outcome: .readable)], by: leader)
-            #expect(try StoreSocketTests.status(client) == "HTTP/1.1 404 Not Found")
-        }
-    }
-
     @Test("If the memory of the other peers cannot be saved, the peer says so once")
     func memory() async {
         await #expect(processExitsWith: .success) {
@@ -350,34 +262,6 @@ struct LocalMachineTests {
                 try Self.waitForDisk(&machine)
             }
             #expect(lines.count == 1 && lines[0].contains("cannot save what this peer remembers"))
-        }
-    }
-
-    @Test("A process that the guard did not start is a stranger, even after the guard is gone")
-    func stranger() async {
-        await #expect(processExitsWith: .success) {
-            defer { Self.clear() }
-            let directory = try DaemonDirectory()
-            let program = try directory.write("#!/bin/sh\nexec sleep 1000\n", to: "guard")
-            let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-            var door = try GuardDoor(
-                GuardOptions(), environment: .inherited, socket: socket.descriptor,
-                lock: socket.descriptor, program: program)
-            let listener = try LocalListener(at: directory.file("socket"))
-            let client = try FileDescriptor(connectedTo: directory.file("socket"))
-            guard let stream = try listener.accept(), let known = LocalClient(of: stream) else {
-                throw Unexpected()
-            }
-            let isStarted = door.hasStarted(known)
-            #expect(!isStarted)
-            Self.clear()
-            let end = Instant.now + .seconds(20)
-            while !door.advance(sparing: nil).contains(.guardGone), Instant.now < end {
-                Poll.pause(microseconds: 1_000)
-            }
-            let isStartedByNone = door.hasStarted(known)
-            #expect(!isStartedByNone)
-            _ = client
         }
     }
 }

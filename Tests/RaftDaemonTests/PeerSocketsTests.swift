@@ -8,21 +8,21 @@ import Testing
 
 @Suite("The sockets of a peer")
 final class PeerSocketsTests {
-    private let stranger: UDPSocket
-    private let other: UDPSocket
+    let stranger: UDPSocket
+    let other: UDPSocket
 
     init() throws {
         stranger = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         other = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
     }
 
-    private func datagram(to address: SocketAddress) -> OutgoingDatagram {
+    func datagram(to address: SocketAddress) -> OutgoingDatagram {
         let probe = Envelope(to: NodeID(2), sequence: 1, message: .probe(.init(term: Term(1))))
         return OutgoingDatagram(bytes: [1], destination: address, envelope: probe)
     }
 
     /// Waits for datagrams, and returns their source ports in the order in which they are read.
-    private func sources(_ sockets: inout PeerSockets, atMost count: Int) throws -> [UInt16] {
+    func sources(_ sockets: inout PeerSockets, atMost count: Int) throws -> [UInt16] {
         var ready = try sockets.wait()
         var ports: [UInt16] = []
         while ports.count < count, let input = try sockets.next(&ready) {
@@ -30,6 +30,13 @@ final class PeerSocketsTests {
             ports.append(datagram.source.port)
         }
         return ports
+    }
+
+    /// Sends a datagram to the other peer, and returns the source address that this peer sees.
+    func origin(of sockets: inout PeerSockets) throws -> SocketAddress? {
+        _ = sockets.send(datagram(to: other.localAddress))
+        _ = try Poll.wait(for: [other.descriptor], until: MonotonicClock.now + 5_000_000)
+        return try other.receive(maximumBytes: 9)?.source
     }
 
     @Test("a flood does not delay a peer's datagram, because sockets are drained in turn")
@@ -46,19 +53,6 @@ final class PeerSocketsTests {
         let ports = try sources(&sockets, atMost: 60)
         #expect(ports.count == 51)
         #expect(ports.prefix(2).contains(other.localAddress.port))
-    }
-
-    @Test("datagrams to a peer come from this peer's own address, whichever socket sends them")
-    func source() throws {
-        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-        let address = common.localAddress
-        var sockets = PeerSockets(common)
-        for _ in 1...2 { _ = sockets.send(datagram(to: other.localAddress)) }
-        for _ in 1...2 {
-            _ = try Poll.wait(for: [other.descriptor], until: MonotonicClock.now + 5_000_000)
-            let received = try other.receive(maximumBytes: 10)
-            #expect(received?.source == address)
-        }
     }
 
     @Test("a peer that moved has a socket for its new address, and none for the old one")
@@ -160,108 +154,6 @@ final class PeerSocketsTests {
         Poll.pause(microseconds: milliseconds * 1_000)
     }
 
-    @Test("a client at a wildcard address is answered from the address that it asked")
-    func askedAddress() throws {
-        for family in [SocketAddress.Family.ipv4, .ipv6] {
-            let common = try UDPSocket(boundTo: .wildcard(family, port: 0))
-            let port = common.localAddress.port
-            let asked = try #require(SocketAddress(host: "127.0.0.2", port: port))
-            var sockets = PeerSockets(common, and: [.loopback(.ipv4, port: 0)])
-            for address in [asked, .loopback(.ipv4, port: port)] {
-                #expect(stranger.send([1], to: address) == .sent)
-                let ports = try sources(&sockets, atMost: 1)
-                #expect(ports == [stranger.localAddress.port])
-                let reply = OutgoingDatagram(
-                    bytes: [2], destination: stranger.localAddress, envelope: nil)
-                let outcome = sockets.send(reply)
-                #expect(outcome == .sent)
-                _ = try Poll.wait(for: [stranger.descriptor], until: MonotonicClock.now + 5_000_000)
-                #expect(try stranger.receive(maximumBytes: 9)?.source == address)
-            }
-        }
-    }
-
-    @Test("a client is answered from the address that it asked, even if another one asked since")
-    func twoClients() throws {
-        let common = try UDPSocket(boundTo: .wildcard(.ipv4, port: 0))
-        let port = common.localAddress.port
-        let asked = try #require(SocketAddress(host: "127.0.0.2", port: port))
-        var sockets = PeerSockets(common)
-        #expect(stranger.send([1], to: asked) == .sent)
-        #expect(other.send([1], to: .loopback(.ipv4, port: port)) == .sent)
-        let ports = try sources(&sockets, atMost: 2)
-        #expect(ports == [stranger.localAddress.port, other.localAddress.port])
-        let reply = OutgoingDatagram(bytes: [2], destination: stranger.localAddress, envelope: nil)
-        let outcome = sockets.send(reply)
-        #expect(outcome == .sent)
-        _ = try Poll.wait(for: [stranger.descriptor], until: MonotonicClock.now + 5_000_000)
-        #expect(try stranger.receive(maximumBytes: 9)?.source == asked)
-    }
-
-    @Test("at [::], ::ffff:127.0.0.1 is not loopback, so it cannot control a peer without keys")
-    func mappedLoopback() throws {
-        let everywhere = try UDPSocket(boundTo: .wildcard(.ipv6, port: 0))
-        let port = everywhere.localAddress.port
-        var sockets = PeerSockets(everywhere)
-        #expect(stranger.send([1], to: .loopback(.ipv4, port: port)) == .sent)
-        var ready = try sockets.wait()
-        let input = try sockets.next(&ready)
-        guard case .datagram(let datagram)? = input else {
-            Issue.record("nothing came in")
-            return
-        }
-        #expect(datagram.source == stranger.localAddress && !datagram.isLocal)
-    }
-
-    @Test("a peer that sends to another local address gets its datagrams from that address")
-    func knownByAnother() throws {
-        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-        let second = try #require(
-            SocketAddress(host: "127.0.0.2", port: common.localAddress.port))
-        var sockets = PeerSockets(common, and: [second])
-        _ = sockets.send(datagram(to: other.localAddress))
-        #expect(other.send([3], to: second) == .sent)
-        _ = try sources(&sockets, atMost: 1)
-        _ = sockets.send(datagram(to: other.localAddress))
-        for address in [second.withPort(second.port), second] {
-            _ = try Poll.wait(for: [other.descriptor], until: MonotonicClock.now + 5_000_000)
-            let source = try other.receive(maximumBytes: 9)?.source
-            if source == address { return }
-        }
-        Issue.record("the peer still hears the address that it does not know")
-    }
-
-    /// Sends a datagram to the other peer, and returns the source address that this peer sees.
-    private func origin(of sockets: inout PeerSockets) throws -> SocketAddress? {
-        _ = sockets.send(datagram(to: other.localAddress))
-        _ = try Poll.wait(for: [other.descriptor], until: MonotonicClock.now + 5_000_000)
-        return try other.receive(maximumBytes: 9)?.source
-    }
-
-    @Test("a silent peer is tried from each local address, and keeps the one that it answers")
-    func originsInTurn() async {
-        // A child that another test is starting would hold the address of a closed socket.
-        await #expect(processExitsWith: .success) { try await PeerSocketsTests().tryOrigins() }
-    }
-
-    private func tryOrigins() async throws {
-        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-        let first = common.localAddress
-        let second = try #require(SocketAddress(host: "127.0.0.2", port: first.port))
-        var sockets = PeerSockets(common, and: [second])
-        var origins = [try origin(of: &sockets)]
-        try await Task.sleep(for: .milliseconds(1_050))
-        origins.append(try origin(of: &sockets))
-        #expect(other.send([3], to: second) == .sent)
-        _ = try sources(&sockets, atMost: 1)
-        // The peer moves away and back, so that it gets a new socket.
-        _ = sockets.send(datagram(to: stranger.localAddress))
-        origins.append(try origin(of: &sockets))
-        try await Task.sleep(for: .milliseconds(1_050))
-        origins.append(try origin(of: &sockets))
-        #expect(origins == [first, second, second, second])
-    }
-
     /// Gives the other peer a socket, and replaces that by a file that is always readable.
     private func breakConnection(of sockets: inout PeerSockets) throws {
         _ = try origin(of: &sockets)
@@ -322,18 +214,6 @@ final class PeerSocketsTests {
         #expect(ports == [stranger.localAddress.port])
     }
 
-    @Test("a client that has asked nothing gets its datagram from the first address")
-    func firstListener() throws {
-        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-        let first = common.localAddress
-        let second = try #require(SocketAddress(host: "127.0.0.2", port: first.port))
-        var sockets = PeerSockets(common, and: [second])
-        let address = stranger.localAddress
-        _ = sockets.send(OutgoingDatagram(bytes: [1], destination: address, envelope: nil))
-        _ = try Poll.wait(for: [stranger.descriptor], until: MonotonicClock.now + 5_000_000)
-        #expect(try stranger.receive(maximumBytes: 9)?.source == first)
-    }
-
     @Test("without a free descriptor, the listener sends to a peer, and goes on for a second")
     func noDescriptor() async {
         await #expect(processExitsWith: .success) {
@@ -355,23 +235,6 @@ final class PeerSocketsTests {
             OutgoingDatagram(bytes: bytes, destination: other.localAddress, envelope: nil))
         let count = sockets.descriptors.count
         #expect(outcome == .tooLong && count == 2)
-    }
-
-    @Test("a further address is left out if another socket has it, and a wildcard address is last")
-    func addresses() throws {
-        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-        let first = common.localAddress
-        let (taken, free) = (
-            try #require(SocketAddress(host: "127.0.0.2", port: first.port)),
-            try #require(SocketAddress(host: "127.0.0.3", port: first.port))
-        )
-        let holder = try UDPSocket(boundTo: taken)
-        let addresses = PeerSockets(common, and: [holder.localAddress, free]).addresses
-        #expect(addresses == [first, free])
-        let widest = try UDPSocket(boundTo: .wildcard(.ipv4, port: 0))
-        let last = widest.localAddress
-        let both = PeerSockets(widest, and: [free]).addresses
-        #expect(both == [free.withPort(last.port), last])
     }
 
     @Test("Only a datagram from another peer shows that the others can reach this one")
@@ -397,7 +260,7 @@ final class PeerSocketsTests {
 }
 
 extension PeerSockets {
-    fileprivate func wait() throws -> PollList {
+    func wait() throws -> PollList {
         var list = PollList()
         add(to: &list)
         try list.wait(until: MonotonicClock.now + 5_000_000)
