@@ -15,6 +15,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -22,6 +23,8 @@ TOP = os.path.join(HERE, "../..")
 
 # The tokens that the compiler sees: strings, words and signs. Comments are left out later.
 TOKEN = re.compile(r'//[^\n]*|"(?:\\.|[^"\\\n])*"|\w+|[^\w\s]')
+
+FAILURE = re.compile(r'Test "(.*)" recorded an issue')
 
 
 class Misfit(Exception):
@@ -211,22 +214,24 @@ class Copy:
             file.write(content)
 
     def run(self, modules, limit, *words):
-        """Runs `swift`; in the end or after the limit, kills everything that it has left running."""
+        """Runs `swift` until it ends, a test fails or the time is up; then kills everything that is left."""
         environment = dict(os.environ, RAFT_ONLY=",".join(sorted(modules)))
-        process = subprocess.Popen(
-            ["swift", *words, "--package-path", self.folder, "--scratch-path", os.path.join(self.scratch, "build")],
-            env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace",
-            start_new_session=True)
-        try:
-            said = process.communicate(timeout=limit)[0]
-        except subprocess.TimeoutExpired:
-            said = None
-        # The tests run in a process group of their own, but in the same session.
-        subprocess.run(["pkill", "-KILL", "--session", str(process.pid)], check=False)
-        if said is None:
-            process.communicate()
-            return 1, "it takes too long"
-        return process.returncode, said
+        log = os.path.join(self.scratch, "swift.log")
+        with open(log, "wb") as output, open(log, encoding="utf-8", errors="replace") as reader:
+            process = subprocess.Popen(
+                ["swift", *words, "--package-path", self.folder, "--scratch-path", os.path.join(self.scratch, "build")],
+                env=environment, stdout=output, stderr=subprocess.STDOUT, start_new_session=True)
+            said, end = "", time.monotonic() + limit
+            while (status := process.poll()) is None and not FAILURE.search(said):
+                if time.monotonic() > end:
+                    said = "it takes too long"
+                    break
+                time.sleep(0.2)
+                said += reader.read()
+            # The tests run in a process group of their own, but in the same session.
+            subprocess.run(["pkill", "-KILL", "--session", str(process.pid)], check=False)
+            process.wait()
+            return 1 if status is None else status, said + reader.read()
 
     def build(self, modules):
         status, said = self.run(modules, 1800, "build", "--build-tests")
@@ -238,7 +243,7 @@ class Copy:
         status, said = self.run(bug.modules, limit, "test", "--skip-build", "--filter", pattern)
         if status == 0 and not re.search(r"Test run with [1-9]", said):
             sys.exit(f"{pattern} runs no test")
-        failed = re.findall(r'Test "(.*)" recorded an issue', said)
+        failed = FAILURE.findall(said)
         others = re.findall(r"Fatal error: .*|it takes too long", said)
         return None if status == 0 else (failed or others or ["it fails"])[0]
 
@@ -333,7 +338,9 @@ def main():
     print(f"--seed {asked.seed}", flush=True)
     chance = random.Random(asked.seed)
     copy = Copy(os.path.abspath(asked.scratch))
-    results = [examine(copy, module, asked, chance) for module in asked.modules]
+    # A test that is killed cannot remove its files.
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as os.environ["TMPDIR"]:
+        results = [examine(copy, module, asked, chance) for module in asked.modules]
     return 0 if all(tried == caught for tried, caught in results) else 1
 
 
