@@ -33,11 +33,9 @@ extension Command {
                 peer, roundTrip: query.targets[index].roundTrip,
                 unknown: unknown.first { $0.index == index }?.reason)
         }
-        var timing = client.configuration.timing
-        if view.peers.contains(where: { view.report(of: $0.id)?.command != nil }) {
-            timing.leaseNotice = GuardPlan().noticeBeforeEnd
-        }
-        checklist.add(roundTrips: query.targets.compactMap(\.roundTrip), timing)
+        checklist.add(
+            roundTrips: query.targets.compactMap(\.roundTrip), client.configuration.timing, in: view
+        )
         checklist.add(view.isHealthy ? .good : .bad, view.verdict)
         try context.console.write(lines: checklist.lines)
         return checklist.isGood ? .done : .no
@@ -75,8 +73,14 @@ extension Checklist {
     }
 
     /// Checks whether the leader can renew its lease in time with these round trips.
-    mutating func add(roundTrips: [Duration], _ timing: Timing) {
+    ///
+    /// If the peers guard a command, the lease must be renewed before the command is asked to end.
+    mutating func add(roundTrips: [Duration], _ timing: Timing, in view: ClusterView) {
         guard let longest = roundTrips.max() else { return }
+        var timing = timing
+        if view.reports.contains(where: { $0.command != nil }) {
+            timing.leaseNotice = GuardPlan().noticeBeforeEnd
+        }
         guard !timing.fits(roundTrip: longest) else {
             return add(.good, "the longest round trip, \(longest.inWords), fits the timing")
         }
