@@ -1,8 +1,8 @@
 /// Numbers in hexadecimal digits, as in a key file and in a signature.
 enum Hexadecimal {
     /// Two lower-case digits for each byte.
-    static func digits(of bytes: [UInt8]) -> [UInt8] {
-        bytes.flatMap { [digit($0 >> 4), digit($0 & 15)] }
+    static func text(of bytes: [UInt8]) -> String {
+        String(decoding: bytes.flatMap { digits(of: $0, count: 2) }, as: UTF8.self)
     }
 
     /// This many lower-case digits of a number, the highest first.
@@ -14,7 +14,7 @@ enum Hexadecimal {
     ///
     /// `nil` if one of them is not a lower-case digit, or if there are too many for the type.
     static func number<Number: UnsignedInteger & FixedWidthInteger>(
-        _ digits: ArraySlice<UInt8>, as type: Number.Type = Number.self
+        _ digits: ArraySlice<UInt8>
     ) -> Number? {
         guard digits.count * 4 <= Number.bitWidth else { return nil }
         var number: Number = 0

@@ -2,7 +2,6 @@
 package struct Asker: Hashable, Sendable {
     /// The client's name for the session.
     let session: SessionID
-    /// The counter of the query.
     let counter: UInt64
     /// The size of the query, in bytes.
     let bytes: Int
@@ -10,7 +9,6 @@ package struct Asker: Hashable, Sendable {
 
 /// How far a query can be trusted.
 package enum QueryVerdict: Hashable, Sendable {
-    /// The query has no signature.
     case unsigned
     /// The query is signed, but may be old: good enough for an answer, but not for a change.
     case signed(Asker)
@@ -48,7 +46,6 @@ struct ClientAuthenticator: Hashable, Sendable {
         }
     }
 
-    private let challengeText: [UInt8]
     /// The name in a reply, in place of a session name; no client has to repeat it.
     private let name: SessionID
     private var keys: PairKeys
@@ -58,11 +55,7 @@ struct ClientAuthenticator: Hashable, Sendable {
     private var sessions: [Open] = []
     private var limiter = ChallengeLimiter()
 
-    init(
-        _ keys: PairKeys, challengeText: [UInt8],
-        using generator: inout some RandomNumberGenerator
-    ) {
-        self.challengeText = challengeText
+    init(_ keys: PairKeys, using generator: inout some RandomNumberGenerator) {
         self.keys = keys
         name = .drawn(using: &generator)
     }
@@ -79,8 +72,7 @@ struct ClientAuthenticator: Hashable, Sendable {
         guard claims.kind != .challenge, keys.verify(signature) else {
             return .dropped(.unauthenticated)
         }
-        let asker = Asker(
-            session: claims.sender, counter: claims.counter, bytes: query.count)
+        let asker = Asker(session: claims.sender, counter: claims.counter, bytes: query.count)
         open.removeAll { $0.time + Self.patience <= now }
         sessions.removeAll { $0.time + Self.patience <= now }
         return takes(claims, at: now) ? .fresh(asker) : .signed(asker)
@@ -109,16 +101,13 @@ struct ClientAuthenticator: Hashable, Sendable {
     mutating func challenge(
         _ asker: Asker, at now: Duration, using generator: inout some RandomNumberGenerator
     ) -> [UInt8]? {
-        guard asker.bytes >= challengeText.count - 1 + Signature.byteCount,
-            limiter.allows(asker.session, at: now)
-        else { return nil }
+        guard asker.bytes >= keys.challengeBytes, limiter.allows(asker.session, at: now) else {
+            return nil
+        }
+        let offered = SessionID.drawn(using: &generator)
         if open.count == Self.openCount { open.removeFirst() }
-        open.append(Open(name: .drawn(using: &generator), client: asker.session, time: now))
-        return keys.sign(
-            challengeText,
-            .init(
-                kind: .challenge, sender: open[open.count - 1].name, receiver: asker.session,
-                counter: asker.counter))
+        open.append(Open(name: offered, client: asker.session, time: now))
+        return keys.challenge(asker.session, counter: asker.counter, offering: offered)
     }
 
     func sign(_ reply: [UInt8], to asker: Asker) -> [UInt8] {

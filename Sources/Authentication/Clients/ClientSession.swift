@@ -9,7 +9,6 @@ package struct ClientSession: Hashable, Sendable {
         case reply
         /// The peer wants proof that the query is new: sign it again, and send it.
         case challenged
-        /// It has no signature.
         case unsigned
         /// It must be ignored.
         case dropped(DropReason)
@@ -20,13 +19,7 @@ package struct ClientSession: Hashable, Sendable {
     private var theirs: SessionID?
     private var counter: UInt64 = 0
 
-    /// A session with one peer.
-    ///
-    /// - Parameters:
-    ///   - peer: The id of the peer.
-    ///   - cluster: The name of its cluster.
-    ///   - ring: The keys.
-    ///   - generator: The system's source of randomness.
+    /// The generator must be the system's source of randomness.
     package init(
         with peer: UInt64, cluster: String, ring: KeyRing,
         using generator: inout some RandomNumberGenerator

@@ -2,22 +2,16 @@
 ///
 /// It takes a message in pieces of any length. A copy continues from the same place.
 package struct SHA256: Sendable {
-    /// The size of a block, in bytes.
     static let blockBytes = 64
 
-    private var state: SIMD8<UInt32>
+    private var state = initialState
     /// The bytes of a block that is not full yet.
     private var block = InlineArray<64, UInt8>(repeating: 0)
     private var waiting = 0
-    private var messageBytes: UInt64
+    private var messageBytes: UInt64 = 0
 
-    /// A hash of the empty message, to which pieces can be added.
-    package init() {
-        state = Self.initialState
-        messageBytes = 0
-    }
+    init() {}
 
-    /// The digest of a whole message.
     package static func digest(of message: [UInt8]) -> Digest {
         var hash = SHA256()
         hash.update(message)
@@ -25,7 +19,7 @@ package struct SHA256: Sendable {
     }
 
     /// Adds a piece to the message.
-    package mutating func update(_ piece: [UInt8]) { update(piece.span) }
+    mutating func update(_ piece: [UInt8]) { update(piece.span) }
 
     /// Adds a piece that is part of something longer.
     mutating func update(_ piece: Span<UInt8>) {
@@ -33,7 +27,7 @@ package struct SHA256: Sendable {
         var next = 0
         while next < piece.count {
             if waiting == 0, piece.count - next >= Self.blockBytes {
-                Compression.compress(piece.extracting(next..<next + Self.blockBytes), &state)
+                Self.compress(piece.extracting(next..<next + Self.blockBytes), &state)
                 next += Self.blockBytes
             } else {
                 add(piece[next])
@@ -47,7 +41,7 @@ package struct SHA256: Sendable {
     /// "Append the bit "1" to the end of the message, followed by k zero bits […]. Then append the
     /// 64-bit block that is equal to the number ℓ expressed using a binary representation."
     /// (§5.1.1)
-    package func digest() -> Digest {
+    func digest() -> Digest {
         var padded = self
         padded.add(0x80)
         while padded.waiting != Self.blockBytes - 8 { padded.add(0) }
@@ -61,7 +55,7 @@ package struct SHA256: Sendable {
         block[waiting] = byte
         waiting += 1
         if waiting == Self.blockBytes {
-            Compression.compress(block.span, &state)
+            Self.compress(block.span, &state)
             waiting = 0
         }
     }
@@ -76,22 +70,16 @@ package struct SHA256: Sendable {
 }
 
 extension SHA256 {
-    /// The state of a hash after the first block of a message.
-    struct State: Hashable, Sendable {
-        fileprivate let words: SIMD8<UInt32>
-
-        /// The state after a message of one block.
-        init(afterBlock block: [UInt8]) {
-            precondition(block.count == SHA256.blockBytes, "a block has 64 bytes")
-            var hash = SHA256()
-            hash.update(block)
-            words = hash.state
-        }
+    /// The state after the first block of a message.
+    fileprivate static func state(after block: [UInt8]) -> SIMD8<UInt32> {
+        var state = initialState
+        compress(block.span, &state)
+        return state
     }
 
-    /// A hash that continues from this state.
-    init(_ state: State) {
-        self.state = state.words
+    /// A hash that continues from the state after the first block.
+    fileprivate init(_ state: SIMD8<UInt32>) {
+        self.state = state
         messageBytes = UInt64(Self.blockBytes)
     }
 }
@@ -103,7 +91,6 @@ extension SHA256 {
 package struct Digest: Sendable {
     let words: SIMD8<UInt32>
 
-    /// The 32 bytes.
     package var bytes: [UInt8] {
         (0..<32).map { UInt8(truncatingIfNeeded: words[$0 / 4] >> (24 - $0 % 4 * 8)) }
     }
@@ -124,29 +111,27 @@ extension Digest: Equatable {
 
 extension Digest: CustomStringConvertible {
     /// The bytes in lower-case hexadecimal digits.
-    package var description: String {
-        String(decoding: Hexadecimal.digits(of: bytes), as: UTF8.self)
-    }
+    package var description: String { Hexadecimal.text(of: bytes) }
 }
 
 /// A keyed hash with SHA-256 (RFC 2104, FIPS 198-1).
 ///
 /// It stores the states after the padded key, so that it hashes the key only once, and not for
 /// every message.
-package struct HMAC: Hashable, Sendable {
-    private let inner: SHA256.State
-    private let outer: SHA256.State
+struct HMAC: Hashable, Sendable {
+    private let inner: SIMD8<UInt32>
+    private let outer: SIMD8<UInt32>
 
     /// The keyed hash with a key of any length.
-    package init(key: [UInt8]) {
+    init(key: [UInt8]) {
         let short = key.count > SHA256.blockBytes ? SHA256.digest(of: key).bytes : key
         let padded = short + repeatElement(0, count: SHA256.blockBytes - short.count)
-        inner = SHA256.State(afterBlock: padded.map { $0 ^ 0x36 })
-        outer = SHA256.State(afterBlock: padded.map { $0 ^ 0x5c })
+        inner = SHA256.state(after: padded.map { $0 ^ 0x36 })
+        outer = SHA256.state(after: padded.map { $0 ^ 0x5c })
     }
 
     /// The authentication code of a message: H(K ⊕ opad, H(K ⊕ ipad, message)).
-    package func code(of message: [UInt8]) -> Digest { code(of: message.span) }
+    func code(of message: [UInt8]) -> Digest { code(of: message.span) }
 
     /// The authentication code of a part of a message.
     func code(of message: Span<UInt8>) -> Digest {

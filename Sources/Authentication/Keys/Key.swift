@@ -2,21 +2,19 @@
 ///
 /// It is never printed: a log or the message of a trap shows its ``id`` instead.
 package struct Key: Sendable {
-    /// The size of a key, in bytes.
     package static let byteCount = 32
 
-    /// Its name, which is no secret.
+    /// Its name, which is no secret: the first 32 bits of the keyed hash of a fixed text.
     package let id: KeyID
 
     private let bytes: [UInt8]
 
-    /// The key with these bytes.
-    ///
-    /// - Precondition: there are ``byteCount`` of them.
+    /// - Precondition: there are ``byteCount`` bytes.
     package init(bytes: [UInt8]) {
         precondition(bytes.count == Self.byteCount, "a key has 32 bytes")
         self.bytes = bytes
-        id = KeyID(key: bytes)
+        let code = HMAC(key: bytes).code(of: Array("raft key id".utf8))
+        id = KeyID(number: UInt32(truncatingIfNeeded: code.leading128Bits >> 96))
     }
 
     /// The key for datagrams in one direction between two parties.
@@ -48,18 +46,8 @@ extension Key: CustomStringConvertible, CustomReflectable {
 
 /// The name of a key: 32 bits that reveal nothing about the key, in eight hexadecimal digits.
 package struct KeyID: Hashable, Sendable, CustomStringConvertible {
-    /// The name as a number.
-    package let number: UInt32
+    let number: UInt32
 
-    /// The first 32 bits of the keyed hash of a fixed text.
-    fileprivate init(key: [UInt8]) {
-        let code = HMAC(key: key).code(of: Array("raft key id".utf8))
-        number = UInt32(truncatingIfNeeded: code.leading128Bits >> 96)
-    }
-
-    init(number: UInt32) { self.number = number }
-
-    /// Eight lower-case hexadecimal digits.
     package var description: String {
         String(decoding: Hexadecimal.digits(of: number, count: 8), as: UTF8.self)
     }
@@ -74,6 +62,7 @@ struct PairKeys: Hashable, Sendable {
     }
 
     private let pairs: [Pair]
+    private let challengeText: [UInt8]
 
     /// Derives the keys of a ring for the datagrams between `me` and `other`.
     init(_ ring: KeyRing, cluster: String, me: Direction.Party, other: Direction.Party) {
@@ -82,11 +71,22 @@ struct PairKeys: Hashable, Sendable {
         pairs = ring.keys.map { key in
             Pair(id: key.id, outgoing: key.derived(for: out), incoming: key.derived(for: back))
         }
+        challengeText = out.challengeText
     }
 
     /// Appends a signature of the first key to a datagram.
     func sign(_ datagram: [UInt8], _ claims: Signature.Claims) -> [UInt8] {
         Signature.append(claims, to: datagram, keyID: pairs[0].id, using: pairs[0].outgoing)
+    }
+
+    /// The size of a challenge; a shorter datagram gets none, so that no reply amplifies traffic.
+    var challengeBytes: Int { challengeText.count - 1 + Signature.byteCount }
+
+    /// A datagram that tells a sender that its session is not known, and offers a name for a new one.
+    func challenge(_ session: SessionID, counter: UInt64, offering name: SessionID) -> [UInt8] {
+        sign(
+            challengeText,
+            .init(kind: .challenge, sender: name, receiver: session, counter: counter))
     }
 
     /// Whether one of the keys made this signature.
@@ -97,11 +97,8 @@ struct PairKeys: Hashable, Sendable {
 
 /// The sender and the receiver of a signed datagram.
 struct Direction: Hashable, Sendable {
-    /// One end of a direction.
     enum Party: Hashable, Sendable, CustomStringConvertible {
-        /// The peer with this id.
         case peer(UInt64)
-        /// A client that has the key.
         case client
 
         var description: String {
@@ -120,6 +117,14 @@ struct Direction: Hashable, Sendable {
     ///
     /// The name of a cluster contains no line feed, so no two directions have the same text.
     var label: [UInt8] { Array("raft auth 1\n\(cluster)\n\(sender)\n\(receiver)".utf8) }
+
+    /// A peer's challenge without its signature, which holds its whole content.
+    var challengeText: [UInt8] {
+        let to = receiver == .client ? "" : #","to":\#(receiver)"#
+        return Array(
+            #"{"v":1,"cluster":"\#(cluster)","from":\#(sender)\#(to),"seq":0,"rpc":"Challenge","args":{}}"#
+                .utf8)
+    }
 }
 
 /// The keys that are in use: the first one signs, and all of them verify.
@@ -127,15 +132,12 @@ struct Direction: Hashable, Sendable {
 /// So you can replace a key without a gap. Add the new key on every machine, then put it first on
 /// every machine, then remove the old key from every machine.
 package struct KeyRing: Hashable, Sendable {
-    /// The allowed number of keys.
-    package static let counts = 1...4
+    static let counts = 1...4
 
     /// All keys, starting with the signing key.
     package let keys: [Key]
 
-    /// A ring of these keys.
-    ///
-    /// - Precondition: their number is in ``counts``.
+    /// - Precondition: the number of keys is in ``counts``.
     package init(_ keys: [Key]) {
         precondition(Self.counts.contains(keys.count), "one to four keys")
         self.keys = keys
@@ -151,6 +153,5 @@ package struct KeyRing: Hashable, Sendable {
 }
 
 extension KeyRing: CustomStringConvertible {
-    /// Names the signing key and the verifying keys.
     package var description: String { "signs with key \(signing.id), verifies with \(names)" }
 }

@@ -8,13 +8,7 @@ package enum KeyFile {
     /// The advice in an error if there is no valid key.
     private static let remedy = "raftctl keygen prints one"
 
-    /// Reads the keys from the text of a file, in the order of the lines.
-    ///
-    /// - Parameters:
-    ///   - text: The content of the file.
-    ///   - mode: The permission bits of the file.
-    /// - Returns: One to four keys.
-    /// - Throws: The first error in the file. The error never quotes the file's content.
+    /// Reads one to four keys from a file with this text and these permission bits.
     package static func keys(in text: [UInt8], mode: UInt32) throws(KeyFileError) -> KeyRing {
         guard mode & 0o006 == 0 else {
             throw KeyFileError(
@@ -87,7 +81,7 @@ package enum KeyFile {
     /// The bytes must come from the system's source of randomness, as many as a key has.
     package static func line(of bytes: [UInt8]) -> String {
         precondition(bytes.count == Key.byteCount, "a key has 32 bytes")
-        return String(decoding: Hexadecimal.digits(of: bytes), as: UTF8.self)
+        return Hexadecimal.text(of: bytes)
     }
 }
 
@@ -102,7 +96,6 @@ package struct KeyFileError: Error, Hashable, Sendable, CustomStringConvertible 
     /// The content that is there instead.
     package let found: String
 
-    /// The line, what was expected and what was found.
     package var description: String {
         (line.map { "line \($0): " } ?? "") + "expected \(expected), found \(found)"
     }

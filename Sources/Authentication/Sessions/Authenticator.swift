@@ -1,6 +1,5 @@
 /// Whether a peer accepts datagrams without a signature.
-package enum UnsignedPolicy: Hashable, Sendable {
-    /// The peer drops them.
+package enum UnsignedPolicy: String, CaseIterable, Sendable {
     case refused
     /// The peer accepts them like signed ones, while an operator adds keys to a running cluster or
     /// removes them.
@@ -26,21 +25,11 @@ package struct Authenticator: Hashable, Sendable {
     private let cluster: String
     private let id: UInt64
     private let policy: UnsignedPolicy
-    /// The keys that are in use.
     package private(set) var ring: KeyRing
-    private let ids: [UInt64]
-    private var peers: [PeerAuthenticator]
+    private var peers: [PeerSessions]
     private var clients: ClientAuthenticator
 
-    /// An authenticator for one life of a peer.
-    ///
-    /// - Parameters:
-    ///   - id: The peer's own id.
-    ///   - cluster: The name of its cluster.
-    ///   - others: The ids of all other peers.
-    ///   - ring: The keys.
-    ///   - policy: Whether to accept unsigned datagrams.
-    ///   - generator: The system's source of randomness.
+    /// An authenticator for one life of the peer `id`, which talks to the `others`.
     package init(
         id: UInt64, cluster: String, others: [UInt64], ring: KeyRing,
         unsigned policy: UnsignedPolicy,
@@ -50,15 +39,11 @@ package struct Authenticator: Hashable, Sendable {
         self.cluster = cluster
         self.policy = policy
         self.ring = ring
-        ids = others.sorted()
         clients = ClientAuthenticator(
-            PairKeys(ring, cluster: cluster, me: .peer(id), other: .client),
-            challengeText: Challenge.text(cluster: cluster, from: id, to: nil), using: &generator)
-        peers = ids.map { other in
-            PeerAuthenticator(
-                PairKeys(ring, cluster: cluster, me: .peer(id), other: .peer(other)),
-                challengeText: Challenge.text(cluster: cluster, from: id, to: other),
-                using: &generator)
+            PairKeys(ring, cluster: cluster, me: .peer(id), other: .client), using: &generator)
+        peers = others.sorted().map { other in
+            let keys = PairKeys(ring, cluster: cluster, me: .peer(id), other: .peer(other))
+            return PeerSessions(with: other, keys, sending: policy.kind, using: &generator)
         }
     }
 
@@ -68,7 +53,6 @@ package struct Authenticator: Hashable, Sendable {
     /// Whether a key with this name is in use.
     package func knows(_ key: KeyID) -> Bool { ring.keys.contains { $0.id == key } }
 
-    /// The name of the key that signs.
     package var signingKey: KeyID { ring.signing.id }
 
     /// Switches to the keys of another ring.
@@ -82,9 +66,9 @@ package struct Authenticator: Hashable, Sendable {
         self.ring = ring
         clients.replaceKeys(PairKeys(ring, cluster: cluster, me: .peer(id), other: .client))
         for index in peers.indices {
-            peers[index].replaceKeys(
-                PairKeys(ring, cluster: cluster, me: .peer(id), other: .peer(ids[index])))
-            if isRemoving { peers[index].forgetSessions(using: &generator) }
+            let other = Direction.Party.peer(peers[index].peer)
+            peers[index].keys = PairKeys(ring, cluster: cluster, me: .peer(id), other: other)
+            if isRemoving { peers[index].forget(using: &generator) }
         }
     }
 }
@@ -101,7 +85,7 @@ extension Authenticator {
     package mutating func sign(
         _ datagram: [UInt8], to peer: UInt64, at now: Duration
     ) -> [UInt8]? {
-        index(of: peer).map { peers[$0].sign(datagram, policy.kind, at: now) }
+        index(of: peer).map { peers[$0].sign(datagram, at: now) }
     }
 
     /// Signs a datagram that the guard may send at some later time: a will.
@@ -113,7 +97,7 @@ extension Authenticator {
     /// - Returns: `nil` until the peer has answered this process, because it would not accept the
     ///   datagram.
     package mutating func signAhead(_ datagram: [UInt8], to peer: UInt64) -> [UInt8]? {
-        index(of: peer).flatMap { peers[$0].signAhead(datagram, policy.kind) }
+        index(of: peer).flatMap { peers[$0].signAhead(datagram) }
     }
 
     /// Checks a datagram that came from the address of a peer.
@@ -123,19 +107,17 @@ extension Authenticator {
     ) -> Reception {
         guard let index = index(of: peer) else { return Reception(.dropped(.unauthenticated)) }
         guard let signature = Signature(endOf: datagram) else {
-            return Reception(
-                policy == .accepted ? .acceptedUnsigned : .dropped(.unauthenticated))
+            return Reception(policy == .accepted ? .acceptedUnsigned : .dropped(.unauthenticated))
         }
-        return peers[index].receive(
-            signature, of: datagram.count, as: policy.kind, at: now, using: &generator)
+        return peers[index].receive(signature, of: datagram.count, at: now, using: &generator)
     }
 
     /// How many sessions with a peer have begun.
     package func sessionCount(with peer: UInt64) -> UInt64 {
-        index(of: peer).map { peers[$0].sessions.count } ?? 0
+        index(of: peer).map { peers[$0].count } ?? 0
     }
 
-    private func index(of peer: UInt64) -> Int? { ids.firstIndex(of: peer) }
+    private func index(of peer: UInt64) -> Int? { peers.firstIndex { $0.peer == peer } }
 }
 
 // Between clients and this peer.
@@ -160,7 +142,6 @@ extension Authenticator {
 
 /// The result of checking a datagram: a verdict, and the datagrams to send in answer.
 package struct Reception: Hashable, Sendable {
-    /// Whether to accept the datagram.
     package let verdict: Verdict
 
     /// Signed datagrams to send back to the address that it came from, in this order.

@@ -1,37 +1,57 @@
-/// The sessions with one peer: the current one, and the offer for the next.
+/// Signs the datagrams to one peer, and decides which of its datagrams to accept.
 ///
 /// A session begins with a challenge. If a peer gets a datagram of a session that it does not know,
 /// it offers a name of its own. The sender also draws a name, and signs with both names from then
 /// on. So each datagram is bound to one life of its sender and to one life of its receiver. The
 /// manual's "Wire protocol" has the rules, and why they hold.
 struct PeerSessions: Hashable, Sendable {
+    /// How many datagrams are kept: as many as a peer may send before the first answer can arrive.
+    private static let keptCount = 4
+    /// The maximum age for resending a datagram, because its receiver treats it as current.
+    private static let patience = Duration.seconds(1)
+
+    /// A datagram without its signature.
+    private struct Sent: Hashable {
+        let bytes: [UInt8]
+        let counter: UInt64
+        /// When it was first sent.
+        let time: Duration
+    }
+
+    let peer: UInt64
+    var keys: PairKeys
+    private let kind: Signature.Kind
     private var current: Session
     /// The name that challenges offer for the next session.
     private var offered: SessionID?
-    private var sent = SentDatagrams()
+    /// The last datagrams: if the peer does not accept them, they are sent again in the next session.
+    private var sent: [Sent] = []
     private var limiter = ChallengeLimiter()
     /// How many sessions have begun.
     private(set) var count: UInt64 = 0
 
-    init(using generator: inout some RandomNumberGenerator) {
+    init(
+        with peer: UInt64, _ keys: PairKeys, sending kind: Signature.Kind,
+        using generator: inout some RandomNumberGenerator
+    ) {
+        self.peer = peer
+        self.keys = keys
+        self.kind = kind
         current = Session(mine: .drawn(using: &generator), theirs: nil)
     }
 
-    /// The claims of the next datagram; keeps the datagram in case the peer does not accept it.
-    mutating func send(
-        _ datagram: [UInt8], _ kind: Signature.Kind, at time: Duration
-    ) -> Signature.Claims {
+    /// Signs a datagram; `time` is when it was first sent, which may be a moment ago.
+    mutating func sign(_ datagram: [UInt8], at time: Duration) -> [UInt8] {
         let counter = current.nextCounter()
-        sent.append(datagram, counter, at: time)
-        return claims(kind, counter)
+        if sent.count == Self.keptCount { sent.removeFirst() }
+        sent.append(Sent(bytes: datagram, counter: counter, time: time))
+        return keys.sign(datagram, claims(counter))
     }
 
-    /// The claims of a datagram that may be sent at some later time.
-    ///
-    /// `nil` until the peer has sent its name for the session.
-    mutating func sendAhead(_ kind: Signature.Kind) -> Signature.Claims? {
+    /// Signs a datagram for some later time; `nil` until the peer has sent its name for the session.
+    mutating func signAhead(_ datagram: [UInt8]) -> [UInt8]? {
         guard current.theirs != nil else { return nil }
-        return claims(kind, current.nextCounterAhead())
+        return keys.sign(datagram, claims(current.nextCounterAhead()))
     }
 
     /// Forgets all sessions, but keeps their count and the times of the last challenges.
@@ -39,91 +59,90 @@ struct PeerSessions: Hashable, Sendable {
         replaceCurrent(by: Session(mine: .drawn(using: &generator), theirs: nil))
     }
 
-    private func claims(_ kind: Signature.Kind, _ counter: UInt64) -> Signature.Claims {
+    private func claims(_ counter: UInt64) -> Signature.Claims {
         .init(kind: kind, sender: current.mine, receiver: current.theirs, counter: counter)
+    }
+
+    private mutating func replaceCurrent(by session: Session) {
+        current = session
+        offered = nil
+        sent = []
+        count += 1
     }
 }
 
 // Incoming datagrams.
 extension PeerSessions {
     /// How a datagram relates to the sessions, as its claims say.
-    enum Standing: Hashable {
+    private enum Standing {
         /// It is a new datagram of the current session.
         case fresh
-        /// It begins the session that was offered to the peer.
-        case begins
+        /// It begins this session, which was offered to the peer.
+        case begins(Session)
         /// The peer does not know this life of this process, or the other way round.
         case unknown
         /// It challenges the current session.
         case challenges
-        /// It was accepted before, or challenges a session that is over.
-        case over
     }
 
-    /// Classifies a datagram by its claims, before its tag is verified.
-    func standing(of claims: Signature.Claims) -> Standing {
+    /// Checks a datagram whose signature has the right shape.
+    ///
+    /// The cheap checks come first. Nothing changes before the tag is verified.
+    mutating func receive(
+        _ signature: Signature, of bytes: Int, at now: Duration,
+        using generator: inout some RandomNumberGenerator
+    ) -> Reception {
+        let claims = signature.claims
+        guard let standing = standing(of: claims) else { return Reception(.dropped(.replayed)) }
+        guard keys.verify(signature) else { return Reception(.dropped(.unauthenticated)) }
+        switch standing {
+        case .fresh:
+            current.take(claims.counter)
+            return Reception(.accepted)
+        case .begins(var session):
+            session.take(claims.counter)
+            // A peer that did not know this process cannot have accepted any of its datagrams.
+            let lost = current.theirs == nil ? sent : []
+            return Reception(.accepted, replies: begin(session, resending: lost, at: now))
+        case .challenges:
+            // If both peers challenge each other, both begin the session of the two names they
+            // offered.
+            let session = Session(mine: offered ?? .drawn(using: &generator), theirs: claims.sender)
+            let lost = sent.filter { $0.counter >= claims.counter }
+            return Reception(.answeredChallenge, replies: begin(session, resending: lost, at: now))
+        case .unknown:
+            guard bytes >= keys.challengeBytes, limiter.allows(claims.sender, at: now) else {
+                return Reception(.dropped(.replayed))
+            }
+            let name = offered ?? .drawn(using: &generator)
+            offered = name
+            let challenge = keys.challenge(claims.sender, counter: claims.counter, offering: name)
+            return Reception(.challenged, replies: [challenge])
+        }
+    }
+
+    /// Classifies a datagram; `nil` if it was accepted before, or challenges a session that is over.
+    private func standing(of claims: Signature.Claims) -> Standing? {
         switch claims.kind {
         case .challenge:
             // A challenge counts only once: in the session that it begins, this process has another
             // name.
-            return claims.receiver == current.mine ? .challenges : .over
+            return claims.receiver == current.mine ? .challenges : nil
         case .message, .messageOfLenientSender:
             if claims.receiver == current.mine, claims.sender == current.theirs {
-                return current.isFresh(claims.counter) ? .fresh : .over
+                return current.isFresh(claims.counter) ? .fresh : nil
             }
             guard let offered, claims.receiver == offered else { return .unknown }
-            return Session(mine: offered, theirs: claims.sender).isFresh(claims.counter)
-                ? .begins : .over
+            let session = Session(mine: offered, theirs: claims.sender)
+            return session.isFresh(claims.counter) ? .begins(session) : nil
         }
     }
 
-    /// Marks the counter of a fresh datagram as used, after its tag was verified.
-    mutating func take(_ claims: Signature.Claims) {
-        current.take(claims.counter)
-    }
-
-    /// Begins the offered session, with the first datagram that names it.
-    ///
-    /// - Returns: the datagrams that the peer cannot have accepted, because it did not know this
-    ///   process.
-    mutating func begin(_ claims: Signature.Claims, at now: Duration) -> [SentDatagrams.Sent] {
-        guard let offered, claims.receiver == offered else { return [] }
-        let unbelieved = current.theirs == nil ? sent.take(from: 0, at: now) : []
-        replaceCurrent(by: Session(mine: offered, theirs: claims.sender))
-        current.take(claims.counter)
-        return unbelieved
-    }
-
-    /// Begins a session in answer to a challenge.
-    ///
-    /// - Returns: the datagrams that the peer did not accept.
-    mutating func answer(
-        _ challenge: Signature.Claims, at now: Duration,
-        using generator: inout some RandomNumberGenerator
-    ) -> [SentDatagrams.Sent] {
-        let unbelieved = sent.take(from: challenge.counter, at: now)
-        // If both peers challenge each other, both begin the session of the two names they offered.
-        let mine = offered ?? .drawn(using: &generator)
-        replaceCurrent(by: Session(mine: mine, theirs: challenge.sender))
-        return unbelieved
-    }
-
-    /// The claims of a challenge that answers a datagram; `nil` if there were too many recently.
-    mutating func challenge(
-        _ claims: Signature.Claims, at now: Duration,
-        using generator: inout some RandomNumberGenerator
-    ) -> Signature.Claims? {
-        guard limiter.allows(claims.sender, at: now) else { return nil }
-        let name = offered ?? .drawn(using: &generator)
-        offered = name
-        return .init(
-            kind: .challenge, sender: name, receiver: claims.sender, counter: claims.counter)
-    }
-
-    private mutating func replaceCurrent(by session: Session) {
-        current = session
-        offered = nil
-        sent = SentDatagrams()
-        count += 1
+    /// Begins a session, and signs the lost datagrams again unless they are too old.
+    private mutating func begin(
+        _ session: Session, resending lost: [Sent], at now: Duration
+    ) -> [[UInt8]] {
+        replaceCurrent(by: session)
+        return lost.filter { now - $0.time <= Self.patience }.map { sign($0.bytes, at: $0.time) }
     }
 }

@@ -21,14 +21,12 @@ struct Session: Hashable, Sendable {
         self.theirs = theirs
     }
 
-    /// The counter of the next datagram.
     mutating func nextCounter() -> UInt64 {
         lastCounter += 1
         precondition(lastCounter < Self.firstCounterAhead, "a session has fewer datagrams")
         return lastCounter
     }
 
-    /// The counter of the next datagram that is signed ahead.
     mutating func nextCounterAhead() -> UInt64 {
         lastCounterAhead += 1
         return lastCounterAhead
@@ -61,8 +59,6 @@ struct Session: Hashable, Sendable {
 /// So a peer that repeats the name has heard it from that process, in its current life.
 struct SessionID: Hashable, Sendable {
     let number: UInt64
-
-    init(number: UInt64) { self.number = number }
 
     static func drawn(using generator: inout some RandomNumberGenerator) -> SessionID {
         SessionID(number: UInt64.random(in: 1...UInt64.max, using: &generator))
@@ -105,34 +101,31 @@ struct ReplayWindow: Hashable, Sendable {
     }
 }
 
-/// The last few datagrams of a session, unsigned.
+/// Limits how often the same session is challenged.
 ///
-/// If the other end did not accept them, they are sent again in the next session.
-struct SentDatagrams: Hashable, Sendable {
-    /// How many are kept: as many as a peer may send before the first answer can arrive.
-    static let count = 4
-    /// The maximum age for resending a datagram, because its receiver treats it as current.
-    static let patience = Duration.seconds(1)
+/// There is no common limit for all sessions. An attacker with a few recorded sessions could use it
+/// up, and lock out a peer that has just started.
+struct ChallengeLimiter: Hashable, Sendable {
+    /// The shortest pause between two challenges of the same session.
+    static let pause = Duration.milliseconds(50)
+    /// How many sessions are remembered; the oldest is forgotten first.
+    static let count = 8
 
-    /// A datagram without its signature.
-    struct Sent: Hashable {
-        let bytes: [UInt8]
-        /// When it was first sent.
+    private struct Challenge: Hashable {
+        let session: SessionID
         let time: Duration
-        fileprivate let counter: UInt64
     }
 
-    private var sent: [Sent] = []
+    /// The last challenges, the oldest first.
+    private var recent: [Challenge] = []
 
-    mutating func append(_ datagram: [UInt8], _ counter: UInt64, at time: Duration) {
-        if sent.count == Self.count { sent.removeFirst() }
-        sent.append(Sent(bytes: datagram, time: time, counter: counter))
-    }
-
-    /// Removes all datagrams, and returns those from this counter on that are not too old, in
-    /// order.
-    mutating func take(from counter: UInt64, at now: Duration) -> [Sent] {
-        defer { sent = [] }
-        return sent.filter { $0.counter >= counter && now - $0.time <= Self.patience }
+    /// Whether a datagram of this session may be answered with a challenge now; if so, notes the
+    /// challenge.
+    mutating func allows(_ session: SessionID, at now: Duration) -> Bool {
+        recent.removeAll { $0.time + Self.pause <= now }
+        guard !recent.contains(where: { $0.session == session }) else { return false }
+        if recent.count == Self.count { recent.removeFirst() }
+        recent.append(Challenge(session: session, time: now))
+        return true
     }
 }

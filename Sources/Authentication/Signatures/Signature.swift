@@ -5,7 +5,6 @@
 struct Signature: Sendable {
     /// The contents of a signature, apart from the key's name and the tag.
     struct Claims: Hashable, Sendable {
-        /// The purpose of the datagram.
         var kind: Kind
         /// The sender's name for the session.
         var sender: SessionID
@@ -15,31 +14,14 @@ struct Signature: Sendable {
         var counter: UInt64
     }
 
-    /// The purpose of a signed datagram.
-    enum Kind: Hashable, Sendable {
+    /// The purpose of a signed datagram, and its letter in the signature.
+    enum Kind: Unicode.Scalar, Sendable {
         /// A message from a sender that accepts only signed datagrams.
-        case message
+        case message = "s"
         /// A message from a sender that also accepts unsigned datagrams.
-        case messageOfLenientSender
+        case messageOfLenientSender = "a"
         /// The sender did not accept a datagram of the receiver, which must use another session.
-        case challenge
-
-        fileprivate init?(_ letter: UInt8) {
-            switch letter {
-            case UInt8(ascii: "s"): self = .message
-            case UInt8(ascii: "a"): self = .messageOfLenientSender
-            case UInt8(ascii: "c"): self = .challenge
-            case _: return nil
-            }
-        }
-
-        fileprivate var letter: UInt8 {
-            switch self {
-            case .message: UInt8(ascii: "s")
-            case .messageOfLenientSender: UInt8(ascii: "a")
-            case .challenge: UInt8(ascii: "c")
-            }
-        }
+        case challenge = "c"
     }
 
     /// The size of the member in bytes, with the comma before it and the brace after it.
@@ -66,7 +48,8 @@ extension Signature {
         let count = Self.unpaddedCount(datagram)
         guard count > Self.byteCount else { return nil }
         var reader = FieldReader(rest: datagram[(count - Self.byteCount)..<count])
-        guard reader.take(Self.name), let letter = reader.takeByte(), let kind = Kind(letter),
+        guard reader.take(Self.name), let letter = reader.rest.popFirst(),
+            let kind = Kind(rawValue: Unicode.Scalar(letter)),
             let keyID: UInt32 = reader.takeNumber(digits: 8),
             let sender: UInt64 = reader.takeNumber(digits: 16), sender != 0,
             let receiver: UInt64 = reader.takeNumber(digits: 16),
@@ -101,7 +84,7 @@ extension Signature {
             count > 2 && datagram[count - 1] == UInt8(ascii: "}"), "an object with members")
         var bytes = Array(datagram[..<(count - 1)])
         bytes.reserveCapacity(max(datagram.count, count + byteCount))
-        bytes += name + [claims.kind.letter, dot]
+        bytes += name + [UInt8(ascii: claims.kind.rawValue), dot]
         bytes += Hexadecimal.digits(of: keyID.number, count: 8) + [dot]
         bytes += Hexadecimal.digits(of: claims.sender.number, count: 16) + [dot]
         bytes += Hexadecimal.digits(of: claims.receiver?.number ?? 0, count: 16) + [dot]
@@ -132,8 +115,6 @@ private struct FieldReader {
         return true
     }
 
-    mutating func takeByte() -> UInt8? { rest.popFirst() }
-
     /// Reads a dot and this many digits; `nil` if there is anything else.
     mutating func takeNumber<Number: UnsignedInteger & FixedWidthInteger>(digits: Int) -> Number? {
         guard rest.first == UInt8(ascii: "."), rest.count > digits else { return nil }
@@ -145,7 +126,6 @@ private struct FieldReader {
 
 /// The unverified signature of a datagram.
 package struct ClaimedSignature: Hashable, Sendable {
-    /// The name of the key.
     package let key: KeyID
 
     /// Whether the sender accepts only signed datagrams.

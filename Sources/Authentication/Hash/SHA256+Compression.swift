@@ -1,5 +1,5 @@
-/// The compression of a block in SHA-256 (FIPS 180-4 §6.2.2).
-enum Compression {
+// The compression of a block (FIPS 180-4 §6.2.2).
+extension SHA256 {
     /// Mixes a block of 64 bytes into the state.
     ///
     /// Sixteen rounds are unrolled, which is a third faster than eight. The working variables
