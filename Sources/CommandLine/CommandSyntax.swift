@@ -1,15 +1,12 @@
 /// The syntax and the help of one command.
-package struct CommandSyntax: Hashable, Sendable {
+package struct CommandSyntax: Sendable {
     /// An argument that is not a flag.
-    package struct Operand: Hashable, Sendable {
-        /// Its name in the help.
-        package let name: String
-
-        /// Whether it may be left out.
-        package let isOptional: Bool
+    package struct Operand: Sendable {
+        let name: String
+        let isOptional: Bool
 
         /// The allowed words; empty for any.
-        package let choices: [String]
+        let choices: [String]
 
         package init(_ name: String, isOptional: Bool = false, choices: [String] = []) {
             self.name = name
@@ -28,25 +25,20 @@ package struct CommandSyntax: Hashable, Sendable {
     package let name: String
 
     /// Its purpose, in a few words.
-    package let summary: String
+    let summary: String
 
     /// Its description, in paragraphs.
-    package let explanation: String
+    let explanation: String
 
     /// The flags that it accepts besides those of the program.
-    package let flags: [Flag]
+    let flags: [Flag]
 
-    /// Its own flags that the help shows.
-    var shownFlags: [Flag] { flags.filter { !$0.isHidden } }
-
-    /// The arguments after its name.
-    package let operands: [Operand]
+    let operands: [Operand]
 
     /// The flags of the program that it rejects, because they would have no effect.
-    package let excluded: [Flag]
+    let excluded: [Flag]
 
-    /// Command lines as examples.
-    package let examples: [String]
+    let examples: [String]
 
     package init(
         _ name: String, _ summary: String, explanation: String, flags: [Flag] = [],
@@ -60,4 +52,6 @@ package struct CommandSyntax: Hashable, Sendable {
         self.excluded = excluded
         self.examples = examples
     }
+
+    var shownFlags: [Flag] { flags.filter { !$0.isHidden } }
 }

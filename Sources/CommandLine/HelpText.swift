@@ -1,11 +1,10 @@
 extension ProgramSyntax {
-    /// The width of the help.
     static let columns = 80
 
     /// The usage line of a command, or of the program; wrapped if it is too long.
     package func usage(_ name: String? = nil) -> String {
         let command = command(name)
-        let words = command.map { commandUsage($0) } ?? programUsage
+        let words = command.map(usageWords(of:)) ?? usageWords
         let names = [self.name, command?.name].compactMap(\.self)
         let start = "usage: " + names.joined(separator: " ")
         let margin = String(repeating: " ", count: start.count)
@@ -13,24 +12,21 @@ extension ProgramSyntax {
         return start + lines.map { " \($0)" }.joined(separator: "\n" + margin)
     }
 
-    private var programUsage: [String] {
+    private var usageWords: [String] {
         let command = commands.isEmpty ? [] : [needsCommand ? "COMMAND" : "[COMMAND]"]
         return shownFlags(of: nil).map(\.inUsage) + command
             + (rest.map { ["[-- \($0.title)]"] } ?? [])
     }
 
-    private func commandUsage(_ command: CommandSyntax) -> [String] {
+    private func usageWords(of command: CommandSyntax) -> [String] {
         command.operands.map(\.spelling) + shownFlags(of: command).map(\.inUsage)
     }
 
     /// Everything about the program, for `--help`.
     var helpText: String {
-        let lists = [
-            commands.isEmpty ? nil : Self.pairs(commands.map { ($0.name, $0.summary) }),
-            Self.list(shownFlags(of: nil) + Self.common, rest),
-        ]
+        let names = commands.isEmpty ? [] : [Self.pairs(commands.map { ($0.name, $0.summary) })]
         let parts =
-            [usage(), explanation.reflowed] + lists.compactMap(\.self)
+            [usage(), explanation.reflowed] + names + [Self.list(listedFlags(of: nil), rest)]
             + sections.map { "\($0.title):\n\($0.text.indented)" } + [Self.examples(examples)]
         return parts.joined(separator: "\n\n") + "\n"
     }
@@ -61,11 +57,9 @@ extension ProgramSyntax {
         let width = min(pairs.map(\.0.count).max() ?? 0, 24)
         let margin = String(repeating: " ", count: width + 4)
         return pairs.map { name, text in
-            let lines = text.split(separator: " ").map(String.init)
-                .filled(width: columns - width - 4)
-            let body = lines.joined(separator: "\n" + margin)
+            let body = text.filled(width: columns - width - 4).joined(separator: "\n" + margin)
             guard name.count <= width else { return "  \(name)\n\(margin)\(body)" }
-            return "  \(name)" + String(repeating: " ", count: width - name.count + 2) + body
+            return "  \(name.padded(to: -width))  \(body)"
         }.joined(separator: "\n")
     }
 }
@@ -81,9 +75,12 @@ extension String {
     fileprivate var reflowed: String {
         split(separator: "\n\n").map { paragraph in
             guard !paragraph.hasPrefix(" ") else { return String(paragraph) }
-            return paragraph.split { $0 == " " || $0 == "\n" }.map(String.init)
-                .filled(width: ProgramSyntax.columns).joined(separator: "\n")
+            return String(paragraph).filled(width: ProgramSyntax.columns).joined(separator: "\n")
         }.joined(separator: "\n\n")
+    }
+
+    fileprivate func filled(width: Int) -> [String] {
+        split { $0 == " " || $0 == "\n" }.map(String.init).filled(width: width)
     }
 
     fileprivate var indented: String {
@@ -94,7 +91,7 @@ extension String {
 
 extension [String] {
     /// The words in lines of at most this width, unless a single word is longer.
-    func filled(width: Int) -> [String] {
+    fileprivate func filled(width: Int) -> [String] {
         var lines: [String] = []
         for word in self {
             if let last = lines.last, last.count + 1 + word.count <= width {

@@ -1,4 +1,3 @@
-/// A parsed command line.
 package struct ParsedArguments: Hashable, Sendable {
     /// The name of the command; `nil` if the program has no commands, or none was given.
     package private(set) var command: String?
@@ -31,18 +30,14 @@ package struct ParsedArguments: Hashable, Sendable {
             } else if command == nil, !syntax.commands.isEmpty {
                 command = argument
             } else {
-                wordsBeforeOperands =
-                    wordsBeforeOperands ?? arguments.count - remaining.count - 1
+                wordsBeforeOperands = wordsBeforeOperands ?? arguments.count - remaining.count - 1
                 operands.append(argument)
             }
         }
     }
 
-    /// The names of the flags that were given.
     var flagNames: [String] { values.keys.sorted() }
-}
 
-extension ParsedArguments {
     /// Takes `--flag`, `--flag value` or `--flag=value`.
     private mutating func take(
         _ argument: String, from remaining: inout ArraySlice<String>, _ syntax: ProgramSyntax
@@ -54,9 +49,7 @@ extension ParsedArguments {
             let hint =
                 Double(argument) != nil && syntax.rest == nil
                 ? "; if it is a value, write -- before it" : name.flagHint(own.map(\.name))
-            throw UsageError(
-                "there is no flag \(name.printable)\(hint)",
-                command: command)
+            throw mistake("there is no flag \(name.printable)\(hint)")
         }
         let attached = parts.count == 2 ? String(parts[1]) : nil
         let isValueLeftOut = attached == nil && remaining.first.map(syntax.isOwn) ?? false
@@ -70,19 +63,16 @@ extension ParsedArguments {
     ) throws(UsageError) -> String {
         switch flag.value {
         case .none:
-            guard attached == nil else {
-                throw UsageError("\(flag.name) takes no value", command: command)
-            }
+            guard attached == nil else { throw mistake("\(flag.name) takes no value") }
             return ""
         case .required, .file, .directory, .choice:
             guard attached != nil || remaining.first?.hasPrefix("=") != true else {
-                throw UsageError(
-                    "there is a space before =; write \(flag.name)=VALUE", command: command)
+                throw mistake("there is a space before =; write \(flag.name)=VALUE")
             }
             guard let value = attached ?? remaining.popFirst(), flag.mayBeEmpty || !value.isEmpty
             else {
                 let name = flag.valueName.map { ", \($0)" } ?? ""
-                throw UsageError("\(flag.name) needs a value\(name)", command: command)
+                throw mistake("\(flag.name) needs a value\(name)")
             }
             return value
         case .optional:
@@ -95,7 +85,6 @@ extension ParsedArguments {
 }
 
 extension ParsedArguments {
-    /// Whether the flag was given.
     package func has(_ flag: Flag) -> Bool { values[flag.name] != nil }
 
     /// The value of the flag; empty if it was given without one, `nil` if it was not given.
@@ -106,12 +95,8 @@ extension ParsedArguments {
     /// All values of the flag, in their order.
     package func values(_ flag: Flag) -> [String] { values[flag.name] ?? [] }
 
-    /// The value of the flag as a whole number.
-    ///
-    /// - Throws: ``UsageError`` for anything else.
-    package func number(
-        _ flag: Flag, in range: ClosedRange<UInt64>
-    ) throws(UsageError) -> UInt64? {
+    /// The value of the flag as a whole number; anything else is an error.
+    package func number(_ flag: Flag, in range: ClosedRange<UInt64>) throws(UsageError) -> UInt64? {
         guard let text = value(flag), !text.isEmpty else { return nil }
         guard let number = UInt64(text), range.contains(number) else {
             throw refusal(
@@ -120,9 +105,7 @@ extension ParsedArguments {
         return number
     }
 
-    /// The value of the flag as a number above zero.
-    ///
-    /// - Throws: ``UsageError`` for anything else.
+    /// The value of the flag as a number above zero; anything else is an error.
     package func decimal(_ flag: Flag, upTo greatest: Double) throws(UsageError) -> Double? {
         guard let text = value(flag) else { return nil }
         guard let number = Double(text), number > 0, number <= greatest else {
@@ -131,9 +114,7 @@ extension ParsedArguments {
         return number
     }
 
-    /// The value of the flag as one of these words.
-    ///
-    /// - Throws: ``UsageError`` for any other word.
+    /// The value of the flag as one of these words; any other word is an error.
     package func choice<Choice: CaseIterable & RawRepresentable<String>>(
         _ flag: Flag, of type: Choice.Type = Choice.self
     ) throws(UsageError) -> Choice? {
@@ -145,9 +126,14 @@ extension ParsedArguments {
         return choice
     }
 
+    /// The error for a mistake in this command line.
+    package func mistake(_ description: String) -> UsageError {
+        UsageError(description, command: command)
+    }
+
     /// The error for a flag with an invalid value.
     package func refusal(_ flag: Flag, _ expected: String, _ found: String) -> UsageError {
-        UsageError("\(flag.name) takes \(expected), not \(found.printable)", command: command)
+        mistake("\(flag.name) takes \(expected), not \(found.printable)")
     }
 }
 
@@ -160,7 +146,7 @@ extension String {
         if let space = firstIndex(of: " "), known.contains(String(self[..<space])) {
             return "; \(self[..<space]) and its value must be two words"
         }
-        return "--\(drop(while: \.isDash))".nearest(of: known).map { "; did you mean \($0)?" } ?? ""
+        return "--\(drop(while: \.isDash))".suggestion(from: known) ?? ""
     }
 }
 

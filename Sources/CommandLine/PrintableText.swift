@@ -32,7 +32,6 @@ extension String {
     /// than a UUID or a commit has.
     private static let keyDigits = 48
 
-    /// The replacement for a key.
     private static let hiddenKey = "(a key)"
 
     /// The text with its keys replaced.
@@ -55,29 +54,25 @@ extension String {
 }
 
 extension UInt8 {
-    fileprivate var isHexadecimalDigit: Bool {
-        switch self {
-        case UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "a")...UInt8(ascii: "f"),
-            UInt8(ascii: "A")...UInt8(ascii: "F"):
-            true
-        case _: false
-        }
+    fileprivate var isHexadecimalDigit: Bool { Unicode.Scalar(self).properties.isASCIIHexDigit }
+}
+
+extension [String] {
+    /// The words as a list in a sentence: `a`, `a or b`, `a, b or c`.
+    package func listed(with conjunction: String) -> String {
+        guard let last, count > 1 else { return joined() }
+        return "\(dropLast().joined(separator: ", ")) \(conjunction) \(last)"
     }
 }
 
 /// The results of `--check`, a line for each thing that was checked.
 package struct Checklist: Hashable, Sendable {
-    /// The result of one check.
     package enum Mark: String, Hashable, Sendable {
-        /// The check passed.
         case good = "✓"
-        /// The check passed with a warning.
         case doubtful = "!"
-        /// The check failed.
         case bad = "✗"
     }
 
-    /// The lines so far.
     package private(set) var lines: [String] = []
 
     /// Whether no check has failed.

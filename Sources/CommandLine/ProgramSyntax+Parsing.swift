@@ -3,7 +3,6 @@ package enum Invocation: Hashable, Sendable {
     /// Print this text on standard output, and exit with 0.
     case print(String)
 
-    /// Run the program with these arguments.
     case run(ParsedArguments)
 }
 
@@ -12,8 +11,6 @@ extension ProgramSyntax {
     ///
     /// `--help`, `--version`, `--man-page`, `--completions SHELL` and the word `help` are answered
     /// here, and the rest of the line is then ignored.
-    ///
-    /// - Throws: ``UsageError`` for the first mistake.
     package func parse(_ arguments: [String]) throws(UsageError) -> Invocation {
         let parsed = try ParsedArguments(arguments, self)
         if let text = try answer(parsed) { return .print(text) }
@@ -32,18 +29,17 @@ extension ProgramSyntax {
     }
 
     private func help(_ name: String?) throws(UsageError) -> String {
-        guard let name else { return helpText }
-        guard let command = command(name) else { throw unknownCommand(name) }
-        return helpText(command)
+        try existing(name).map(helpText(_:)) ?? helpText
     }
 
-    private func check(
-        _ parsed: ParsedArguments, _ arguments: [String]
-    ) throws(UsageError) {
+    private func check(_ parsed: ParsedArguments, _ arguments: [String]) throws(UsageError) {
+        guard parsed.command != nil || !needsCommand else {
+            throw UsageError("a command is missing; \(commandList)")
+        }
         let command = try existing(parsed.command)
+        let subject = command?.name ?? name
         let own = flags(of: command).map(\.name)
         for name in parsed.flagNames where !own.contains(name) {
-            let subject = command?.name ?? self.name
             throw UsageError("\(subject) has no flag \(name)", command: command?.name)
         }
         if let rest = parsed.rest, rest.isEmpty {
@@ -52,23 +48,7 @@ extension ProgramSyntax {
         if rest != nil, parsed.rest == nil, let count = parsed.wordsBeforeOperands {
             throw commandWithoutDashes(arguments, at: count)
         }
-        try checkOperands(parsed, command)
-    }
-
-    private func existing(_ name: String?) throws(UsageError) -> CommandSyntax? {
-        guard let name else {
-            guard needsCommand else { return nil }
-            throw UsageError("a command is missing; \(commandList)")
-        }
-        guard let command = command(name) else { throw unknownCommand(name) }
-        return command
-    }
-
-    private func checkOperands(
-        _ parsed: ParsedArguments, _ command: CommandSyntax?
-    ) throws(UsageError) {
         let allowed = command?.operands ?? []
-        let subject = command?.name ?? name
         guard parsed.operands.count <= allowed.count else {
             throw unexpected(parsed.operands[allowed.count], parsed.command)
         }
@@ -82,7 +62,7 @@ extension ProgramSyntax {
     ) throws(UsageError) {
         let isTaken = word.map { operand.choices.isEmpty || operand.choices.contains($0) }
         guard isTaken ?? operand.isOptional else {
-            let choices = operand.choices.isEmpty ? "" : ": \(operand.choices.asChoice)"
+            let choices = operand.choices.isEmpty ? "" : ": \(operand.choices.listed(with: "or"))"
             let found = word.map { ", not \($0.printable)" } ?? ""
             throw UsageError("\(subject) needs \(operand.name)\(choices)\(found)", command: subject)
         }
@@ -112,32 +92,15 @@ extension ProgramSyntax {
             "the command comes after --: " + line.map(\.inShell).joined(separator: " ").printable)
     }
 
-    private func unknownCommand(_ name: String) -> UsageError {
-        let hint = name.nearest(of: commands.map(\.name)).map { "; did you mean \($0)?" }
-        return UsageError("there is no command \(name.printable)\(hint ?? "; \(commandList)")")
+    /// The command with this name, if one is named; an unknown name is an error.
+    private func existing(_ name: String?) throws(UsageError) -> CommandSyntax? {
+        guard let name else { return nil }
+        if let command = command(name) { return command }
+        let hint = name.suggestion(from: commands.map(\.name)) ?? "; \(commandList)"
+        throw UsageError("there is no command \(name.printable)\(hint)")
     }
 
     private var commandList: String {
         "the commands are " + commands.map(\.name).joined(separator: ", ")
-    }
-}
-
-extension [String] {
-    /// The words with `or` before the last one.
-    fileprivate var asChoice: String {
-        guard let last, count > 1 else { return joined() }
-        return "\(dropLast().joined(separator: ", ")) or \(last)"
-    }
-}
-
-extension String {
-    /// The word with quotation marks if a shell needs them.
-    package var inShell: String {
-        let isPlain = allSatisfy {
-            $0.isASCII && ($0.isLetter || $0.isNumber || "-_./:=,+@%".contains($0))
-        }
-        guard !isPlain || isEmpty else { return self }
-        let parts = split(separator: "'", omittingEmptySubsequences: false)
-        return "'\(parts.joined(separator: #"'\''"#))'"
     }
 }

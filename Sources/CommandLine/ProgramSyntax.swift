@@ -2,13 +2,11 @@
 ///
 /// A program has commands (`raftctl state`), or flags alone (`raftd --id 1`), or both; flags may
 /// stand anywhere on the line.
-package struct ProgramSyntax: Hashable, Sendable {
-    /// A section of the help.
-    package struct Section: Hashable, Sendable {
-        /// The title, such as `Exit status`.
-        package let title: String
-
-        package let text: String
+package struct ProgramSyntax: Sendable {
+    /// A section of the help, such as `Exit status`.
+    package struct Section: Sendable {
+        let title: String
+        let text: String
 
         package init(_ title: String, _ text: String) {
             self.title = title
@@ -16,38 +14,34 @@ package struct ProgramSyntax: Hashable, Sendable {
         }
     }
 
-    /// The name of the program.
     package let name: String
 
     /// Its purpose, in a few words.
-    package let summary: String
+    let summary: String
 
     /// Its description, in paragraphs.
-    package let explanation: String
+    let explanation: String
 
     /// The flags of the program; every command accepts them too, unless it excludes some.
-    package let flags: [Flag]
+    let flags: [Flag]
 
     /// The flags that are accepted only without a command.
-    package let flagsWithoutCommand: [Flag]
+    let flagsWithoutCommand: [Flag]
 
-    /// The commands; empty if there are none.
-    package let commands: [CommandSyntax]
+    let commands: [CommandSyntax]
 
     /// Whether the program cannot run without a command.
-    package let needsCommand: Bool
+    let needsCommand: Bool
 
     /// The name and the purpose of the words after `--`; `nil` if there cannot be any.
-    package let rest: Section?
+    let rest: Section?
 
-    /// More sections of the help.
-    package let sections: [Section]
+    let sections: [Section]
 
-    /// Command lines as examples.
-    package let examples: [String]
+    let examples: [String]
 
     /// The section of its manual page: 1 for a command, 8 for a daemon.
-    package let manualSection: Int
+    let manualSection: Int
 
     package init(
         _ name: String, _ summary: String, explanation: String, flags: [Flag],
@@ -77,22 +71,24 @@ package struct ProgramSyntax: Hashable, Sendable {
     /// The flags that are accepted with a command, or without one.
     func flags(of command: CommandSyntax?) -> [Flag] {
         guard let command else { return flagsWithoutCommand + flags }
-        return command.flags + flags.filter { !command.excluded.contains($0) }
+        return command.flags
+            + flags.filter { flag in !command.excluded.contains { $0.name == flag.name } }
     }
 
-    /// The flags that the help shows.
     func shownFlags(of command: CommandSyntax?) -> [Flag] {
         flags(of: command).filter { !$0.isHidden }
     }
 
+    /// The flags that the help shows, and those that every program has.
+    func listedFlags(of command: CommandSyntax?) -> [Flag] { shownFlags(of: command) + Self.common }
+
     /// The flags that every program has.
-    static let common: [Flag] = [.help, .version]
+    private static let common: [Flag] = [.help, .version]
 
     /// All flags that can be typed.
     var everyFlag: [Flag] {
-        flagsWithoutCommand + flags + commands.flatMap(\.flags) + Self.common + [
-            .manualPage, .completions,
-        ]
+        flagsWithoutCommand + flags + commands.flatMap(\.flags) + Self.common
+            + [.manualPage, .completions]
     }
 
     /// Whether a word is one of the program's flags, or the `--` that ends them.

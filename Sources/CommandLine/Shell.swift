@@ -10,34 +10,37 @@ extension ProgramSyntax {
     package func completions(_ shell: Shell) -> String {
         switch shell {
         case .bash: bashCompletions
-        case .zsh: zshCompletions
+        case .zsh: commands.isEmpty ? plainZsh : zshWithCommands
         case .fish: fishCompletions
         }
     }
 
-    /// The flags that can be typed beside a command, or without one.
-    func completedFlags(_ command: CommandSyntax?) -> [Flag] {
-        shownFlags(of: command) + Self.common
-    }
 }
 
 extension CommandSyntax {
     /// The known words that may follow its name.
-    var operandWords: [String] { operands.flatMap(\.choices) }
+    fileprivate var operandWords: [String] { operands.flatMap(\.choices) }
 }
 
 extension String {
     /// The text for use between the single quotation marks of a shell.
-    var escapedForShell: String { replacing("'", with: "'\\''") }
+    fileprivate var escapedForShell: String { replacing("'", with: "'\\''") }
+
+    /// The word with quotation marks if a shell needs them.
+    package var inShell: String {
+        let isPlain = allSatisfy {
+            $0.isASCII && ($0.isLetter || $0.isNumber || "-_./:=,+@%".contains($0))
+        }
+        guard !isPlain || isEmpty else { return self }
+        return "'\(escapedForShell)'"
+    }
 }
 
 extension ProgramSyntax {
-    var bashCompletions: String {
+    private var bashCompletions: String {
         let cases = commands.map { command in
-            let words = command.operandWords + completedFlags(command).map(\.name)
-            return "        \(command.name)) words=\"\(words.joined(separator: " "))\" ;;"
+            bashCase(command.name, command.operandWords, listedFlags(of: command))
         }
-        let words = commands.map(\.name) + completedFlags(nil).map(\.name)
         return """
             # bash completion for \(name)
             _\(name)() {
@@ -51,13 +54,17 @@ extension ProgramSyntax {
             \(valueCases.joined(separator: "\n"))
                 esac
                 case $command in
-            \((cases + ["        *) words=\"\(words.joined(separator: " "))\" ;;"]).joined(separator: "\n"))
+            \((cases + [bashCase("*", commands.map(\.name), listedFlags(of: nil))]).joined(separator: "\n"))
                 esac
                 mapfile -t COMPREPLY < <(compgen -W "$words" -- "$word")
             }
             complete -F _\(name) \(name)
 
             """
+    }
+
+    private func bashCase(_ pattern: String, _ words: [String], _ flags: [Flag]) -> String {
+        "        \(pattern)) words=\"\((words + flags.map(\.name)).joined(separator: " "))\" ;;"
     }
 
     /// The completion for the value of each flag that has one.
@@ -94,11 +101,11 @@ extension Flag {
 }
 
 extension ProgramSyntax {
-    var fishCompletions: String {
+    private var fishCompletions: String {
         let names = commands.map {
             "\(start) -n __fish_use_subcommand -f -a \($0.name) -d '\($0.summary.escapedForShell)'"
         }
-        let global = completedFlags(nil).map { "\(start) \($0.inFish)" }
+        let global = listedFlags(of: nil).map { "\(start) \($0.inFish)" }
         return (["# fish completion for \(name)"] + names + global + commands.flatMap(lines))
             .map { $0 + "\n" }.joined()
     }
@@ -128,15 +135,15 @@ extension Flag {
 }
 
 extension ProgramSyntax {
-    var zshCompletions: String {
-        commands.isEmpty ? plainZsh : zshWithCommands
+    private func zshFlags(of command: CommandSyntax?) -> String {
+        listedFlags(of: command).map(\.inZsh).joined(separator: " ")
     }
 
     private var plainZsh: String {
         let command = rest == nil ? "" : " '*::command:_normal'"
         return """
             #compdef \(name)
-            _arguments \(completedFlags(nil).map(\.inZsh).joined(separator: " "))\(command)
+            _arguments \(zshFlags(of: nil))\(command)
 
             """
     }
@@ -144,7 +151,7 @@ extension ProgramSyntax {
     private var zshWithCommands: String {
         let descriptions = commands.map { "        '\($0.name):\($0.summary.escapedForShell)'" }
         let cases = commands.map { command in
-            let flags = completedFlags(command).map(\.inZsh).joined(separator: " ")
+            let flags = zshFlags(of: command)
             let words = command.operandWords.joined(separator: " ")
             let operands = words.isEmpty ? "" : " '2:word:(\(words))'"
             return "        \(command.name)) _arguments \(flags) '1:command:'\(operands) ;;"
@@ -159,7 +166,7 @@ extension ProgramSyntax {
                 local command=${words[(r)(\(commands.map(\.name).joined(separator: "|")))]}
                 case $command in
             \(cases.joined(separator: "\n"))
-                    *) _arguments \(completedFlags(nil).map(\.inZsh).joined(separator: " ")) \\
+                    *) _arguments \(zshFlags(of: nil)) \\
                         '*:command:{ _describe command commands }' ;;
                 esac
             }
@@ -177,8 +184,7 @@ extension Flag {
         case .none: "'\(name)[\(text)]'"
         case .required(let value): "'\(name)=[\(text)]:\(value): '"
         case .optional(let value): "'\(name)=-[\(text)]::\(value): '"
-        case .choice(let words):
-            "'\(name)=[\(text)]:word:(\(words.joined(separator: " ")))'"
+        case .choice(let words): "'\(name)=[\(text)]:word:(\(words.joined(separator: " ")))'"
         case .file: "'\(name)=[\(text)]:file:_files'"
         case .directory: "'\(name)=[\(text)]:directory:_files -/'"
         }

@@ -5,17 +5,15 @@ extension ClusterConfiguration {
     /// Why some peers cannot reach each other at their addresses, a sentence each.
     ///
     /// A file with such problems is accepted: the other peers may be a majority, and work.
-    ///
-    /// - Parameter lookUp: Returns the addresses of a peer; empty if they are not known.
-    /// - Returns: The problems, the most basic ones first.
+    /// `lookUp` returns the known addresses of a peer. The most basic problems come first.
     package func addressProblems(_ lookUp: (Peer) -> [SocketAddress]) -> [String] {
-        let unusable = peers.filter { $0.address.problem != nil }
+        let unusable = peers.compactMap { peer in
+            peer.address.problem.map { "peer \(peer.id): \($0)" }
+        }
         let places = peers.filter { $0.address.problem == nil }
             .map { PeerPlace(id: $0.id, addresses: lookUp($0)) }
             .filter { !$0.addresses.isEmpty }
-        return unusable.compactMap { peer in
-            peer.address.problem.map { "peer \(peer.id): \($0)" }
-        } + [places.loopbackProblem, places.familyProblem].compactMap(\.self)
+        return unusable + [places.loopbackProblem, places.familyProblem].compactMap(\.self)
             + places.sharedAddresses
     }
 }

@@ -6,9 +6,7 @@ extension ClusterConfiguration {
     /// The most bytes to read from a file: several times what 101 peers need.
     private static let greatestFile = 1 << 20
 
-    /// Loads the configuration from a file.
-    ///
-    /// - Throws: the reason why the file cannot be read, or the first mistake in it.
+    /// Loads a file; the error is why it cannot be read, or the first mistake in it.
     package static func load(_ path: String) throws(ConfigurationError) -> ClusterConfiguration {
         let file = try TextFile(
             path, atMost: greatestFile, ifMissing: "name another file with --config or RAFT_CONFIG")
@@ -23,8 +21,7 @@ extension ClusterConfiguration {
 
     private static func tooLarge(_ path: String) -> ConfigurationError {
         ConfigurationError(
-            file: path, key: nil, expected: nil,
-            found: "the file is larger than 1 MiB, and the rest of it is not read")
+            file: path, found: "the file is larger than 1 MiB, and the rest of it is not read")
     }
 
     /// The configuration of a machine with one cluster.
@@ -41,9 +38,7 @@ extension ClusterConfiguration {
         }
     }
 
-    static func path(
-        given path: String?, variable: String?, exists: (String) -> Bool
-    ) -> String {
+    static func path(given path: String?, variable: String?, exists: (String) -> Bool) -> String {
         if let path { return path }
         if let variable, !variable.isEmpty { return variable }
         let local = "cluster.json"
@@ -93,14 +88,14 @@ extension Timing {
     /// The shortest timeout has to be at least twice the heartbeat, and the longest at least 1.5
     /// times the shortest and at most 5 s. So the upper bound of each value leaves room for the
     /// next one.
-    init(_ fields: Fields) throws(ConfigurationError) {
+    init(_ file: Item) throws(ConfigurationError) {
         let longestLimit = UInt64(Self.longestTimeout.milliseconds)
         let shortestLimit = longestLimit * 2 / 3
-        let heartbeat = try fields["heartbeatMilliseconds", default: .number("100")]
+        let heartbeat = try file["heartbeatMilliseconds", default: .number("100")]
             .wholeNumber(
                 in: 100...shortestLimit / 2,
                 expecting: "a whole number of milliseconds from 100 to \(shortestLimit / 2)")
-        let timeouts = fields[
+        let timeouts = file[
             "electionTimeoutMilliseconds", default: .list([.number("300"), .number("600")])]
         let expected = "[shortest, longest], two whole numbers of milliseconds"
         let bounds = try timeouts.list(expecting: expected)
@@ -118,6 +113,6 @@ extension Timing {
         self.init(
             heartbeatInterval: .milliseconds(heartbeat),
             electionTimeout: .milliseconds(shortest) ... .milliseconds(longest),
-            isProbing: try fields["probing", default: .bool(true)].flag())
+            isProbing: try file["probing", default: .bool(true)].flag())
     }
 }

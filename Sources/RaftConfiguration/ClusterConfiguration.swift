@@ -5,7 +5,6 @@ package import Raft
 
 /// The content of `cluster.json`, checked: one cluster, its peers and its timing.
 package struct ClusterConfiguration: Hashable, Sendable {
-    /// One peer of the cluster.
     package struct Peer: Hashable, Sendable {
         package let id: NodeID
 
@@ -14,11 +13,6 @@ package struct ClusterConfiguration: Hashable, Sendable {
         /// Its priority as a leader; a peer with priority 0 votes and never leads.
         package let priority: Int
 
-        init(id: NodeID, address: PeerAddress, priority: Int = Membership.defaultPriority) {
-            self.id = id
-            self.address = address
-            self.priority = priority
-        }
     }
 
     /// The cluster's name: 1 to 64 letters, digits, dots, underscores and hyphens.
@@ -59,42 +53,32 @@ package struct ClusterConfiguration: Hashable, Sendable {
             priorities: Dictionary(uniqueKeysWithValues: peers.map { ($0.id, $0.priority) }))
     }
 
-    /// The peer with this id, if there is one.
     package func peer(_ id: NodeID) -> Peer? { peers.first { $0.id == id } }
 }
 
 extension ClusterConfiguration {
-    /// Parses a configuration.
-    ///
-    /// - Parameters:
-    ///   - json: The content of the file.
-    ///   - fileName: The name of the file, for errors.
-    /// - Throws: the first mistake, in one line.
+    /// Parses the content of a file; the error is the first mistake.
     package init(json: [UInt8], fileName: String) throws(ConfigurationError) {
         let file: Item
         do throws(JSONProblem) {
             file = Item(file: fileName, key: "", value: try JSONParser.value(of: json))
         } catch {
-            throw ConfigurationError(file: fileName, error, in: json)
+            throw JSONMistake(file: fileName, bytes: json, problem: error).error
         }
-        try self.init(file)
-    }
-
-    private init(_ file: Item) throws(ConfigurationError) {
-        let fields = try file.fields(
+        try file.checkKeys(
             [
                 "cluster", "heartbeatMilliseconds", "electionTimeoutMilliseconds", "probing",
                 "preempt", "keyFile", "unsigned", "logLevel", "peers",
             ], expecting: "an object with the keys cluster and peers")
-        cluster = try fields["cluster"].clusterName()
-        timing = try Timing(fields)
-        isPreempting = try fields["preempt", default: .bool(false)].flag()
-        keyFile = try fields["keyFile", default: .null].keyFile()
-        let policy = fields["unsigned", default: .string("refused")]
-        unsigned = try policy.unsignedPolicy()
+        cluster = try file["cluster"].clusterName()
+        timing = try Timing(file)
+        isPreempting = try file["preempt", default: .bool(false)].flag()
+        keyFile = try file["keyFile", default: .null].keyFile()
+        let policy = file["unsigned", default: .string("refused")]
+        unsigned = try policy.word(expecting: #""refused" or "accepted""#)
         saysUnsigned = !policy.isDefault
-        logLevel = try fields["logLevel", default: .null].logLevel()
-        peers = try fields["peers"].peers()
+        logLevel = try file["logLevel", default: .null].logLevel()
+        peers = try file["peers"].peers()
         if cluster.isKey {
             objections.append("cluster: this looks like a key, and every datagram shows it")
         }
@@ -136,23 +120,10 @@ extension Item {
         return file[...slash] + path
     }
 
-    fileprivate func unsignedPolicy() throws(ConfigurationError) -> UnsignedPolicy {
-        let expected = #""refused" or "accepted""#
-        return switch try text(expecting: expected) {
-        case "refused": .refused
-        case "accepted": .accepted
-        case _: throw refusal(expecting: expected)
-        }
-    }
-
     fileprivate func logLevel() throws(ConfigurationError) -> LogLevel? {
         if isDefault { return nil }
         let levels = LogLevel.allCases.map { "\"\($0.rawValue)\"" }
-        let expected = levels.joined(separator: ", ")
-        guard let level = LogLevel(rawValue: try text(expecting: expected)) else {
-            throw refusal(expecting: expected)
-        }
-        return level
+        return try word(expecting: levels.joined(separator: ", ")) as LogLevel
     }
 
     fileprivate func peers() throws(ConfigurationError) -> [ClusterConfiguration.Peer] {
@@ -170,39 +141,36 @@ extension Item {
         besides others: [ClusterConfiguration.Peer]
     ) throws(ConfigurationError) -> ClusterConfiguration.Peer {
         try refuseSeparatePort()
-        let fields = try fields(
+        try checkKeys(
             ["id", "address", "priority"], expecting: #"{ "id": 1, "address": "host:port" }"#)
-        let id = NodeID(try fields["id"].wholeNumber(in: 0...Term.last.number))
+        let id = NodeID(try self["id"].wholeNumber(in: 0...Term.last.number))
         if let twin = others.firstIndex(where: { $0.id == id }) {
-            throw fields["id"].refusal(
+            throw self["id"].refusal(
                 expecting: "an id that no other peer has",
                 found: "\(id), which peers[\(twin)] has")
         }
-        let address = try fields["address"].address()
+        let address = try self["address"].address()
         if let twin = others.firstIndex(where: { $0.address == address }) {
-            throw fields["address"].refusal(
+            throw self["address"].refusal(
                 expecting: "an address that no other peer has",
                 found: "\("\(address)".quoted), which peers[\(twin)] has")
         }
-        let priority = try fields["priority", default: .number("\(Membership.defaultPriority)")]
+        let priority = try self["priority", default: .number("\(Membership.defaultPriority)")]
             .wholeNumber(in: 0...UInt64(Membership.priorityRange.upperBound))
         return .init(id: id, address: address, priority: Int(priority))
     }
 
     /// Rejects a port that has a key of its own, and says where it belongs.
     private func refuseSeparatePort() throws(ConfigurationError) {
-        guard case .object(let members) = value,
-            let port = members.first(where: { $0.key == "port" })?.value
-        else { return }
+        let port = self["port"]
+        guard let value = port.value else { return }
         var expected = "the port in the address"
-        if case .string(let host)? = members.first(where: { $0.key == "address" })?.value,
-            let digits = port.plainText,
+        if case .string(let host) = self["address"].value, let digits = value.plainText,
             let address = try? PeerAddress("\(host):\(digits)")
         {
             expected += ", \("\(address)".quoted)"
         }
-        throw Item(file: file, key: key + ".port", value: port)
-            .refusal(expecting: expected, found: "a key of its own")
+        throw port.refusal(expecting: expected, found: "a key of its own")
     }
 
     private func address() throws(ConfigurationError) -> PeerAddress {

@@ -38,8 +38,7 @@ struct Item {
         guard case .string(let text) = value, UInt64(text) != nil || Bool(text) != nil else {
             return refusal(expecting: expected)
         }
-        return refusal(
-            expecting: expected, found: "\(whatIsThere); leave out the quotation marks")
+        return refusal(expecting: expected, found: "\(whatIsThere); leave out the quotation marks")
     }
 }
 
@@ -76,42 +75,37 @@ extension Item {
         }
     }
 
-    /// The fields of an object that may have only these keys.
-    func fields(
-        _ keys: [String], expecting expected: String
-    ) throws(ConfigurationError) -> Fields {
-        guard case .object(let members) = value else { throw refusal(expecting: expected) }
-        let fields = Fields(item: self, members: members)
-        try fields.refuseOthers(than: keys)
-        return fields
+    /// One of the words that are the raw values of a type.
+    func word<Word: RawRepresentable<String>>(expecting expected: String) throws(ConfigurationError)
+        -> Word
+    {
+        guard let word = Word(rawValue: try text(expecting: expected)) else {
+            throw refusal(expecting: expected)
+        }
+        return word
     }
-}
-
-/// The fields of an object in the configuration.
-struct Fields {
-    let item: Item
-    let members: [JSONValue.Member]
 
     /// The field with this key; if there is none, the default value.
     ///
     /// A null counts as a missing field, because templates write it for a variable that is not set.
     subscript(key: String, default fallback: JSONValue? = nil) -> Item {
-        var value = members.first { $0.key == key }?.value
+        var value = members?.first { $0.key == key }?.value
         if value == .null, fallback != nil { value = nil }
         return Item(
-            file: item.file, key: path(to: key), value: value ?? fallback,
+            file: file, key: path(to: key), value: value ?? fallback,
             isDefault: value == nil && fallback != nil)
     }
 
-    /// Checks that each key is known and appears once; keys that begin with `_` or `$` are notes.
-    fileprivate func refuseOthers(than keys: [String]) throws(ConfigurationError) {
+    /// Checks that this is an object in which each key is known and appears once.
+    ///
+    /// Keys that begin with `_` or `$` are notes.
+    func checkKeys(_ keys: [String], expecting expected: String) throws(ConfigurationError) {
+        guard let members else { throw refusal(expecting: expected) }
         var seen: [String] = []
         for member in members where !["_", "$"].contains(member.key.first) {
-            let field = Item(file: item.file, key: path(to: member.key), value: member.value)
+            let field = Item(file: file, key: path(to: member.key), value: member.value)
             guard keys.contains(member.key) else {
-                let hint =
-                    member.key.nearest(of: keys).map { "; did you mean \($0)?" }
-                    ?? "; begin the key of a note with _"
+                let hint = member.key.suggestion(from: keys) ?? "; begin the key of a note with _"
                 throw field.refusal(
                     expecting: "one of the keys " + keys.joined(separator: ", "),
                     found: "an unknown key" + hint)
@@ -123,9 +117,36 @@ struct Fields {
         }
     }
 
+    private var members: [JSONValue.Member]? {
+        if case .object(let members) = value { members } else { nil }
+    }
+
     private func path(to key: String) -> String {
         let isPlain = !key.isEmpty && key.utf8.allSatisfy { $0.isLetter || $0.isDigit }
         let step = (isPlain ? key : key.quoted).printable
-        return item.key.isEmpty ? step : "\(item.key).\(step)"
+        return self.key.isEmpty ? step : "\(self.key).\(step)"
+    }
+}
+
+/// A mistake in a configuration, in one line.
+package struct ConfigurationError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// The file, as the user named it.
+    package let file: String
+
+    /// The place in the file; `nil` for the whole file.
+    ///
+    /// It is a key such as `peers[1].address`, or a line and a column if the JSON is invalid.
+    package var key: String?
+
+    /// The text that should be there; `nil` if `found` says what to do.
+    package var expected: String?
+
+    /// The text that is there.
+    package let found: String
+
+    package var description: String {
+        let name = file.printable
+        let place = key.map { "\(name): \($0)" } ?? name
+        return expected.map { "\(place): expected \($0), found \(found)" } ?? "\(place): \(found)"
     }
 }

@@ -1,3 +1,5 @@
+internal import POSIX
+
 /// The address of a peer: a host and a UDP port.
 ///
 /// Different spellings of one address are equal. The case of a name does not matter, nor do the
@@ -53,7 +55,7 @@ package struct PeerAddress: Sendable {
     private static func host(_ text: String) throws(Refusal) -> (String, Bool, String) {
         if text.hasPrefix("["), text.hasSuffix("]") {
             let host = String(text.dropFirst().dropLast())
-            guard host.contains(":"), let canonical = Host.canonicalAddress(host) else {
+            guard host.contains(":"), let canonical = canonicalAddress(host) else {
                 throw Refusal(expected: "\"host:port\" with an IPv6 address in the brackets")
             }
             return (host, false, canonical)
@@ -61,8 +63,8 @@ package struct PeerAddress: Sendable {
         guard !text.contains(":") else {
             throw Refusal(expected: "\"[host]:port\", an IPv6 address in brackets")
         }
-        if let canonical = Host.canonicalAddress(text) { return (text, false, canonical) }
-        if Host.isName(text) { return (text, true, text.lowercased()) }
+        if let canonical = canonicalAddress(text) { return (text, false, canonical) }
+        if isDNSName(text) { return (text, true, text.lowercased()) }
         throw Refusal(
             expected: "\"host:port\" with an IPv4 address, an IPv6 address in brackets or a DNS"
                 + " name before the port")
@@ -70,7 +72,6 @@ package struct PeerAddress: Sendable {
 }
 
 extension PeerAddress: Hashable, CustomStringConvertible {
-    /// Whether both are the same address, however it is written.
     package static func == (one: PeerAddress, other: PeerAddress) -> Bool {
         (one.canonicalHost, one.port) == (other.canonicalHost, other.port)
     }
@@ -84,4 +85,50 @@ extension PeerAddress: Hashable, CustomStringConvertible {
     package var description: String {
         host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
+}
+
+// The spellings of a host.
+extension PeerAddress {
+    /// Whether this is a DNS name: letters, digits and hyphens in parts of up to 63, no hyphen at
+    /// either end of a part (RFC 1123 §2.1), and a dot at the end if it is absolute.
+    ///
+    /// Names of containers may also have underscores, so these are accepted. The last part must not
+    /// be all digits. That would be a mistyped IPv4 address, which resolvers complete in surprising
+    /// ways.
+    private static func isDNSName(_ text: String) -> Bool {
+        let name = text.hasSuffix(".") ? text.dropLast() : text[...]
+        let parts = name.split(separator: ".", omittingEmptySubsequences: false)
+        guard name.utf8.count <= 253, let last = parts.last, !last.utf8.allSatisfy(\.isDigit) else {
+            return false
+        }
+        return parts.allSatisfy { part in
+            1...63 ~= part.utf8.count && part.first != "-" && part.last != "-"
+                && part.utf8.allSatisfy { $0.isLetter || $0.isDigit || "-_".utf8.contains($0) }
+        }
+    }
+
+    /// The canonical spelling of an address; `nil` if the text is not an address.
+    ///
+    /// An IPv6 address may have a zone (`fe80::1%eth0`), whose interface does not have to exist
+    /// here.
+    private static func canonicalAddress(_ text: String) -> String? {
+        let parts = text.split(separator: "%", maxSplits: 1, omittingEmptySubsequences: false)
+        guard let address = SocketAddress(host: String(parts[0]), port: 0) else { return nil }
+        guard parts.count == 2 else { return address.hostText }
+        return parts[0].contains(":") && isZone(parts[1]) ? "\(address.hostText)%\(parts[1])" : nil
+    }
+
+    /// Whether this may name a network interface.
+    private static func isZone(_ zone: Substring) -> Bool {
+        1...15 ~= zone.utf8.count
+            && zone.utf8.allSatisfy { $0.isLetter || $0.isDigit || ".-_".utf8.contains($0) }
+    }
+}
+
+extension UInt8 {
+    /// Whether it is an ASCII letter.
+    var isLetter: Bool { self < 0x80 && Unicode.Scalar(self).properties.isAlphabetic }
+
+    /// Whether it is an ASCII digit.
+    var isDigit: Bool { UInt8(ascii: "0")...UInt8(ascii: "9") ~= self }
 }

@@ -7,33 +7,32 @@ struct TextFile {
     /// The text in UTF-8.
     let bytes: [UInt8]
 
-    /// The permission bits of the file.
     let permissions: UInt32
 
     /// Whether the file is longer than the limit, so that the rest was not read.
     let isCutOff: Bool
 
-    /// Reads a file.
-    ///
-    /// - Parameters:
-    ///   - path: The file.
-    ///   - greatest: The most bytes to read.
-    ///   - advice: The advice in the error if there is no such file.
-    /// - Throws: The reason why it cannot be read.
+    /// Reads a file; if there is none, the error gives the advice.
     init(_ path: String, atMost greatest: Int, ifMissing advice: String) throws(ConfigurationError)
     {
         let content: WholeFile.Content
         do {
             content = try WholeFile.content(of: path, atMost: greatest + 1)
         } catch {
-            throw ConfigurationError(file: path, error, ifMissing: path.pathMistake ?? advice)
+            let found =
+                switch error.number {
+                case .notFound: "no such file; \(path.pathMistake ?? advice)"
+                case .accessDenied: "permission denied"
+                case .isADirectory: "it is a directory"
+                case _: "cannot be read: \(error.number)"
+                }
+            throw ConfigurationError(file: path, found: found)
         }
         isCutOff = content.bytes.count > greatest
         permissions = content.permissions
         guard let bytes = Self.decode(content.bytes.prefix(greatest)) else {
             throw ConfigurationError(
-                file: path, key: nil, expected: nil,
-                found: "the file is not in UTF-8: save it as UTF-8")
+                file: path, found: "the file is not in UTF-8: save it as UTF-8")
         }
         self.bytes = bytes
     }
@@ -68,21 +67,6 @@ struct TextFile {
     }
 }
 
-extension ConfigurationError {
-    /// The error for a file that this process cannot read; if the file is missing, it gives the
-    /// advice.
-    fileprivate init(file: String, _ error: SystemError, ifMissing advice: String) {
-        let found =
-            switch error.number {
-            case .notFound: "no such file; \(advice)"
-            case .accessDenied: "permission denied"
-            case .isADirectory: "it is a directory"
-            case _: "cannot be read: \(error.number)"
-            }
-        self.init(file: file, key: nil, expected: nil, found: found)
-    }
-}
-
 extension KeyFile {
     /// Loads the keys from a file.
     ///
@@ -93,7 +77,7 @@ extension KeyFile {
             path, atMost: greatestBytes, ifMissing: "raftctl keygen prints a line for one")
         guard !file.isCutOff else {
             throw ConfigurationError(
-                file: path, key: nil, expected: "a key file of at most \(greatestBytes) bytes",
+                file: path, expected: "a key file of at most \(greatestBytes) bytes",
                 found: "a longer one")
         }
         do throws(KeyFileError) {
@@ -106,8 +90,6 @@ extension KeyFile {
     }
 
     /// Loads the keys from a file; `nil` if this user may not read it.
-    ///
-    /// - Throws: Any other problem.
     package static func loadIfReadable(_ path: String) throws(ConfigurationError) -> KeyRing? {
         do throws(SystemError) {
             _ = try WholeFile.read(path, atMost: 1)
