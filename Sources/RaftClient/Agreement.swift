@@ -1,26 +1,12 @@
 package import Raft
 package import RaftWire
 
-/// Whether the cluster has a leader, as far as its peers' replies show.
+/// The leader of the cluster, or why there is none, as far as the replies of its peers show.
 package enum Agreement: Hashable, Sendable {
     /// This many of the configured peers, a majority, name this leader in this term, and so does
     /// the leader itself.
     case leader(Leadership, peers: Int)
 
-    /// There is no agreed leader, for this reason.
-    case none(Disagreement)
-
-    /// The agreed leader.
-    package var leadership: Leadership? {
-        switch self {
-        case .leader(let leadership, _): leadership
-        case .none: nil
-        }
-    }
-}
-
-/// Why there is no agreed leader.
-package enum Disagreement: Hashable, Sendable {
     /// Too few peers answer to make a majority.
     case tooFewAnswer(Int)
     /// No peer that answers knows a leader.
@@ -33,64 +19,49 @@ package enum Disagreement: Hashable, Sendable {
     case divided([Leadership])
     /// Several peers lead in the same term, which no election can cause.
     case doubled([NodeID], Term)
+
+    package var leadership: Leadership? {
+        if case .leader(let leadership, _) = self { leadership } else { nil }
+    }
 }
 
 extension ClusterView {
     /// The leader that a majority of the configured peers agree on, or why there is none.
     package var agreement: Agreement {
-        guard reports.count >= quorum else { return .none(.tooFewAnswer(reports.count)) }
-        if let doubled { return .none(doubled) }
+        guard reports.count >= quorum else { return .tooFewAnswer(reports.count) }
+        if let doubled { return doubled }
+        let named = reports.compactMap(\.leadership)
         if let agreed = reports.leadership(namedBy: quorum) {
-            return .leader(agreed, peers: count(of: agreed))
+            return .leader(agreed, peers: named.count { $0 == agreed })
         }
-        return .none(disagreement)
-    }
-
-    private var doubled: Disagreement? {
-        let leaders = reports.filter { $0.role == .leader }
-        let rivals = leaders.filter { one in leaders.count { $0.term == one.term } > 1 }
-        guard let term = rivals.map(\.term).max() else { return nil }
-        return .doubled(rivals.filter { $0.term == term }.map(\.id), term)
-    }
-
-    private var disagreement: Disagreement {
-        let named = named
         guard !named.isEmpty else { return .nobodyNamed }
-        guard let majority = named.first(where: { count(of: $0) >= quorum }) else {
-            return .divided(named.withoutRepetition)
+        let majority = named.first { one in named.count { $0 == one } >= quorum }
+        guard let majority else {
+            var seen = Set<Leadership>()
+            return .divided(named.filter { seen.insert($0).inserted })
         }
         guard let leader = report(of: majority.leader) else { return .leaderSilent(majority) }
         return .leaderDenies(majority, leader.role, leader.term)
     }
 
-    /// The leaders that the peers name, in the order of the file.
-    private var named: [Leadership] { reports.compactMap(\.leadership) }
-
-    private func count(of leadership: Leadership) -> Int { named.count { $0 == leadership } }
-}
-
-extension [Leadership] {
-    fileprivate var withoutRepetition: [Leadership] {
-        reduce(into: []) { list, leadership in
-            if !list.contains(leadership) { list.append(leadership) }
-        }
+    private var doubled: Agreement? {
+        let leaders = reports.filter { $0.role == .leader }
+        let rivals = leaders.filter { one in leaders.count { $0.term == one.term } > 1 }
+        guard let term = rivals.map(\.term).max() else { return nil }
+        return .doubled(rivals.filter { $0.term == term }.map(\.id), term)
     }
 }
 
 /// A leader and its term.
-package struct Leadership: Hashable, Sendable {
+package struct Leadership: Hashable, Sendable, CustomStringConvertible {
     package let leader: NodeID
-
     package let term: Term
 
     package init(leader: NodeID, term: Term) {
         self.leader = leader
         self.term = term
     }
-}
 
-extension Leadership: CustomStringConvertible {
-    /// The leadership in words, such as `peer 2 leads term 4`.
     package var description: String { "peer \(leader) leads term \(term)" }
 }
 

@@ -6,25 +6,20 @@ package import RaftWire
 
 /// A client of a cluster: queries one peer or all of them, and finds the leader.
 ///
-/// Everything happens on the calling thread, and only during a call.
-package struct ClusterClient: ~Copyable {
+/// Everything happens on the calling thread, and only during a call. A call throws if a socket can
+/// no longer be used, or if this process has too many open files or threads.
+package final class ClusterClient {
     package let configuration: ClusterConfiguration
 
-    /// Whether it signs requests.
     package let isSigning: Bool
 
     var transport: ClientTransport
 
-    /// Makes a client of this cluster.
-    ///
-    /// - Parameters:
-    ///   - configuration: The cluster.
-    ///   - keys: The cluster's keys, to sign requests. With keys, unsigned replies are dropped,
-    ///     unless the configuration accepts them.
-    /// - Throws: `SystemError`, if this process has too many open files or threads.
-    package init(
-        _ configuration: ClusterConfiguration, keys: KeyRing? = nil
-    ) throws(SystemError) {
+    /// The index of the peer that the caller has named as this machine's.
+    private var expected: Int?
+
+    /// With keys, it signs requests, and drops unsigned replies unless the configuration accepts them.
+    package init(_ configuration: ClusterConfiguration, keys: KeyRing? = nil) throws(SystemError) {
         self.configuration = configuration
         isSigning = keys != nil
         transport = try ClientTransport(configuration, keys)
@@ -40,13 +35,9 @@ package struct ClusterClient: ~Copyable {
 
     /// Sends the requests that are due, and waits for the first events.
     ///
-    /// - Parameters:
-    ///   - query: The query.
-    ///   - limit: When to return at the latest.
-    ///   - descriptors: Other descriptors that end the wait when they become readable.
-    ///   - output: A descriptor that ends the wait when its reader is gone.
-    /// - Throws: `SystemError`, if a socket can no longer be used.
-    package mutating func advance(
+    /// The wait also ends at the limit, when one of the descriptors becomes readable, and when the
+    /// reader of `output` is gone.
+    package func advance(
         _ query: inout PeerQuery, until limit: Instant?, or descriptors: [CInt] = [],
         hangUpOf output: CInt? = nil
     ) throws(SystemError) {
@@ -56,7 +47,7 @@ package struct ClusterClient: ~Copyable {
     }
 
     /// Advances several queries at once.
-    package mutating func advance(
+    package func advance(
         _ queries: inout [PeerQuery], until limit: Instant?, or descriptors: [CInt] = [],
         hangUpOf output: CInt? = nil
     ) throws(SystemError) {
@@ -72,7 +63,7 @@ package struct ClusterClient: ~Copyable {
     }
 
     /// Runs a query until the replies are enough, the time is up, or no peer is left to ask.
-    package mutating func run(
+    package func run(
         _ query: inout PeerQuery, until deadline: Instant,
         isEnough: (PeerQuery) -> Bool = { _ in false }
     ) throws(SystemError) {
@@ -88,13 +79,8 @@ package struct ClusterClient: ~Copyable {
 
     /// Runs a query, and returns all pages of each peer's reply, in the order of the file.
     ///
-    /// - Parameters:
-    ///   - query: The question.
-    ///   - peer: The index of the only peer to ask; `nil` for all.
-    ///   - deadline: When to return at the latest.
-    /// - Returns: The replies of each peer, or why there are none.
-    /// - Throws: `SystemError`, if a socket can no longer be used.
-    package mutating func replies(
+    /// If `peer` is an index, only that peer is asked.
+    package func replies(
         to query: Query, ofPeerAt peer: Int? = nil, until deadline: Instant
     ) throws(SystemError) -> [PeerQuery.Target] {
         var query = self.query(query)
@@ -105,18 +91,12 @@ package struct ClusterClient: ~Copyable {
 
     /// Asks each peer for its state, once; returns before the deadline if the replies are enough.
     ///
-    /// - Parameters:
-    ///   - question: ``Query/state``, or ``Query/lease`` for a client that relies on the lease.
-    ///   - deadline: When to return at the latest.
-    ///   - isEnough: Whether the replies so far are enough.
-    /// - Returns: The state of each peer.
-    /// - Throws: `SystemError`, if a socket can no longer be used.
-    package mutating func view(
+    /// A client that relies on the lease asks ``Query/lease``.
+    package func view(
         asking question: Query = .state, until deadline: Instant,
         isEnough: (ClusterView) -> Bool = { _ in false }
     ) throws(SystemError) -> ClusterView {
         var query = query(question)
-        let configuration = configuration
         try run(&query, until: deadline) { isEnough($0.view(of: configuration, at: .now)) }
         return query.view(of: configuration, at: .now)
     }
@@ -125,7 +105,7 @@ package struct ClusterClient: ~Copyable {
     ///
     /// The query has a cost: a successor then waits until the lease has expired, and so does the
     /// peer itself before it hands off. So ask only a peer that probably holds a lease.
-    package mutating func hasLease(
+    package func hasLease(
         _ id: NodeID, until deadline: Instant
     ) throws(SystemError) -> Bool {
         guard let index = index(of: id) else { return false }
@@ -136,15 +116,15 @@ package struct ClusterClient: ~Copyable {
     /// Polls until the peers agree on a leader that satisfies `isWanted`, or until the deadline.
     ///
     /// - Returns: The leader, if there is one, and the last view of the cluster.
-    package mutating func leader(
+    package func leader(
         until deadline: Instant,
-        where isWanted: (Leadership, PeerQuery) throws(SystemError) -> Bool = { _, _ in true }
+        where isWanted: (Leadership, ClusterView) -> Bool = { _, _ in true }
     ) throws(SystemError) -> (leadership: Leadership?, view: ClusterView) {
         var query = query(.state, .quick)
         while true {
             try advance(&query, until: deadline)
             let view = query.recentView(of: configuration, at: .now)
-            if let leadership = view.agreement.leadership, try isWanted(leadership, query) {
+            if let leadership = view.agreement.leadership, isWanted(leadership, view) {
                 return (leadership, view)
             }
             if .now >= deadline { return (nil, view) }
@@ -163,9 +143,10 @@ extension ClusterClient {
         transport.peerAddresses.ownAddresses(of: index).first?.hostText
     }
 
-    /// The indices of the peers that have an address of this machine; a peer whose name has not
-    /// been looked up yet is missing.
+    /// The indices of this machine's peers: the expected one, otherwise all that have an address of
+    /// this machine; a peer whose name has not been looked up yet is missing.
     package func peersHere() throws(SystemError) -> [Int] {
+        if let expected { return [expected] }
         let own = try SocketAddress.ownAddresses()
         return configuration.peers.indices.filter { index in
             transport.peerAddresses.addresses(of: index).contains { $0.isLocal(among: own) }
@@ -174,27 +155,24 @@ extension ClusterClient {
 
     /// Starts to look up the names of silent peers again; a later call of `advance` takes the
     /// results.
-    package mutating func lookUpNames() throws(SystemError) {
+    package func lookUpNames() throws(SystemError) {
         for index in configuration.peers.indices {
             try transport.peerAddresses.refresh(index, at: .now)
         }
     }
 
     /// Waits until all names have been looked up, or the time is up.
-    ///
-    /// - Returns: The indices of the peers whose names have no address, and the reasons.
-    package mutating func resolveNames(
-        until deadline: Instant
-    ) throws(SystemError) -> [(index: Int, reason: UnreachableReason?)] {
+    package func resolveNames(until deadline: Instant) throws(SystemError) {
         while !transport.peerAddresses.descriptors.isEmpty, .now < deadline {
             _ = try transport.receive(until: deadline)
         }
-        return configuration.peers.indices.filter {
-            transport.peerAddresses.addresses(of: $0).isEmpty
-        }.map { index in
-            let addresses = transport.peerAddresses
-            return (index, addresses.failure(of: index) ?? addresses.silence(of: index, at: .now))
-        }
+    }
+
+    /// Why a peer has no address; `nil` if it has one.
+    package func lookupProblem(ofPeerAt index: Int) -> UnreachableReason? {
+        let peers = transport.peerAddresses
+        guard peers.addresses(of: index).isEmpty else { return nil }
+        return peers.failure(of: index) ?? peers.silence(of: index, at: .now)
     }
 
     /// Why some peers cannot reach each other at their addresses, a sentence each, as far as this
@@ -209,30 +187,26 @@ extension ClusterClient {
         }
     }
 
-    /// Makes the client ask a peer at this machine's addresses too.
+    /// Names this machine's peer, which the client then asks at this machine's addresses too.
     ///
     /// The peer's own address may lead to a router that does not send such datagrams back.
-    package mutating func expectHere(_ index: Int) { transport.peerAddresses.noteHere(index) }
+    package func expectHere(_ id: NodeID) {
+        expected = index(of: id)
+        if let expected { transport.peerAddresses.noteHere(expected) }
+    }
 
     /// The leader that a majority agrees on, or a peer of this machine that leads and holds the
     /// lease, whichever is known first.
     ///
     /// A lease needs no confirmation. At the deadline, the local peer's view is used.
-    ///
-    /// - Parameters:
-    ///   - expected: The index of this machine's peer; `nil` to find it by its address.
-    ///   - deadline: When to return at the latest.
-    /// - Returns: The leader, if there is one, and the last view of the cluster.
-    /// - Throws: `SystemError`, if a socket can no longer be used.
-    package mutating func leaderHere(
-        expecting expected: Int?, until deadline: Instant
+    package func leaderHere(
+        until deadline: Instant
     ) throws(SystemError) -> (leadership: Leadership?, view: ClusterView) {
         var query = query(.state)
         while true {
             try advance(&query, until: deadline)
             let view = query.view(of: configuration, at: .now)
-            let here = if let expected { [expected] } else { try peersHere() }
-            let reports = here.compactMap { view.peers[$0].report }
+            let reports = try peersHere().compactMap { view.peers[$0].report }
             let leader = reports.first { $0.isLeader && $0.holdsLease }
             if let leadership = leader?.leadership ?? view.agreement.leadership {
                 return (leadership, view)

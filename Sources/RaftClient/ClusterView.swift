@@ -4,32 +4,20 @@ package import RaftWire
 
 /// The state of one peer, or why it is unknown.
 package struct PeerView: Hashable, Sendable {
-    /// The report of a peer, or why there is none.
     package enum Status: Hashable, Sendable {
-        /// The peer has sent this report.
         case answered(StateReport)
-        /// The peer has sent no report, for this reason.
         case unreachable(UnreachableReason)
     }
 
     /// The peer, as the configuration describes it.
     package let peer: ClusterConfiguration.Peer
 
-    package let status: Status
-
-    package init(peer: ClusterConfiguration.Peer, status: Status) {
-        self.peer = peer
-        self.status = status
-    }
+    package var status: Status
 
     package var id: NodeID { peer.id }
 
-    /// The peer's report; `nil` if there is none.
     package var report: StateReport? {
-        switch status {
-        case .answered(let report): report
-        case .unreachable: nil
-        }
+        if case .answered(let report) = status { report } else { nil }
     }
 }
 
@@ -38,33 +26,28 @@ package struct ClusterView: Hashable, Sendable {
     /// The name of the cluster.
     package let cluster: String
 
-    package let peers: [PeerView]
+    package var peers: [PeerView]
 
     /// The digest of the client's own `cluster.json`; `nil` if that is not known.
-    package let configuration: ConfigurationDigest?
+    package var configuration: ConfigurationDigest?
 
     /// How long the peers had to answer; `nil` if that is not known.
     package var patience: Duration?
 
-    package init(
-        cluster: String, peers: [PeerView], configuration: ConfigurationDigest? = nil
-    ) {
-        self.cluster = cluster
-        self.peers = peers
-        self.configuration = configuration
-    }
-
-    /// The reports of the peers that have answered.
     package var reports: [StateReport] { peers.compactMap(\.report) }
 
     /// How many of the *configured* peers make a majority.
     package var quorum: Int { peers.count / 2 + 1 }
 
     /// Whether every peer has answered, or is known to be unable to.
-    package var isComplete: Bool { !peers.contains { $0.status == .unreachable(.noAnswer) } }
+    package var isComplete: Bool { ids(.noAnswer).isEmpty }
 
-    /// The report of a peer; `nil` if there is none.
     package func report(of id: NodeID) -> StateReport? { peers.first { $0.id == id }?.report }
+
+    /// The ids of the peers that are unreachable for this reason.
+    package func ids(_ reason: UnreachableReason) -> [NodeID] {
+        peers.filter { $0.status == .unreachable(reason) }.map(\.id)
+    }
 
     /// The address of a peer in the configuration.
     package func address(of id: NodeID) -> PeerAddress? {
@@ -72,13 +55,11 @@ package struct ClusterView: Hashable, Sendable {
     }
 }
 
-/// Why a peer is unreachable.
 package enum UnreachableReason: Hashable, Sendable {
     /// Nothing came back in time.
     case noAnswer
     /// Its host reports that no process listens there.
     case refused
-    /// There is no route to its host.
     case noRoute
     /// Its name has no address, for this reason.
     case unknownHost(String)
@@ -91,7 +72,6 @@ package enum UnreachableReason: Hashable, Sendable {
 }
 
 extension UnreachableReason: CustomStringConvertible {
-    /// The reason in words.
     package var description: String {
         switch self {
         case .noAnswer: "no answer in time"

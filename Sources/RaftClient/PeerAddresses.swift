@@ -31,14 +31,7 @@ struct PeerAddresses {
         var refused: [SocketAddress] = []
     }
 
-    /// Starts to look up the names of these peers.
-    ///
-    /// - Parameters:
-    ///   - peers: The peers.
-    ///   - own: The addresses of this machine, with port 0.
-    ///   - hostName: This machine's own name.
-    ///   - now: The time.
-    /// - Throws: `SystemError`, if this process has too many open files or threads.
+    /// Starts to look up the names of these peers; `own` and `hostName` are those of this machine.
     init(
         _ peers: [ClusterConfiguration.Peer], own: [SocketAddress] = [], hostName: String? = nil,
         at now: Instant
@@ -49,11 +42,10 @@ struct PeerAddresses {
         for peer in peers {
             var entry = Entry(address: peer.address, began: now, lastContact: now)
             entry.hasOwnName = peer.id == namesake
-            if let address = SocketAddress(host: peer.address.host, port: peer.address.port) {
+            if let address = peer.address.literal {
                 entry.addresses = [address]
             } else {
-                entry.lookup = try NameLookup(
-                    host: peer.address.host, port: peer.address.port)
+                entry.lookup = try NameLookup(host: peer.address.host, port: peer.address.port)
             }
             entries.append(entry)
         }
@@ -125,8 +117,7 @@ struct PeerAddresses {
             now - entry.lastContact > Self.patience
         else { return }
         entries[index].lastContact = now
-        entries[index].lookup = try NameLookup(
-            host: entry.address.host, port: entry.address.port)
+        entries[index].lookup = try NameLookup(host: entry.address.host, port: entry.address.port)
     }
 
     /// Takes the results of look-ups, and returns the indices of their peers.
@@ -134,7 +125,6 @@ struct PeerAddresses {
         entries.indices.filter { finishLookup(of: $0) }
     }
 
-    /// Replaces the addresses of a peer.
     mutating func take(_ addresses: [SocketAddress], of index: Int) {
         entries[index].addresses = addresses
         entries[index].failure = nil

@@ -61,7 +61,7 @@ extension PeerQuery.Target {
 
     /// Whether the peer's lease still runs; it counts from the request, because a reply may be
     /// slow.
-    package func hasLease(at now: Instant) -> Bool {
+    func hasLease(at now: Instant) -> Bool {
         guard let received = replies.last, case .state(let report) = received.reply,
             let lease = report.lease
         else { return false }

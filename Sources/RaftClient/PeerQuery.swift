@@ -27,23 +27,26 @@ package struct PeerQuery: Sendable {
 
         /// Why the peer cannot reply, if that is known.
         package fileprivate(set) var unreachable: UnreachableReason?
+
+        /// Counts an attempt, and schedules the next one.
+        fileprivate mutating func request(to index: Int, _ policy: RetryPolicy, at now: Instant)
+            -> Request
+        {
+            if attempt == 0 { asked = now }
+            // Some paths lose only long datagrams, so a long request is repeated as a short one.
+            if query.datagramBytes > Limits.queryBytes, attempt > 0 { isNarrow = true }
+            let bytes = isNarrow ? min(query.datagramBytes, Limits.queryBytes) : query.datagramBytes
+            next = now + policy.retry(after: attempt)
+            attempt += 1
+            return Request(peerIndex: index, query: query, sequence: sequence, bytes: bytes)
+        }
     }
 
     /// A reply, when it arrived, and when its request was first sent.
     package struct Received: Hashable, Sendable {
         package let reply: Reply
-
-        /// When it arrived.
         package let at: Instant
-
-        /// When the request was first sent.
         package let asked: Instant
-
-        package init(reply: Reply, at: Instant, asked: Instant) {
-            self.reply = reply
-            self.at = at
-            self.asked = asked
-        }
     }
 
     /// A request to the peer with this index in the file.
@@ -59,7 +62,6 @@ package struct PeerQuery: Sendable {
     package enum Event: Equatable {
         /// The reply to the request with this number.
         case reply(Reply, from: Int, sequence: UInt64)
-        /// The peer cannot be reached.
         case unreachable(UnreachableReason, Int)
         /// An unsigned reply came from the peer, although replies have to be signed.
         case unsigned(Int)
@@ -74,10 +76,7 @@ package struct PeerQuery: Sendable {
     private var lostAt: Instant?
 
     /// Starts to ask this many peers; the requests are numbered from this number on.
-    init(
-        of peers: Int, _ query: Query, _ policy: RetryPolicy, sequence: UInt64,
-        at now: Instant
-    ) {
+    init(of peers: Int, _ query: Query, _ policy: RetryPolicy, sequence: UInt64, at now: Instant) {
         self.policy = policy
         targets = (0..<peers).map { index in
             Target(query: query, sequence: sequence + UInt64(index), next: now, asked: now)
@@ -93,28 +92,10 @@ package struct PeerQuery: Sendable {
 
     /// The requests that are due.
     mutating func requests(at now: Instant) -> [Request] {
-        var requests: [Request] = []
-        for index in targets.indices {
-            guard let next = targets[index].next, next <= now else { continue }
-            if targets[index].attempt == 0 { targets[index].asked = now }
-            let bytes = bytes(for: index)
-            requests.append(
-                Request(
-                    peerIndex: index, query: targets[index].query,
-                    sequence: targets[index].sequence, bytes: bytes))
-            targets[index].next = now + policy.retry(after: targets[index].attempt)
-            targets[index].attempt += 1
+        targets.indices.compactMap { index in
+            guard let next = targets[index].next, next <= now else { return nil }
+            return targets[index].request(to: index, policy, at: now)
         }
-        return requests
-    }
-
-    /// Some paths lose only long datagrams, so a long request is repeated as a short one.
-    private mutating func bytes(for index: Int) -> Int {
-        let bytes = targets[index].query.datagramBytes
-        if bytes > Limits.queryBytes, targets[index].attempt > 0 {
-            targets[index].isNarrow = true
-        }
-        return targets[index].isNarrow ? min(bytes, Limits.queryBytes) : bytes
     }
 
     /// Handles an event; a reply that is not the awaited one is ignored.
@@ -190,7 +171,7 @@ package struct PeerQuery: Sendable {
     }
 
     /// Changes the policy; a quicker one takes effect at once.
-    package mutating func change(to policy: RetryPolicy, at now: Instant) {
+    mutating func change(to policy: RetryPolicy, at now: Instant) {
         guard policy != self.policy else { return }
         self.policy = policy
         guard let repetition = policy.repetition else { return }
@@ -211,8 +192,6 @@ package struct RetryPolicy: Hashable, Sendable {
     /// How long after a reply to ask again; `nil` to ask for one reply only.
     package let repetition: Duration?
 
-    /// Makes a policy with these spans.
-    ///
     /// - Precondition: there is at least one span to wait for a reply.
     package init(retries: [Duration], repetition: Duration?) {
         precondition(!retries.isEmpty, "a request that is lost must be sent again")
@@ -226,13 +205,10 @@ package struct RetryPolicy: Hashable, Sendable {
 
     /// To see a change as soon as it happens.
     package static let quick = RetryPolicy(
-        retries: [.milliseconds(25), .milliseconds(50), .milliseconds(100), .milliseconds(200)],
-        repetition: .milliseconds(10))
+        retries: [.milliseconds(25)] + once.retries, repetition: .milliseconds(10))
 
     /// To stay up to date for hours at little cost.
-    package static let calm = RetryPolicy(
-        retries: [.milliseconds(50), .milliseconds(100), .milliseconds(200)],
-        repetition: .milliseconds(100))
+    package static let calm = RetryPolicy(retries: once.retries, repetition: .milliseconds(100))
 
     /// The longest time between two requests.
     package var longest: Duration { (retries + [repetition ?? .zero]).max() ?? .zero }

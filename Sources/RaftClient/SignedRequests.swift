@@ -5,9 +5,7 @@ internal import RaftWire
 
 /// Signs requests, and checks the signatures of replies; without keys, it accepts everything.
 package struct SignedRequests: Sendable {
-    /// The verdict on a datagram from a peer.
     package enum Verdict: Equatable {
-        /// The datagram is accepted.
         case taken
         /// The peer asks for a fresh signature: send these bytes.
         case challenged([UInt8])

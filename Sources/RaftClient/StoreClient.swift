@@ -1,78 +1,61 @@
-package import POSIX
+internal import POSIX
 package import Raft
 internal import RaftConfiguration
 package import RaftStore
 package import RaftWire
 
 /// Reads and changes the store of a cluster; finds the leader by itself.
-package struct StoreClient: ~Copyable {
+package struct StoreClient {
     /// Why there is no answer.
     package enum Failure: Error, Hashable, Sendable {
         /// The peers reject the question.
         case refused(StoreReply)
         /// The time is up; if `isUndecided`, a change may have taken effect, or may still do so.
         case noAnswer(isUndecided: Bool)
-        /// A socket can no longer be used.
-        case system(SystemError)
     }
 
-    package var client: ClusterClient
+    package let client: ClusterClient
 
     /// How long to wait for an answer, or for the next piece of a long one.
-    private let patience: Duration
+    package let patience: Duration
 
     /// The index of the peer that answered last.
     private var leader: Int?
 
-    private var generator = SystemRandomNumberGenerator()
-
-    package init(_ client: consuming ClusterClient, patience: Duration) {
+    package init(_ client: ClusterClient, patience: Duration) {
         self.client = client
         self.patience = patience
     }
 
     /// Asks a question that changes nothing.
-    package mutating func ask(_ question: StoreQuestion) throws(Failure) -> StoreAnswer {
+    package mutating func ask(_ question: StoreQuestion) throws -> StoreAnswer {
         try reach(.answer(question))
     }
 
-    /// Makes changes if the conditions are met.
-    ///
-    /// The request takes effect at most once and has one outcome, even if it is retried with
-    /// different leaders.
+    /// Makes changes if the conditions are met, at most once.
     package mutating func change(
         in term: Term?, if conditions: [StoreCondition], _ changes: [StoreChange]
-    ) throws(Failure) -> StoreAnswer {
+    ) throws -> StoreAnswer {
         try reach(.change(in: term, if: conditions, changes))
     }
 
-    private mutating func reach(_ goal: StoreExchange.Goal) throws(Failure) -> StoreAnswer {
+    /// - Throws: ``Failure``, or `SystemError` if a socket can no longer be used.
+    package mutating func reach(_ goal: StoreExchange.Goal) throws -> StoreAnswer {
+        var generator = SystemRandomNumberGenerator()
         var exchange = StoreExchange(
             goal, of: client.configuration.peers.count, leader: leader, patience: patience,
             at: .now, using: &generator)
+        defer { leader = exchange.leader }
         while true {
-            do throws(SystemError) {
-                try client.advance(&exchange)
-            } catch {
-                throw .system(error)
-            }
-            guard let end = exchange.end else { continue }
-            leader = exchange.leader
-            switch end {
+            for request in exchange.requests(at: .now) { try client.transport.send(request) }
+            switch exchange.end {
             case .answer(let answer): return answer
-            case .refused(let report): throw .refused(report)
-            case .noAnswer(let isUndecided): throw .noAnswer(isUndecided: isUndecided)
+            case .refused(let report): throw Failure.refused(report)
+            case .noAnswer(let isUndecided): throw Failure.noAnswer(isUndecided: isUndecided)
+            case nil:
+                let events = try client.transport.receive(until: exchange.deadline)
+                for event in events { exchange.handle(event, at: .now) }
             }
         }
-    }
-}
-
-extension ClusterClient {
-    /// Sends the requests that are due, and waits for the first events.
-    fileprivate mutating func advance(_ exchange: inout StoreExchange) throws(SystemError) {
-        for request in exchange.requests(at: .now) { try transport.send(request) }
-        guard exchange.end == nil else { return }
-        let events = try transport.receive(until: exchange.deadline)
-        for event in events { exchange.handle(event, at: .now) }
     }
 }

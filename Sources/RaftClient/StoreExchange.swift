@@ -50,15 +50,9 @@ package struct StoreExchange: Sendable {
     /// The result; `nil` while in progress.
     package private(set) var end: End?
 
-    /// Starts the exchange.
+    /// Starts an exchange with this many peers; `leader` is the index of the one that answered last.
     ///
-    /// - Parameters:
-    ///   - goal: The read or change to perform.
-    ///   - peers: How many peers there are.
-    ///   - leader: The index of the peer that answered last, if known.
-    ///   - patience: How long to wait for an answer, or for the next piece of a long one.
-    ///   - now: The time.
-    ///   - generator: The source of random request numbers.
+    /// `patience` is how long to wait for an answer, or for the next piece of a long one.
     package init(
         _ goal: Goal, of peers: Int, leader: Int?, patience: Duration, at now: Instant,
         using generator: inout some RandomNumberGenerator

@@ -27,29 +27,29 @@ struct AgreementTests {
             Case(says: [.leads(1)], agreement: .leader(leadership(1, 1), peers: 1)),
             Case(
                 says: [.leads(4), .follows(1, 4), .nothing, .refuses],
-                agreement: .none(.tooFewAnswer(2))),
-            Case(says: [.leads(4), .nothing, .nothing], agreement: .none(.tooFewAnswer(1))),
-            Case(says: [.nothing, .refuses, .nothing], agreement: .none(.tooFewAnswer(0))),
+                agreement: .tooFewAnswer(2)),
+            Case(says: [.leads(4), .nothing, .nothing], agreement: .tooFewAnswer(1)),
+            Case(says: [.nothing, .refuses, .nothing], agreement: .tooFewAnswer(0)),
             Case(
                 says: [.nothing, .follows(1, 4), .follows(1, 4)],
-                agreement: .none(.leaderSilent(leadership(1, 4)))),
+                agreement: .leaderSilent(leadership(1, 4))),
             Case(
                 says: [.follows(nil, 4), .follows(1, 4), .follows(1, 4)],
-                agreement: .none(.leaderDenies(leadership(1, 4), .follower, Term(4)))),
+                agreement: .leaderDenies(leadership(1, 4), .follower, Term(4))),
             Case(
                 says: [.leads(5), .follows(1, 4), .follows(1, 4)],
-                agreement: .none(.leaderDenies(leadership(1, 4), .leader, Term(5)))),
+                agreement: .leaderDenies(leadership(1, 4), .leader, Term(5))),
             Case(
-                says: [.follows(nil, 4), .stands(5), .nothing], agreement: .none(.nobodyNamed)),
+                says: [.follows(nil, 4), .stands(5), .nothing], agreement: .nobodyNamed),
             Case(
                 says: [.leads(4), .leads(5), .nothing],
-                agreement: .none(.divided([leadership(1, 4), leadership(2, 5)]))),
+                agreement: .divided([leadership(1, 4), leadership(2, 5)])),
             Case(
                 says: [.leads(4), .follows(1, 3), .nothing],
-                agreement: .none(.divided([leadership(1, 4), leadership(1, 3)]))),
+                agreement: .divided([leadership(1, 4), leadership(1, 3)])),
             Case(
                 says: [.leads(4), .leads(4), .follows(1, 4)],
-                agreement: .none(.doubled([NodeID(1), NodeID(2)], Term(4)))),
+                agreement: .doubled([NodeID(1), NodeID(2)], Term(4))),
         ])
     func rule(_ example: Case) throws {
         #expect(try view(example.says).agreement == example.agreement)

@@ -79,11 +79,11 @@ struct CommandLineTests {
             return
         }
         let json = #"{ "cluster": "demo", "peers": [{ "id": 4, "address": "localhost:7001" }] }"#
-        var client = try ClusterClient(
+        let client = try ClusterClient(
             ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json"))
         let context = try CommandContext(
             arguments, Console(isTerminal: false, environment: .init()))
-        #expect(try context.peersHere(&client, named: nil, by: "its id") == [NodeID(4)])
+        #expect(try context.peersHere(client, named: nil, by: "its id") == [NodeID(4)])
     }
 
     @Test(
@@ -164,7 +164,7 @@ struct CommandLineTests {
             (["wait", "--here"], "--here ID"), (["metrics", "--here"], "--here ID"),
         ])
     func nobodyHere(line: [String], spelling: String) throws {
-        let outcome = #expect(throws: NegativeOutcome.self) { try run(line) }
+        let outcome = #expect(throws: CommandError.self) { try run(line) }
         #expect(outcome?.description.hasSuffix("; name the peer with \(spelling)") == true)
     }
 }

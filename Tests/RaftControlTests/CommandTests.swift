@@ -190,15 +190,14 @@ struct CommandTests {
     func watch() throws {
         try with { peers in
             let paper = Paper()
-            var client = try peers.context("watch", on: paper).connect()
-            var watch = ClusterWatch(try peers.context("watch", on: paper))
+            var watch = try ClusterWatch(peers.context("watch", on: paper))
             let pipe = try SilentPipe()
             let before = WallClock.timestamp(millisecondsAgo: 61_000)
             let after = WallClock.timestamp(millisecondsAgo: 59_000)
             func lines(_ count: Int) throws -> [Substring] {
                 let end = MonotonicClock.now + 5_000_000
                 while paper.text.split(separator: "\n").count < count, MonotonicClock.now < end {
-                    try watch.advance(&client, or: pipe.descriptor)
+                    try watch.advance(or: pipe.descriptor)
                 }
                 return paper.text.split(separator: "\n")
             }
@@ -217,13 +216,12 @@ struct CommandTests {
             peers.change { $0.leader = nil }
             let paper = Paper(isTerminal: true)
             let context = try peers.context("watch --timeout 60000", on: paper)
-            var client = try context.connect()
-            var watch = ClusterWatch(context)
+            var watch = try ClusterWatch(context)
             let pipe = try SilentPipe()
             func shows(_ text: String) throws -> Bool {
                 let end = MonotonicClock.now + 5_000_000
                 while !paper.text.contains(text), MonotonicClock.now < end {
-                    try watch.advance(&client, or: pipe.descriptor)
+                    try watch.advance(or: pipe.descriptor)
                 }
                 return paper.text.contains(text)
             }

@@ -1,9 +1,9 @@
 import Raft
-import RaftClient
 import RaftConfiguration
 import RaftWire
 import Testing
 
+@testable import RaftClient
 @testable import RaftControl
 
 @Suite("raftctl history")
@@ -12,8 +12,8 @@ struct LeaderTimelineTests {
         of peer: UInt64, _ changes: [(time: UInt64, term: UInt64, leader: UInt64?)]
     ) -> PeerHistory {
         PeerHistory(
-            of: NodeID(peer),
-            changes.map { change in
+            peer: NodeID(peer),
+            changes: changes.map { change in
                 PeerHistory.Change(
                     term: Term(change.term), leader: change.leader.map { NodeID($0) },
                     cause: change.term == 1 ? "start" : "refused", at: instant(change.time))
@@ -62,12 +62,13 @@ struct LeaderTimelineTests {
                 at: instant(time), commandSince: command.map(instant))
         }
         return LeaderTimeline([
-            PeerHistory(of: NodeID(1), [change(100, 1, 1, 200), change(560, 2, 2)]),
+            PeerHistory(peer: NodeID(1), changes: [change(100, 1, 1, 200), change(560, 2, 2)]),
             PeerHistory(
-                of: NodeID(2),
-                [change(101, 1, 1), change(500, 1, nil), change(555, 2, 2, 900)]),
+                peer: NodeID(2),
+                changes: [change(101, 1, 1), change(500, 1, nil), change(555, 2, 2, 900)]),
             PeerHistory(
-                of: NodeID(3), [change(561, 2, 2), change(1_500, 2, nil), change(1_510, 3, 3)]),
+                peer: NodeID(3),
+                changes: [change(561, 2, 2), change(1_500, 2, nil), change(1_510, 3, 3)]),
         ])
     }
 
@@ -92,8 +93,8 @@ struct LeaderTimelineTests {
                         at: instant(time), commandSince: command.map(instant))
                 }
                 return PeerHistory(
-                    of: NodeID(leader.peer),
-                    [change(leader.peer, leader.from, leader.command)]
+                    peer: NodeID(leader.peer),
+                    changes: [change(leader.peer, leader.from, leader.command)]
                         + (leader.to.map { [change(nil, $0)] } ?? []))
             })
     }
@@ -151,8 +152,8 @@ struct LeaderTimelineTests {
 
     /// A peer that started while another one led.
     private let newcomer = PeerHistory(
-        of: NodeID(3),
-        [
+        peer: NodeID(3),
+        changes: [
             .init(
                 term: Term(2), leader: NodeID(2), cause: "refused", at: instant(900),
                 beganEarlier: true),

@@ -1,9 +1,9 @@
 import Raft
-import RaftClient
 import RaftConfiguration
 import RaftWire
 import Testing
 
+@testable import RaftClient
 @testable import RaftControl
 
 @Suite("The first line of the live page")
@@ -107,13 +107,13 @@ struct ServiceWatchTests {
         arguments: [
             (
                 CommandReport.State.failingCheck,
-                "billing fails its check on db-1 (10.0.1.11) since {since}", Headline.Tone.warning
+                "billing fails its check on db-1 (10.0.1.11) since {since}", Tone.warning
             ),
             (.cannotStart, "billing cannot start on db-1: unknown reason", .bad),
             (.starting, "billing starts on db-1", .unknown),
             (.stopping, "billing moves to db-1", .unknown),
         ])
-    func troubles(_ state: CommandReport.State, _ text: String, _ tone: Headline.Tone) throws {
+    func troubles(_ state: CommandReport.State, _ text: String, _ tone: Tone) throws {
         var desk = try Desk()
         let headline = desk.look([.leads(state), .follows, .follows], at: 1)
         #expect(headline.text == text && headline.tone == tone)

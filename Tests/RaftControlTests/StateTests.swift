@@ -1,10 +1,10 @@
 import JSON
 import Raft
-import RaftClient
 import RaftConfiguration
 import RaftWire
 import Testing
 
+@testable import RaftClient
 @testable import RaftControl
 
 @Suite("raftctl state")
@@ -205,6 +205,6 @@ struct StateTests {
     @Test("text of other programs is escaped in JSON and harmless on a terminal")
     func hostileText() {
         #expect("a\"\\\n\u{1B}é".quoted == #""a\"\\\n\u001bé""#)
-        #expect(Cause.inWords("x\u{1B}[2J\n\u{9B}y") == #"x\u001b[2J\n\u009by"#)
+        #expect("x\u{1B}[2J\n\u{9B}y".causeInWords == #"x\u001b[2J\n\u009by"#)
     }
 }

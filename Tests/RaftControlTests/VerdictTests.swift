@@ -1,9 +1,9 @@
 import Raft
-import RaftClient
 import RaftConfiguration
 import RaftWire
 import Testing
 
+@testable import RaftClient
 @testable import RaftControl
 
 @Suite("The verdict of raftctl state")

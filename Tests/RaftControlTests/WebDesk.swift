@@ -14,7 +14,8 @@ struct WebDesk {
 
     init(peersHere: [Int] = [0]) throws {
         configuration = try cluster(of: 3)
-        service = WebService(configuration, peersHere: peersHere, hosts: HostNames(["a"]))
+        service = WebService(configuration, hosts: HostNames(["a"]))
+        service.peersHere = peersHere
     }
 
     mutating func ask(

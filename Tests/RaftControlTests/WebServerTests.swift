@@ -2,6 +2,7 @@ import Foundation
 import Glibc
 import POSIX
 import Raft
+import RaftClient
 import RaftWire
 import Synchronization
 import Testing
@@ -17,15 +18,14 @@ private final class Site: Sendable {
     private let alarm: FileDescriptor
     private let alarmReader: FileDescriptor
 
-    init(peersHere: [Int]? = [0], timeout: Duration = .seconds(4)) throws {
+    init(here: NodeID? = NodeID(1), timeout: Duration = .seconds(4)) throws {
         let peers = try FakePeers()
-        let context = try peers.context("serve", on: Paper())
+        let client = try peers.context("serve", on: Paper()).connect()
+        if let here { client.expectHere(here) }
         let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
         let port = listener.localAddress.port
         let running = Running(
-            try WebServer(
-                context.connect(), listener, peersHere: peersHere, hosts: HostNames(["a"]),
-                timeout: timeout))
+            try WebServer(client, listener, hosts: HostNames(["a"]), timeout: timeout))
         var pipe = try POSIX.Pipe()
         alarm = pipe.takeWriter()
         alarmReader = pipe.takeReader()
@@ -177,7 +177,7 @@ struct WebServerTests {
 
     @Test("without --here, /leader is about the peers that have an address of this machine")
     func found() throws {
-        try with(Site(peersHere: nil)) { site in
+        try with(Site(here: nil)) { site in
             site.peers.change { $0.leader = 3 }
             let answer = try site.ask("GET /leader")
             #expect(answer.contains(#""id":3"#))

@@ -17,21 +17,20 @@ extension Command {
                 """,
             excluding: [.json], examples: ["raftctl check --timeout 2000"])
     ) { context in
-        var client = try context.connect()
+        let client = try context.connect()
         var checklist = Checklist()
         checklist.add(
             client.configuration, at: context.configurationPath,
             keyFile: context.arguments.value(.keyFile) ?? client.configuration.keyFile)
-        let unknown = try client.resolveNames(until: context.deadline)
+        try client.resolveNames(until: context.deadline)
+        let unknown = client.configuration.peers.indices.map(client.lookupProblem)
         for problem in client.addressProblems { checklist.add(.bad, problem) }
         var query = client.query(.state)
         try client.run(&query, until: .now + context.timeout)
         var view = query.view(of: client.configuration, at: .now)
         view.patience = context.timeout
         for (index, peer) in view.peers.enumerated() {
-            checklist.add(
-                peer, roundTrip: query.targets[index].roundTrip,
-                unknown: unknown.first { $0.index == index }?.reason)
+            checklist.add(peer, roundTrip: query.targets[index].roundTrip, unknown: unknown[index])
         }
         checklist.add(
             roundTrips: query.targets.compactMap(\.roundTrip), client.configuration.timing, in: view
@@ -46,11 +45,8 @@ extension Checklist {
     fileprivate mutating func add(
         _ configuration: ClusterConfiguration, at path: String, keyFile: String?
     ) {
-        let count = configuration.peers.count
-        add(
-            .good,
-            "\(path.printable): cluster \(configuration.cluster), \(count) "
-                + (count == 1 ? "peer" : "peers"))
+        let peers = counted(configuration.peers.count, "peer")
+        add(.good, "\(path.printable): cluster \(configuration.cluster), \(peers)")
         for sentence in configuration.summary { add(.good, sentence) }
         for objection in configuration.objections { add(.bad, objection) }
         if let advice = configuration.unsignedAdvice(keyFile: keyFile) { add(.doubtful, advice) }
@@ -93,6 +89,5 @@ extension Checklist {
 }
 
 extension PeerQuery.Target {
-    /// How long the reply took.
     fileprivate var roundTrip: Duration? { replies.last.map { $0.at - $0.asked } }
 }

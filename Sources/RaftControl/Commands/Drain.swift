@@ -2,7 +2,6 @@ internal import CommandLine
 internal import POSIX
 internal import Raft
 internal import RaftClient
-internal import RaftConfiguration
 internal import RaftWire
 
 extension Command {
@@ -21,8 +20,17 @@ extension Command {
             operands: [.init("ID", isOptional: true)],
             examples: ["raftctl drain && apt-get upgrade", "raftctl drain 2 --timeout 5000"])
     ) { context in
-        var client = try context.connect()
-        return try Draining(context: context, id: context.peer(&client)).drain(&client)
+        let client = try context.connect()
+        let id = try context.peer(client)
+        let report = try context.demand(.drain, of: id, client)
+        guard report.leader == id else { return try context.say("peer \(id) is drained", report) }
+        guard let found = try context.successor(of: id, client, where: { $0.leader != id }) else {
+            throw CommandError(
+                "peer \(id) is drained, and leads on until it can hand over: no other peer took "
+                    + "over within \(context.elapsed.inWords); see raftctl state")
+        }
+        try context.console.write("peer \(id) is drained; \(found)\n")
+        return .done
     }
 
     static let undrain = Command(
@@ -33,52 +41,29 @@ extension Command {
                 """,
             operands: [.init("ID", isOptional: true)], examples: ["raftctl undrain 2"])
     ) { context in
-        var client = try context.connect()
-        return try Draining(context: context, id: context.peer(&client)).undrain(&client)
-    }
-}
-
-/// Drains or undrains a peer.
-private struct Draining {
-    let context: CommandContext
-    let id: NodeID
-
-    func drain(_ client: inout ClusterClient) throws -> ExitStatus {
-        let report = try client.demand(.drain, of: id, context)
-        guard report.leader == id else { return try say("is drained", report) }
-        guard let found = try client.successor(of: id, context, where: { $0.leader != id }) else {
-            throw NegativeOutcome(
-                "peer \(id) is drained, and leads on until it can hand over: no other peer took "
-                    + "over within \(context.elapsed.inWords); see raftctl state")
-        }
-        return try say("is drained; \(found)")
-    }
-
-    func undrain(_ client: inout ClusterClient) throws -> ExitStatus {
-        try say("may lead", try client.demand(.undrain, of: id, context))
-    }
-
-    private func say(_ words: String, _ report: TransferReport) throws -> ExitStatus {
-        try say(words + (report.leader.map { "; peer \($0) leads term \(report.term)" } ?? ""))
-    }
-
-    private func say(_ words: String) throws -> ExitStatus {
-        try context.console.write("peer \(id) \(words)\n")
-        return .done
+        let client = try context.connect()
+        let id = try context.peer(client)
+        return try context.say("peer \(id) may lead", context.demand(.undrain, of: id, client))
     }
 }
 
 extension CommandContext {
     /// The peer that the command line names, otherwise the only peer of this machine.
-    fileprivate func peer(_ client: inout ClusterClient) throws -> NodeID {
-        let named = try arguments.operands.first.map { try id($0, in: client.configuration) }
+    fileprivate func peer(_ client: ClusterClient) throws -> NodeID {
+        let named = try arguments.operands.first.map { try id($0, client) }
         let ids = try peersHere(
-            &client, named: named, by: "raftctl \(arguments.command ?? "drain") ID")
+            client, named: named, by: "raftctl \(arguments.command ?? "drain") ID")
         guard ids.count == 1 else {
-            throw UsageError(
-                "\(ids.asPeers) have an address of this machine: name one of them",
-                command: arguments.command)
+            throw arguments.mistake(
+                "\(ids.asPeers) have an address of this machine: name one of them")
         }
         return ids[0]
+    }
+
+    /// Prints an outcome, and the leader that the peer knows.
+    fileprivate func say(_ outcome: String, _ report: TransferReport) throws -> ExitStatus {
+        let leader = report.leader.map { "; \(Leadership(leader: $0, term: report.term))" } ?? ""
+        try console.write(outcome + leader + "\n")
+        return .done
     }
 }

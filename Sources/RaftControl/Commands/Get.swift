@@ -2,7 +2,6 @@ internal import CommandLine
 internal import JSON
 internal import POSIX
 internal import Raft
-internal import RaftClient
 internal import RaftStore
 
 extension Flag {
@@ -28,48 +27,38 @@ extension Command {
             flags: [.fallback, .watch], operands: [.init("KEY")],
             examples: ["cursor=$(raftctl get cursor --default 0)", "raftctl get config --watch"])
     ) { context in
-        let reading = Reading(
-            context: context, key: try context.storeKey(), store: try context.store(),
-            fallback: context.arguments.value(.fallback)?.systemBytes)
-        try context.arguments.has(.watch) ? reading.watch() : reading.print()
+        let (key, store) = try (context.storeKey(), context.store())
+        guard !context.arguments.has(.watch) else { return try context.watch(key, in: store) }
+        guard case .value(let entry) = try store.ask(.value(key, unless: nil)) else {
+            throw StoreProblem.notUnderstood
+        }
+        guard let value = entry?.value ?? context.fallback else { throw StoreProblem.missing(key) }
+        if context.isJSON {
+            try context.write(key, value, entry?.revision ?? .zero)
+        } else {
+            try context.console.write(value)
+        }
         return .done
     }
 }
 
-/// Reads one key, once or repeatedly.
-private struct Reading {
-    let context: CommandContext
-    let key: StoreKey
-    let store: any StoreAccess
-    let fallback: [UInt8]?
-
+extension CommandContext {
     /// How often a watched key is read.
     private static let interval = Duration.milliseconds(100)
 
-    func print() throws {
-        guard case .value(let entry) = try store.ask(.value(key, unless: nil)) else {
-            throw DatagramStore.notUnderstood
-        }
-        guard let value = entry?.value ?? fallback else { throw StoreProblem.missing(key) }
-        if context.isJSON { return try write(value, entry?.revision ?? .zero) }
-        try context.console.write(value)
-    }
+    fileprivate var fallback: [UInt8]? { arguments.value(.fallback)?.systemBytes }
 
-    func watch() throws {
+    fileprivate func watch(_ key: StoreKey, in first: any StoreAccess) throws -> ExitStatus {
         let signals = try SignalPipe([.interrupt, .terminate, .hangUp])
         // Signals are noticed between two questions, so only the first one waits for long.
-        let hasty = try context.store(waitingAtMost: .seconds(1))
+        let hasty = try store(waitingAtMost: .seconds(1))
         var known: LogIndex?
         while signals.next() == nil, StandardStream.output.hasReader {
             do {
-                let store = known == nil ? store : hasty
+                let store = known == nil ? first : hasty
                 if case .value(let entry) = try store.ask(.value(key, unless: known)) {
-                    let revision = entry?.revision ?? .zero
-                    if let value = entry?.value ?? fallback {
-                        try write(value, revision)
-                    } else if known != nil, context.isJSON {
-                        try write(nil, revision)
-                    }
+                    let (value, revision) = (entry?.value ?? fallback, entry?.revision ?? .zero)
+                    if value != nil || known != nil && isJSON { try write(key, value, revision) }
                     known = revision
                 }
             } catch let problem as StoreProblem where problem.kind == .busy && known != nil {
@@ -79,18 +68,23 @@ private struct Reading {
                 for: [signals.descriptor], hangUpOf: StandardStream.output.descriptor,
                 until: (Instant.now + Self.interval).microseconds)
         }
+        return .done
     }
 
     /// Prints a line: the value, or a JSON object about the key.
-    private func write(_ value: [UInt8]?, _ revision: LogIndex) throws {
-        guard context.isJSON else {
-            return try context.console.write((value ?? []) + [UInt8(ascii: "\n")])
+    fileprivate func write(_ key: StoreKey, _ value: [UInt8]?, _ revision: LogIndex) throws {
+        guard isJSON else { return try console.write((value ?? []) + [UInt8(ascii: "\n")]) }
+        try console.write(key.json(value: value, revision))
+    }
+}
+
+extension StoreKey {
+    /// The key, its value and its revision as a JSON object on a line.
+    func json(value: [UInt8]?, _ revision: LogIndex) -> String {
+        JSONWriter.line { json in
+            json.write("\(self)", "key")
+            if let value { json.write(value: value) } else { json.writeNull("value") }
+            json.write(revision.number, "revision")
         }
-        try context.console.write(
-            JSONWriter.line { json in
-                json.write("\(key)", "key")
-                if let value { json.write(value: value) } else { json.writeNull("value") }
-                json.write(revision.number, "revision")
-            })
     }
 }

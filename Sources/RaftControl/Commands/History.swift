@@ -21,20 +21,16 @@ extension Command {
                 """,
             examples: ["raftctl history"])
     ) { context in
-        var client = try context.connect()
+        let client = try context.connect()
         let targets = try client.replies(to: .history(after: 0), until: context.deadline)
         guard let timeline = client.configuration.timeline(of: targets) else {
             throw client.configuration.nobodyAnswers(within: context.timeout)
         }
         let now = Instant.now
         let clock = { WallClock.timestamp(of: $0, at: now) }
-        if context.isJSON {
-            try context.console.write(
-                timeline.json(of: client.configuration, at: now, clock: clock))
-        } else {
-            try context.console.write(
-                lines: timeline.lines(context.console.paint, at: now, clock: clock))
-        }
+        try context.write(
+            json: timeline.json(of: client.configuration, at: now, clock: clock),
+            lines: timeline.lines(context.console.paint, at: now, clock: clock))
         return .done
     }
 }
@@ -57,11 +53,11 @@ extension ClusterConfiguration {
 
     /// The error if none of these peers answers in this time; without indices, it is about all
     /// peers.
-    func nobodyAnswers(of indices: [Int]? = nil, within limit: Duration) -> NegativeOutcome {
+    func nobodyAnswers(of indices: [Int]? = nil, within limit: Duration) -> CommandError {
         let indices = indices ?? Array(peers.indices)
         let subject =
             indices.count == 1
             ? "peer \(peers[indices[0]].id) does not" : "none of the \(indices.count) peers"
-        return NegativeOutcome("\(subject) answer within \(limit.inWords); see raftctl state")
+        return CommandError("\(subject) answer within \(limit.inWords); see raftctl state")
     }
 }

@@ -2,11 +2,9 @@ internal import CommandLine
 internal import JSON
 internal import POSIX
 internal import Raft
-internal import RaftClient
 internal import RaftStore
 
 extension Command {
-    /// Restores the output of `export`.
     static let `import` = Command(
         syntax: CommandSyntax(
             "import", "write keys from a file into the cluster's store",
@@ -31,13 +29,14 @@ extension Command {
             throw StoreProblem(.badRequest, "cannot read \(path.printable): \(error.number)")
         }
         let entries = try StoreImport.entries(in: content, of: path)
-        try StoreImport(entries: entries, store: try context.store()).run()
+        let store = try context.store()
+        while try !StoreImport.write(entries, to: store) {}
         return .done
     }
 }
 
 /// Writes the keys and values of a file into the store.
-struct StoreImport {
+enum StoreImport {
     /// One line of the file.
     struct Entry: Hashable {
         let key: StoreKey
@@ -47,12 +46,7 @@ struct StoreImport {
     /// The most bytes that a file may have: many times the size of a full store.
     static let longestFile = 1 << 26
 
-    let entries: [Entry]
-    let store: any StoreAccess
-
-    /// Parses the lines of a file.
-    ///
-    /// - Throws: a problem if the file is too long, or that of the first invalid line.
+    /// Parses the lines of a file; the error names the first invalid one.
     static func entries(in content: [UInt8], of path: String) throws -> [Entry] {
         guard content.count <= longestFile else {
             throw StoreProblem(
@@ -66,8 +60,7 @@ struct StoreImport {
                 guard let object = try? JSONParser.value(of: Array(line)),
                     let name = object["key"]?.text, let value = object.storedValue
                 else {
-                    throw StoreProblem(
-                        .badRequest, #"\#(place): expected {"key":"…","value":"…"}"#)
+                    throw StoreProblem(.badRequest, #"\#(place): expected {"key":"…","value":"…"}"#)
                 }
                 let key = try Self.key(name, of: value, at: place)
                 guard keys.insert(key).inserted else {
@@ -90,14 +83,9 @@ struct StoreImport {
         }
     }
 
-    /// Writes the entries whose keys are not there yet, until none is missing.
-    func run() throws {
-        while try !isDone() {}
-    }
-
     /// Writes the missing entries; false if another client wrote one of the keys meanwhile.
-    private func isDone() throws -> Bool {
-        for batch in Self.batches(of: try missing()) {
+    fileprivate static func write(_ entries: [Entry], to store: any StoreAccess) throws -> Bool {
+        for batch in Self.batches(of: try missing(entries, in: store)) {
             do {
                 _ = try store.change(
                     if: batch.map { StoreCondition($0.key, .revision(.zero)) },
@@ -110,7 +98,7 @@ struct StoreImport {
     }
 
     /// The entries whose keys are not there; a key with another value is an error.
-    private func missing() throws -> [Entry] {
+    private static func missing(_ entries: [Entry], in store: any StoreAccess) throws -> [Entry] {
         let listing = try store.listing(of: "", hasValues: true)
         let found = Dictionary(uniqueKeysWithValues: listing.elements.map { ($0.key, $0) })
         return try entries.filter { entry in

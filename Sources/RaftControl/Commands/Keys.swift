@@ -1,7 +1,5 @@
 internal import CommandLine
-internal import JSON
 internal import POSIX
-internal import Raft
 internal import RaftStore
 
 extension Command {
@@ -17,11 +15,9 @@ extension Command {
     ) { context in
         let prefix = StoreKey.Prefix(context.arguments.operands.first?.systemBytes ?? [])
         let listing = try context.store().listing(of: prefix, hasValues: false)
-        if context.isJSON {
-            try context.console.write(listing.object + [0x0A])
-        } else {
-            try context.console.write(lines: listing.elements.map { "\($0.key)" })
-        }
+        try context.write(
+            json: String(decoding: listing.object, as: UTF8.self) + "\n",
+            lines: listing.elements.map { "\($0.key)" })
         return .done
     }
 
@@ -35,15 +31,8 @@ extension Command {
             examples: ["raftctl export >store.jsonl"])
     ) { context in
         let listing = try context.store().listing(of: "", hasValues: true)
-        var text: [UInt8] = []
-        for element in listing.elements {
-            var json = JSONWriter()
-            json.write("\(element.key)", "key")
-            json.write(value: element.value ?? [])
-            json.write(element.revision.number, "revision")
-            text += json.object + [0x0A]
-        }
-        try context.console.write(text)
+        let lines = listing.elements.map { $0.key.json(value: $0.value ?? [], $0.revision) }
+        try context.console.write(lines.joined())
         return .done
     }
 }
@@ -52,7 +41,7 @@ extension StoreAccess {
     /// The keys that begin with a prefix, in the order of their bytes.
     func listing(of prefix: StoreKey.Prefix, hasValues: Bool) throws -> StoreListing {
         guard case .keys(let listing) = try ask(.keys(withPrefix: prefix, hasValues: hasValues))
-        else { throw DatagramStore.notUnderstood }
+        else { throw StoreProblem.notUnderstood }
         return StoreListing(
             revision: listing.revision, elements: listing.elements.sorted { $0.key < $1.key })
     }

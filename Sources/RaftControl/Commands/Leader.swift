@@ -1,8 +1,6 @@
 internal import CommandLine
 internal import POSIX
-internal import Raft
 internal import RaftClient
-internal import RaftConfiguration
 internal import RaftWire
 
 extension Flag {
@@ -11,7 +9,7 @@ extension Flag {
         "print nothing; exit with 0 only if this machine's peer holds the lease")
 
     fileprivate static let running = Flag(
-        "--running", .none, "with --here: only if its guarded command is running as well")
+        "--running", "with --here: only if its guarded command is running as well")
 }
 
 extension Command {
@@ -34,42 +32,27 @@ extension Command {
             ])
     ) { context in
         let arguments = context.arguments
-        var client = try context.connect()
+        let client = try context.connect()
         guard arguments.has(.here) || !arguments.has(.running) else {
-            throw UsageError("--running needs --here", command: "leader")
+            throw arguments.mistake("--running needs --here")
         }
         guard arguments.has(.here) else {
-            var view = try client.view(until: context.deadline) { $0.agreement.leadership != nil }
-            view.patience = context.timeout
+            let view = try client.view(until: context.deadline) { $0.agreement.leadership != nil }
             guard let leadership = view.agreement.leadership else {
-                throw NegativeOutcome(view.verdict)
+                throw CommandError(context.verdict(on: view))
             }
-            try context.write(leadership, of: client.configuration)
+            try context.write(leadership, client)
             return .done
         }
-        let expected = try context.id(.here, in: client.configuration)
-        let index = expected.flatMap { client.index(of: $0) }
-        if let index { client.expectHere(index) }
-        let (found, seen) = try client.leaderHere(expecting: index, until: context.deadline)
-        var view = seen
-        view.patience = context.timeout
-        guard let leadership = found else { throw NegativeOutcome(view.verdict) }
+        if let id = try context.id(.here, client) { client.expectHere(id) }
+        let (found, view) = try client.leaderHere(until: context.deadline)
+        guard let leader = found?.leader else { throw CommandError(context.verdict(on: view)) }
         // Print nothing if another machine's peer leads: cron would mail the message.
-        let report = view.report(of: leadership.leader)
-        guard try client.isHere(leadership.leader, expecting: expected),
-            report?.holdsLease == true,
-            !arguments.has(.running) || report?.command?.state == .running,
-            try client.hasLease(leadership.leader, until: context.deadline)
+        guard try client.peersHere().contains(where: { view.peers[$0].id == leader }),
+            let report = view.report(of: leader), report.holdsLease,
+            !arguments.has(.running) || report.command?.state == .running,
+            try client.hasLease(leader, until: context.deadline)
         else { return .no }
         return .done
-    }
-}
-
-extension ClusterClient {
-    /// Whether a peer is this machine's: it has the expected id or, if none is expected, an address
-    /// of this machine.
-    func isHere(_ id: NodeID, expecting expected: NodeID?) throws -> Bool {
-        if let expected { return id == expected }
-        return try peersHere().contains { configuration.peers[$0].id == id }
     }
 }

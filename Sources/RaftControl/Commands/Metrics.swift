@@ -1,6 +1,5 @@
 internal import CommandLine
 internal import POSIX
-internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
 internal import RaftWire
@@ -30,8 +29,13 @@ extension Command {
                     + "mv raft.new raft.prom"
             ])
     ) { context in
-        var client = try context.connect()
-        let asked = try indices(context, &client)
+        let client = try context.connect()
+        var asked = Array(client.configuration.peers.indices)
+        if context.arguments.has(.here) {
+            let ids = try context.peersHere(
+                client, named: context.id(.here, client), by: "--here ID")
+            asked = ids.compactMap(client.index)
+        }
         let targets = try client.replies(
             to: .metrics(after: 0), ofPeerAt: asked.count == 1 ? asked[0] : nil,
             until: context.deadline)
@@ -42,16 +46,6 @@ extension Command {
         return .done
     }
 
-    private static func indices(
-        _ context: CommandContext, _ client: inout ClusterClient
-    ) throws -> [Int] {
-        guard context.arguments.has(.here) else {
-            return Array(client.configuration.peers.indices)
-        }
-        let id = try context.id(.here, in: client.configuration)
-        let ids = try context.peersHere(&client, named: id, by: "--here ID")
-        return ids.compactMap { client.index(of: $0) }
-    }
 }
 
 extension ClusterConfiguration {
@@ -74,8 +68,7 @@ extension PeerQuery.Target {
     /// The text of all pages; `nil` if the last one is missing.
     fileprivate var metrics: String? {
         let pages = replies.compactMap { received -> MetricsPage? in
-            guard case .metrics(let page) = received.reply else { return nil }
-            return page
+            if case .metrics(let page) = received.reply { page } else { nil }
         }
         guard let last = pages.last, last.next == nil else { return nil }
         return pages.map(\.text).joined()

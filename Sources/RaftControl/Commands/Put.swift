@@ -2,7 +2,6 @@ internal import CommandLine
 internal import JSON
 internal import POSIX
 internal import Raft
-internal import RaftClient
 internal import RaftStore
 
 extension Flag {
@@ -68,13 +67,10 @@ extension CommandContext {
     fileprivate func change(_ key: StoreKey, _ change: StoreChange) throws {
         let revision = try arguments.number(.ifRevision, in: 0...UInt64(Int64.max))
         guard revision == nil || !arguments.has(.create) else {
-            throw UsageError(
-                "--create and --if-revision exclude each other", command: arguments.command)
+            throw arguments.mistake("--create and --if-revision exclude each other")
         }
-        var conditions: [StoreCondition] = []
-        if let expected = arguments.has(.create) ? 0 : revision {
-            conditions = [StoreCondition(key, .revision(LogIndex(expected)))]
-        }
+        let expected = arguments.has(.create) ? 0 : revision
+        let conditions = expected.map { [StoreCondition(key, .revision(LogIndex($0)))] } ?? []
         let changed = try store().change(if: conditions, [change])
         guard isJSON else { return }
         try console.write(

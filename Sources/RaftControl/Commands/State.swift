@@ -19,17 +19,13 @@ extension Command {
                 """,
             examples: ["raftctl state", "raftctl state --json --config /etc/raft/cluster.json"])
     ) { context in
-        var client = try context.connect()
+        let client = try context.connect()
         // A lease query delays a successor, so send it only for programs, which may rely on the
         // lease.
         var view = try client.view(
             asking: context.isJSON ? .lease : .state, until: context.deadline)
         view.patience = context.timeout
-        if context.isJSON {
-            try context.console.write(view.json)
-        } else {
-            try context.console.write(lines: view.table(context.console.paint))
-        }
+        try context.write(json: view.json, lines: view.table(context.console.paint))
         return view.agreement.leadership == nil ? .no : .done
     }
 }

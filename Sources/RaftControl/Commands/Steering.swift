@@ -6,58 +6,54 @@ internal import RaftConfiguration
 internal import RaftWire
 
 // Requests that change something: Transfer, Drain, Undrain, Vouch.
-extension ClusterClient {
+extension CommandContext {
     /// Waits for the successor of a peer that was asked to hand off.
     ///
     /// Without `--timeout`, it waits for as long as the peer's command takes to end.
-    mutating func successor(
-        of id: NodeID, _ context: CommandContext, where isWanted: (Leadership) -> Bool
+    func successor(
+        of id: NodeID, _ client: ClusterClient, where isWanted: (Leadership) -> Bool
     ) throws -> Leadership? {
-        var (deadline, patience) = (context.deadline, EndingPatience())
+        var (deadline, patience) = (deadline, EndingPatience())
         while true {
-            let (found, view) = try leader(until: deadline) { found, _ in isWanted(found) }
+            let (found, view) = try client.leader(until: deadline) { found, _ in isWanted(found) }
             let isEnding = view.report(of: id)?.command?.state == .stopping
-            guard found == nil, !context.arguments.has(.timeout),
+            guard found == nil, !arguments.has(.timeout),
                 patience.waitsAgain(whileEnding: isEnding)
             else { return found }
-            deadline = .now + context.timeout
+            deadline = .now + timeout
         }
     }
 
     /// Sends a peer a request for a change, once, and returns the reply.
-    ///
-    /// - Throws: `NegativeOutcome` if there is no reply, or if the request would need a key.
-    mutating func ask(
-        _ query: Query, of id: NodeID, _ context: CommandContext
-    ) throws -> TransferReport {
-        guard let index = index(of: id) else { preconditionFailure("peer \(id) is in the file") }
-        let replies = try replies(to: query, ofPeerAt: index, until: context.deadline)
+    func ask(_ query: Query, of id: NodeID, _ client: ClusterClient) throws -> TransferReport {
+        guard let index = client.index(of: id) else {
+            preconditionFailure("peer \(id) is in the file")
+        }
+        let replies = try client.replies(to: query, ofPeerAt: index, until: deadline)
         if let report = replies[index].replies.last?.reply.transferReport { return report }
-        if let path = configuration.keyFile, !isSigning {
-            throw NegativeOutcome(
+        if let path = client.configuration.keyFile, !client.isSigning {
+            throw CommandError(
                 "peer \(id) obeys only those who have the key, and \(path.printable) cannot be read"
             )
         }
-        throw NegativeOutcome(
-            "peer \(id) did not answer within \(context.timeout.inWords); see raftctl state, and try "
+        throw CommandError(
+            "peer \(id) did not answer within \(timeout.inWords); see raftctl state, and try "
                 + "again with a longer --timeout")
     }
 
     /// Sends a peer a request for a change, once, which the peer must accept.
-    ///
-    /// - Throws: `NegativeOutcome` if the peer does not reply or rejects the request.
-    mutating func demand(
-        _ query: Query, of id: NodeID, _ context: CommandContext
-    ) throws -> TransferReport {
-        let report = try ask(query, of: id, context)
-        guard report.isAccepted else { throw refusal(report, of: id, "refuses") }
+    func demand(_ query: Query, of id: NodeID, _ client: ClusterClient) throws -> TransferReport {
+        let report = try ask(query, of: id, client)
+        guard report.isAccepted else { throw client.refusal(report, of: id, "refuses") }
         return report
     }
+}
 
+extension ClusterClient {
     /// The error for a rejected request: the reason, and on which machine to repeat the command.
-    func refusal(_ report: TransferReport, of id: NodeID, _ words: String) -> NegativeOutcome {
+    func refusal(_ report: TransferReport, of id: NodeID, _ words: String) -> CommandError {
         let host = configuration.peer(id)?.address.host ?? "-"
-        return NegativeOutcome("peer \(id) \(words): \(report.refusal(at: host))")
+        return CommandError("peer \(id) \(words): \(report.refusal(at: host))")
     }
 }
 

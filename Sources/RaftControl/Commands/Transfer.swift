@@ -2,7 +2,6 @@ internal import CommandLine
 internal import POSIX
 internal import Raft
 internal import RaftClient
-internal import RaftConfiguration
 internal import RaftWire
 
 extension Flag {
@@ -23,70 +22,46 @@ extension Command {
                 """,
             flags: [.to], examples: ["raftctl transfer --to 3"])
     ) { context in
-        var client = try context.connect()
-        let target = try context.id(.to, in: client.configuration)
-        return try LeadershipTransfer(context: context, target: target).run(&client)
-    }
-}
-
-/// A leadership transfer from its request to its outcome.
-private struct LeadershipTransfer {
-    let context: CommandContext
-    let target: NodeID?
-
-    func run(_ client: inout ClusterClient) throws -> ExitStatus {
+        let client = try context.connect()
+        let target = try context.id(.to, client)
         let (found, view) = try client.leader(until: context.deadline)
         guard let old = found else {
-            var view = view
-            view.patience = context.timeout
-            throw NegativeOutcome("there is no leader to hand over: \(view.verdict)")
+            throw CommandError("there is no leader to hand over: \(context.verdict(on: view))")
         }
-        if old.leader == target {
-            try write(old, "\(old) already", client.configuration)
+        guard old.leader != target else {
+            try context.write(old, client, as: "\(old) already")
             return .done
         }
         let begun = Instant.now
-        try request(old, &client)
-        let new = try client.successor(of: old.leader, context) { $0.term > old.term }
-        let successor = try check(new, after: old)
+        let new = try context.transfer(old, to: target, client)
+        if let complaint = new.complaint(after: old, wanted: target) {
+            throw CommandError(complaint)
+        }
         let span = (.now - begun).inWords
-        try write(
-            successor, "\(successor); peer \(old.leader) handed over in \(span)",
-            client.configuration)
+        try context.write(new, client, as: "\(new); peer \(old.leader) handed over in \(span)")
         return .done
     }
+}
 
-    /// Asks the leader to hand off, once; a leader in a later term is never asked.
+extension CommandContext {
+    /// Asks the leader to hand off, once, and waits for a leader in a later term.
     ///
     /// If the first reply is lost, the retry can find the old leader already following its
     /// successor. That is not a rejection, and the request must not go on to the new leader.
-    private func request(_ old: Leadership, _ client: inout ClusterClient) throws {
-        let report = try client.ask(.transfer(to: target), of: old.leader, context)
+    fileprivate func transfer(_ old: Leadership, to target: NodeID?, _ client: ClusterClient) throws
+        -> Leadership
+    {
+        let report = try ask(.transfer(to: target), of: old.leader, client)
         let stillLeads = report.leader == old.leader && report.term == old.term
-        guard !report.isAccepted, stillLeads else { return }
-        throw client.refusal(report, of: old.leader, "does not hand over")
-    }
-
-    private func check(_ new: Leadership?, after old: Leadership) throws -> Leadership {
-        guard let new else {
-            throw NegativeOutcome(
-                "peer \(old.leader) was asked to hand over term \(old.term), but no later leader "
-                    + "was agreed on within \(context.elapsed.inWords); see raftctl state")
+        guard report.isAccepted || !stillLeads else {
+            throw client.refusal(report, of: old.leader, "does not hand over")
         }
-        if let complaint = new.complaint(after: old, wanted: target) {
-            throw NegativeOutcome(complaint)
+        guard let new = try successor(of: old.leader, client, where: { $0.term > old.term }) else {
+            throw CommandError(
+                "peer \(old.leader) was asked to hand over term \(old.term), but no later leader "
+                    + "was agreed on within \(elapsed.inWords); see raftctl state")
         }
         return new
-    }
-
-    private func write(
-        _ leadership: Leadership, _ sentence: String, _ configuration: ClusterConfiguration
-    ) throws {
-        if context.isJSON {
-            try context.write(leadership, of: configuration)
-        } else {
-            try context.console.write(sentence + "\n")
-        }
     }
 }
 

@@ -1,16 +1,14 @@
 internal import CommandLine
 internal import POSIX
-internal import Raft
-internal import RaftClient
 internal import RaftWire
 
 extension Flag {
     fileprivate static let neverRan = Flag(
-        "--never-ran", .none,
+        "--never-ran",
         "confirms that no process has ever run under this id, and that no disk was replaced or "
             + "emptied")
     fileprivate static let currentFile = Flag(
-        "--current-file", .none,
+        "--current-file",
         "confirms that the cluster.json of this peer is the current one, though the peer last knew "
             + "other peers")
 }
@@ -39,14 +37,13 @@ extension Command {
     ) { context in
         let isForFile = context.arguments.has(.currentFile)
         guard context.arguments.has(.neverRan) != isForFile else {
-            throw UsageError(
+            throw context.arguments.mistake(
                 "vouch needs --never-ran (no process has ever run under this peer's id) or "
-                    + "--current-file (its cluster.json is the current one)",
-                command: context.arguments.command)
+                    + "--current-file (its cluster.json is the current one)")
         }
-        var client = try context.connect()
-        let id = try context.id(context.arguments.operands[0], in: client.configuration)
-        _ = try client.demand(isForFile ? .vouchForFile : .vouch, of: id, context)
+        let client = try context.connect()
+        let id = try context.id(context.arguments.operands[0], client)
+        _ = try context.demand(isForFile ? .vouchForFile : .vouch, of: id, client)
         try context.console.write("peer \(id) may vote\n")
         return .done
     }

@@ -2,7 +2,6 @@ internal import CommandLine
 internal import POSIX
 internal import Raft
 internal import RaftClient
-internal import RaftConfiguration
 internal import RaftWire
 
 extension Flag {
@@ -30,33 +29,30 @@ extension Command {
                 "raftctl wait --here --timeout 86400000 && ./only-on-the-leader",
             ])
     ) { context in
-        var client = try context.connect()
-        let configuration = client.configuration
+        let client = try context.connect()
         let term = try context.arguments.number(.termAfter, in: 0...Term.last.number)
-        let other = try context.id(.not, in: configuration)
-        let own = try context.id(.here, in: configuration)
+        let other = try context.id(.not, client)
+        let own = try context.id(.here, client)
         let isHere = context.arguments.has(.here)
-        let local =
-            try isHere ? context.peersHere(&client, named: own, by: "--here ID") : nil
+        let local = try isHere ? context.peersHere(client, named: own, by: "--here ID") : nil
         while true {
-            let (leadership, view) = try client.leader(until: context.deadline) { found, query in
+            let (leadership, view) = try client.leader(until: context.deadline) { found, view in
                 guard found.leader != other, term.map({ found.term > Term($0) }) ?? true else {
                     return false
                 }
                 guard let local else { return true }
-                let view = query.view(of: configuration, at: .now)
                 return local.contains(found.leader)
                     && view.report(of: found.leader)?.holdsLease == true
             }
             guard let leadership else {
                 let wanted =
                     isHere ? "this machine's peer does not lead after" : "no new leader within"
-                throw NegativeOutcome("\(wanted) \(context.timeout.inWords): \(view.verdict)")
+                throw CommandError("\(wanted) \(context.timeout.inWords): \(view.verdict)")
             }
             guard try !isHere || client.hasLease(leadership.leader, until: context.deadline) else {
                 continue
             }
-            try context.write(leadership, of: configuration)
+            try context.write(leadership, client)
             return .done
         }
     }

@@ -2,7 +2,6 @@ internal import CommandLine
 internal import POSIX
 internal import Raft
 internal import RaftClient
-internal import RaftConfiguration
 internal import RaftWire
 
 extension Command {
@@ -21,11 +20,10 @@ extension Command {
                 "raftctl watch --json | while read -r change; do echo \"$change\"; done"
             ])
     ) { context in
-        var client = try context.connect()
+        var watch = try ClusterWatch(context)
         let signals = try SignalPipe([.interrupt, .terminate, .hangUp])
-        var watch = ClusterWatch(context)
         while signals.next() == nil, StandardStream.output.hasReader {
-            try watch.advance(&client, or: signals.descriptor)
+            try watch.advance(or: signals.descriptor)
         }
         return .done
     }
@@ -34,40 +32,38 @@ extension Command {
 /// Watches a cluster, and prints the changes of leader.
 struct ClusterWatch {
     private let context: CommandContext
+    private let client: ClusterClient
     private var watcher: Watcher
     private var screen = Screen()
-    private var query: PeerQuery?
+    private var query: PeerQuery
 
     /// The time of the last line.
     private var lastTime = Instant.zero
 
-    init(_ context: CommandContext) {
+    init(_ context: CommandContext) throws {
         self.context = context
+        client = try context.connect()
+        query = client.query(.state, .calm)
         watcher = Watcher(from: .now, patience: context.timeout)
     }
 
     /// Waits until a peer answers, a signal arrives or the reader is gone, and prints the changes.
-    mutating func advance(_ client: inout ClusterClient, or signals: CInt) throws {
-        var query = query ?? client.query(.state, .calm)
+    mutating func advance(or signals: CInt) throws {
         let limit = watcher.deadline ?? .now + RetryPolicy.calm.longest
         try client.advance(
             &query, until: limit, or: [signals], hangUpOf: StandardStream.output.descriptor)
         let now = Instant.now
-        let view = query.view(
-            of: client.configuration, at: now, notOlderThan: context.timeout)
+        let view = query.view(of: client.configuration, at: now, notOlderThan: context.timeout)
         let change = watcher.look(at: view, now)
-        try show(change, at: change.map { try time(of: $0, &client) }, view)
+        try show(change, view)
         query.change(toFindLeader: watcher.hasLostLeader, at: now)
-        self.query = query
     }
 
     /// The time of a change: that of the election, which the leader remembers.
     ///
     /// If the leader was elected before the last line, it was only unreachable for a while. Then
     /// the present time counts.
-    private mutating func time(
-        of change: LeaderChangeNotice, _ client: inout ClusterClient
-    ) throws -> String {
+    private mutating func time(of change: LeaderChangeNotice) throws -> String {
         var elected: Instant?
         if let leader = change.leader, let index = client.index(of: leader) {
             let targets = try client.replies(
@@ -82,17 +78,14 @@ struct ClusterWatch {
     }
 
     /// Prints a change, and the table on a terminal.
-    private mutating func show(
-        _ change: LeaderChangeNotice?, at time: String?, _ view: ClusterView
-    ) throws {
-        if context.isJSON || !context.console.isScreen {
-            guard let change, let time else { return }
-            return try context.console.write(
-                context.isJSON ? change.json(at: time) : change.line(at: time) + "\n")
+    private mutating func show(_ change: LeaderChangeNotice?, _ view: ClusterView) throws {
+        guard !context.isJSON, context.console.isScreen else {
+            guard let change else { return }
+            let time = try time(of: change)
+            return try context.write(json: change.json(at: time), lines: [change.line(at: time)])
         }
         guard view.isComplete || change != nil || screen.isInUse else { return }
-        let lines = change.map { [$0.line(at: time ?? "")] } ?? []
-        try context.console.write(
-            screen.update(view.table(context.console.paint), above: lines))
+        let lines = try change.map { [$0.line(at: try time(of: $0))] } ?? []
+        try context.console.write(screen.update(view.table(context.console.paint), above: lines))
     }
 }

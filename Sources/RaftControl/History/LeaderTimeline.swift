@@ -157,9 +157,6 @@ struct PeerHistory: Equatable {
     let peer: NodeID
     let changes: [Change]
 
-    init(of peer: NodeID, _ changes: [Change]) {
-        (self.peer, self.changes) = (peer, changes)
-    }
 }
 
 extension PeerHistory {
@@ -170,20 +167,17 @@ extension PeerHistory {
     init(of peer: NodeID, _ pages: [PeerQuery.Received]) {
         var changes = pages.flatMap { received -> [Change] in
             guard case .history(let page) = received.reply else { return [] }
-            return page.changes.map { Change($0, receivedAt: received.at) }
+            return page.changes.map { change in
+                Change(
+                    term: change.term, leader: change.leader, cause: change.cause,
+                    at: received.at - change.age,
+                    commandSince: change.commandAge.map { received.at - $0 },
+                    beganEarlier: change.beganEarlier)
+            }
         }
         if pages.last?.reply.nextPage != nil {
             changes.removeLast(changes.reversed().prefix { $0.leader == nil }.count)
         }
-        self.init(of: peer, changes)
-    }
-}
-
-extension PeerHistory.Change {
-    fileprivate init(_ change: LeaderChange, receivedAt instant: Instant) {
-        self.init(
-            term: change.term, leader: change.leader, cause: change.cause,
-            at: instant - change.age, commandSince: change.commandAge.map { instant - $0 },
-            beganEarlier: change.beganEarlier)
+        self.init(peer: peer, changes: changes)
     }
 }

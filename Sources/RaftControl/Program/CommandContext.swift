@@ -11,7 +11,6 @@ struct CommandContext {
     let arguments: ParsedArguments
     let console: Console
 
-    /// The path of the configuration file.
     let configurationPath: String
 
     /// How long to wait for the peers.
@@ -34,7 +33,6 @@ struct CommandContext {
     /// Whether to print JSON for programs instead of text for people.
     var isJSON: Bool { arguments.has(.json) }
 
-    /// How long the command has been running.
     var elapsed: Duration { Instant.now - (deadline - timeout) }
 
     func connect() throws -> ClusterClient {
@@ -52,75 +50,68 @@ struct CommandContext {
     }
 
     /// The peer id given with a flag; an unknown id is an error.
-    func id(_ flag: Flag, in configuration: ClusterConfiguration) throws(UsageError) -> NodeID? {
-        guard let number = try arguments.number(flag, in: 0...Term.last.number) else { return nil }
-        return try checked(NodeID(number), in: configuration)
+    func id(_ flag: Flag, _ client: ClusterClient) throws -> NodeID? {
+        try arguments.number(flag, in: 0...Term.last.number).map { try id("\($0)", client) }
     }
 
     /// Parses a peer id; an unknown id is an error.
-    func id(_ word: String, in configuration: ClusterConfiguration) throws(UsageError) -> NodeID {
+    func id(_ word: String, _ client: ClusterClient) throws -> NodeID {
         guard let number = UInt64(word), number <= Term.last.number else {
-            throw UsageError(
-                "the id of a peer is a whole number, not \(word.printable)",
-                command: arguments.command)
+            throw arguments.mistake("the id of a peer is a whole number, not \(word.printable)")
         }
-        return try checked(NodeID(number), in: configuration)
-    }
-
-    private func checked(
-        _ id: NodeID, in configuration: ClusterConfiguration
-    ) throws(UsageError) -> NodeID {
-        guard configuration.peer(id) != nil else {
-            let peers = configuration.peers.map(\.id).asPeers
-            throw UsageError(
-                "there is no peer \(id) in \(configurationPath.printable), only \(peers)",
-                command: arguments.command)
+        let ids = client.configuration.peers.map(\.id)
+        guard ids.contains(NodeID(number)) else {
+            throw arguments.mistake(
+                "there is no peer \(number) in \(configurationPath.printable), only \(ids.asPeers)")
         }
-        return id
+        return NodeID(number)
     }
 
     /// This machine's peers: the one that is named, or all those that have an address of this
     /// machine.
     ///
-    /// - Parameters:
-    ///   - client: The client, which knows the peers' addresses.
-    ///   - id: The peer that is named.
-    ///   - spelling: How to name one, for the error.
-    /// - Returns: Their ids, at least one.
-    /// - Throws: `NegativeOutcome` if no peer has such an address.
+    /// If there is none, the error suggests naming one with `spelling`.
     func peersHere(
-        _ client: inout ClusterClient, named id: NodeID?, by spelling: String
+        _ client: ClusterClient, named id: NodeID?, by spelling: String
     ) throws -> [NodeID] {
         if let id {
-            client.index(of: id).map { client.expectHere($0) }
+            client.expectHere(id)
             return [id]
         }
         // If the name server is silent, keep half of the time to ask a peer that needs no name
         // server.
-        _ = try client.resolveNames(until: deadline - timeout / 2)
-        var here = try client.peersHere()
-        if here.isEmpty {
-            _ = try client.resolveNames(until: deadline)
-            here = try client.peersHere()
-        }
-        let ids = here.map { client.configuration.peers[$0].id }
+        try client.resolveNames(until: deadline - timeout / 2)
+        if try client.peersHere().isEmpty { try client.resolveNames(until: deadline) }
+        let ids = try client.peersHere().map { client.configuration.peers[$0].id }
         guard !ids.isEmpty else {
-            throw NegativeOutcome(
+            throw CommandError(
                 "no peer in \(configurationPath.printable) has an address of this machine; name the "
                     + "peer with \(spelling)")
         }
         return ids
     }
 
-    /// Prints a leader: its id and address for people and scripts, or everything about it as JSON.
-    func write(_ leadership: Leadership, of configuration: ClusterConfiguration) throws {
-        let address = configuration.peer(leadership.leader).map { "\($0.address)" } ?? "-"
-        guard isJSON else { return try console.write("\(leadership.leader) \(address)\n") }
-        try console.write(
-            JSONWriter.line { json in
-                json.write(leadership.leader.number, "id")
-                json.write(address, "address")
-                json.write(leadership.term.number, "term")
-            })
+    /// The verdict on a view, which says how long the peers had to answer.
+    func verdict(on view: ClusterView) -> String {
+        var view = view
+        view.patience = timeout
+        return view.verdict
+    }
+
+    /// Prints a result in the form that the command line asks for.
+    func write(json: @autoclosure () -> String, lines: @autoclosure () -> [String]) throws {
+        try isJSON ? console.write(json()) : console.write(lines: lines())
+    }
+
+    /// Prints a leader: a sentence or its id and address, or everything about it as JSON.
+    func write(_ leadership: Leadership, _ client: ClusterClient, as sentence: String? = nil) throws
+    {
+        let address = client.configuration.peer(leadership.leader).map { "\($0.address)" } ?? "-"
+        let json = JSONWriter.line { json in
+            json.write(leadership.leader.number, "id")
+            json.write(address, "address")
+            json.write(leadership.term.number, "term")
+        }
+        try write(json: json, lines: [sentence ?? "\(leadership.leader) \(address)"])
     }
 }

@@ -13,8 +13,7 @@ struct Console {
     typealias Print = @Sendable ([UInt8]) throws(SystemError) -> Void
 
     static var standard: Console {
-        Console(
-            isTerminal: StandardStream.output.isTerminal, environment: Environment.inherited)
+        Console(isTerminal: StandardStream.output.isTerminal, environment: Environment.inherited)
     }
 
     /// Makes a console; `NO_COLOR` with any value turns the colours off (<https://no-color.org>).
@@ -29,33 +28,18 @@ struct Console {
         paint = Paint(isOn: isScreen && (environment["NO_COLOR"] ?? "").isEmpty)
     }
 
-    /// Prints a text as it is; does nothing if the reader has closed its pipe.
-    ///
-    /// - Throws: ``OutputError`` if it cannot be written, for example because the disk is full.
-    func write(_ text: String) throws(OutputError) { try write(Array(text.utf8)) }
-
-    /// Prints bytes as they are.
-    ///
-    /// - Throws: ``OutputError`` if they cannot be written.
-    func write(_ bytes: [UInt8]) throws(OutputError) {
+    /// Prints bytes as they are; does nothing if the reader has closed its pipe.
+    func write(_ bytes: [UInt8]) throws {
         do {
             try print(bytes)
-        } catch  where error.number != .brokenPipe {
-            throw OutputError(cause: error)
-        } catch {}
+        } catch {
+            guard error.number != .brokenPipe else { return }
+            throw CommandError(
+                "cannot write to standard output: \(error.number)", status: .systemCallFailed)
+        }
     }
 
-    /// Prints lines.
-    ///
-    /// - Throws: ``OutputError`` if they cannot be written.
-    func write(lines: [String]) throws(OutputError) {
-        try write(lines.map { $0 + "\n" }.joined())
-    }
-}
+    func write(_ text: String) throws { try write(Array(text.utf8)) }
 
-/// A result could not be printed.
-struct OutputError: Error, CustomStringConvertible {
-    let cause: SystemError
-
-    var description: String { "cannot write to standard output: \(cause.number)" }
+    func write(lines: [String]) throws { try write(lines.map { $0 + "\n" }.joined()) }
 }

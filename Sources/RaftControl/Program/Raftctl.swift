@@ -15,10 +15,7 @@ package enum Raftctl {
     /// The commands whose errors are JSON objects under `--json`.
     private static let storeCommands: [Command] = [.get, .put, .delete, .keys, .export, .import]
 
-    /// Runs the command that the arguments name, and prints the outcome.
-    ///
-    /// - Parameter arguments: The command line without the name of the program.
-    /// - Returns: The exit status.
+    /// Runs the command that the arguments name, prints the outcome, and returns the exit status.
     package static func run(_ arguments: [String]) -> Int32 {
         SignalPipe.ignoreBrokenPipes()
         do {
@@ -103,9 +100,7 @@ extension Flag {
 
 /// A command of `raftctl`: its syntax and its action.
 struct Command: Sendable {
-    /// Its name, its flags and its help.
     let syntax: CommandSyntax
-
     let run: @Sendable (CommandContext) throws -> ExitStatus
 }
 
@@ -113,7 +108,7 @@ extension ExitStatus {
     /// The status of a command that ended with this error.
     init(_ error: any Error) {
         switch error {
-        case is NegativeOutcome: self = .no
+        case let error as CommandError: self = error.status
         case is UsageError: self = .usage
         case let problem as StoreProblem: self.init(problem)
         case is ConfigurationError: self = .badConfiguration
@@ -122,9 +117,13 @@ extension ExitStatus {
     }
 }
 
-/// A negative answer, in words: the exit status is 1.
-struct NegativeOutcome: Error, CustomStringConvertible {
+/// Why a command ends without its result; usually a negative answer, with the exit status 1.
+struct CommandError: Error, CustomStringConvertible {
     let description: String
+    let status: ExitStatus
 
-    init(_ description: String) { self.description = description }
+    init(_ description: String, status: ExitStatus = .no) {
+        self.description = description
+        self.status = status
+    }
 }

@@ -33,7 +33,7 @@ extension ClusterView {
         }
     }
 
-    private var noLease: String { "the leader does not hold the lease" }
+    var noLease: String { "the leader does not hold the lease" }
 
     /// The time that is left of each peer's election timer, in milliseconds, in the order of the
     /// file.
@@ -62,12 +62,12 @@ extension ClusterView {
     }
 
     private func changingReports(_ change: (inout StateReport) -> Void) -> ClusterView {
-        ClusterView(
-            cluster: cluster,
-            peers: peers.map { view in
-                guard case .answered(var report) = view.status else { return view }
-                change(&report)
-                return PeerView(peer: view.peer, status: .answered(report))
-            }, configuration: configuration)
+        var view = self
+        for index in peers.indices {
+            guard var report = peers[index].report else { continue }
+            change(&report)
+            view.peers[index].status = .answered(report)
+        }
+        return view
     }
 }

@@ -3,17 +3,6 @@ internal import Raft
 
 /// The first line of the live page: where the service runs, or why it does not.
 struct Headline: Equatable {
-    /// The colour of the line.
-    enum Tone: String {
-        /// The service runs, and the cluster can lose a peer.
-        case good
-        /// The service runs, but something else is wrong.
-        case warning
-        /// The service is certainly down.
-        case bad
-        /// The state is unknown, or about to change.
-        case unknown
-    }
 
     /// One sentence, in which the page replaces `{since}` by a time and `{for}` by a duration.
     var text: String

@@ -1,3 +1,4 @@
+internal import CommandLine
 internal import Raft
 internal import RaftConfiguration
 
@@ -25,9 +26,7 @@ struct Machines {
     }
 
     /// The machine's name at the beginning of a sentence: `db-2`, `Peer 2`.
-    func subject(_ id: NodeID) -> String {
-        areShared ? "Peer \(id)" : name(of: id)
-    }
+    func subject(_ id: NodeID) -> String { areShared ? "Peer \(id)" : name(of: id) }
 
     /// The machine and how to find it: `db-2 (10.0.1.12)`, `10.0.1.12 (peer 2)`,
     /// `peer 2 (127.0.0.1:7002)`.
@@ -41,9 +40,5 @@ struct Machines {
     }
 
     /// A list of machines: `db-1`, `db-1 or db-3`, `db-1, db-2 or db-3`.
-    func list(_ ids: [NodeID], _ joint: String) -> String {
-        let names = ids.map(name)
-        guard let last = names.last, names.count > 1 else { return names.joined() }
-        return "\(names.dropLast().joined(separator: ", ")) \(joint) \(last)"
-    }
+    func list(_ ids: [NodeID], _ joint: String) -> String { ids.map(name).listed(with: joint) }
 }

@@ -1,10 +1,8 @@
 internal import Raft
 internal import RaftClient
-internal import RaftWire
 
 /// Decides when to query the peers: once for all clients, and never without a client.
 struct Questions {
-    /// The kinds of queries.
     enum Kind: Int, CaseIterable {
         /// The state of this machine's peers, for health checks.
         case here
@@ -27,7 +25,6 @@ struct Questions {
         /// Whether it is repeated, because clients are watching.
         let isRepeated: Bool
 
-        /// Whether its result was handed out.
         var isHandedOut = false
     }
 
@@ -38,11 +35,6 @@ struct Questions {
 
     /// How long to wait for the peers.
     let timeout: Duration
-
-    init(freshness: Duration, timeout: Duration) {
-        self.freshness = freshness
-        self.timeout = timeout
-    }
 
     /// The queries that are under way, in a fixed order.
     ///
@@ -89,9 +81,7 @@ struct Questions {
     /// There is a result when every peer has answered or cannot, when the time is up, or when the
     /// rest does not matter. A result that was handed out before is returned again only while it is
     /// fresh.
-    mutating func outcome(
-        of kind: Kind, isKnown: Bool = false, at now: Instant
-    ) -> PeerQuery? {
+    mutating func outcome(of kind: Kind, isKnown: Bool = false, at now: Instant) -> PeerQuery? {
         guard let round = rounds[kind],
             isKnown || round.query.isFinished || now >= round.deadline,
             !round.isHandedOut || round.isRepeated || now - round.began <= freshness

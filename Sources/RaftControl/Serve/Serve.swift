@@ -1,7 +1,6 @@
 internal import CommandLine
 internal import JSON
 internal import POSIX
-internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
 
@@ -48,16 +47,18 @@ extension Command {
                 "raftctl serve --host raft.example.com",
             ])
     ) { context in
-        var client = try context.connect()
+        let client = try context.connect()
         let hosts = try hosts(context, client.configuration)
-        let here = try indices(context, &client)
+        if let id = try context.id(.here, client) {
+            client.expectHere(id)
+        } else {
+            try client.resolveNames(until: context.deadline)
+        }
         let listener = try listener(context)
         let address = listener.localAddress
-        var server = try WebServer(
-            client, listener, peersHere: here, hosts: hosts, timeout: context.timeout)
+        var server = try WebServer(client, listener, hosts: hosts, timeout: context.timeout)
         let url = "http://\(address)/"
-        try context.console.write(
-            context.isJSON ? JSONWriter.line { $0.write(url, "url") } : "serving \(url)\n")
+        try context.write(json: JSONWriter.line { $0.write(url, "url") }, lines: ["serving \(url)"])
         let signals = try SignalPipe([.terminate, .interrupt])
         ServiceManager.notify("READY=1")
         try server.run(wakingOn: signals.descriptor) { signals.next() != nil }
@@ -97,17 +98,4 @@ extension Command {
             given + peers + [listen, "localhost"] + [ThisProcess.hostName].compactMap(\.self))
     }
 
-    /// The indices of this machine's peers if `--here` names one; `nil` to find them by their
-    /// addresses.
-    private static func indices(
-        _ context: CommandContext, _ client: inout ClusterClient
-    ) throws -> [Int]? {
-        if let id = try context.id(.here, in: client.configuration) {
-            guard let index = client.index(of: id) else { return [] }
-            client.expectHere(index)
-            return [index]
-        }
-        _ = try client.resolveNames(until: context.deadline)
-        return nil
-    }
 }

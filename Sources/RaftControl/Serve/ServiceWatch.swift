@@ -12,7 +12,6 @@ struct ServiceWatch {
     /// How long the service may take to move to another machine before that is worth a warning.
     private static let patience = Duration.seconds(5)
 
-    /// The names of the machines.
     var machines: Machines
 
     /// When the service or the last leadership ended, as far as the peers remember.
@@ -28,7 +27,6 @@ struct ServiceWatch {
 
     init(_ machines: Machines) { self.machines = machines }
 
-    /// The headline for this view.
     mutating func headline(for view: ClusterView, at now: Instant) -> Headline {
         firstLook = firstLook ?? now
         hasCommand = hasCommand || view.reports.contains { $0.command != nil }
@@ -82,7 +80,7 @@ struct ServiceWatch {
     }
 
     private func withoutLeader(_ view: ClusterView, at now: Instant) -> Headline {
-        let refusing = view.peers.filter { $0.status == .unreachable(.refused) }.map(\.id)
+        let refusing = view.ids(.refused)
         let answering = view.reports.map(\.id)
         let missing = view.quorum - answering.count
         if view.peers.count - refusing.count < view.quorum {
@@ -96,7 +94,7 @@ struct ServiceWatch {
                 text: "Cannot tell: \(who) \(answering.count > 1 ? "answer" : "answers")",
                 tone: .unknown)
         }
-        if case .none(.doubled) = view.agreement {
+        if case .doubled = view.agreement {
             return Headline(text: "Two leaders at once", tone: .bad, advice: [view.verdict])
         }
         guard isOverdue(at: now) else {
@@ -111,7 +109,7 @@ struct ServiceWatch {
         now - (lastSeen ?? rememberedEnd ?? firstLook ?? now) > Self.patience
     }
 
-    private func down(_ service: String, _ remedy: String, _ tone: Headline.Tone) -> Headline {
+    private func down(_ service: String, _ remedy: String, _ tone: Tone) -> Headline {
         let since = lastSeen ?? rememberedEnd
         let what =
             switch (hasCommand, since != nil) {
@@ -136,11 +134,11 @@ extension CommandReport {
 }
 
 extension ClusterView {
-    fileprivate var headlineTone: Headline.Tone { tone == .good ? .good : .warning }
+    fileprivate var headlineTone: Tone { tone == .good ? .good : .warning }
 
     /// Facts for the operator about a cluster that has a leader.
     fileprivate func advice(_ machines: Machines) -> [String] {
-        let refusing = peers.filter { $0.status == .unreachable(.refused) }.map(\.id)
+        let refusing = ids(.refused)
         let silent = peers.filter { $0.report == nil && !refusing.contains($0.id) }.map(\.id)
         var advice = [outlook]
         if !refusing.isEmpty {
@@ -151,7 +149,7 @@ extension ClusterView {
             advice.append("\(machines.list(silent, "and")) \(verb) not answer")
         }
         advice += warnings
-        if !holdsLease { advice.append("the leader does not hold the lease") }
+        if !holdsLease { advice.append(noLease) }
         let store = reports.compactMap(\.store).max { $0.revision < $1.revision }
         if let store, store.revision > .zero { advice.append("the store has \(store.text)") }
         return advice

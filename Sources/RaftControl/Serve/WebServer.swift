@@ -2,7 +2,6 @@ internal import HTTP
 internal import POSIX
 internal import Raft
 internal import RaftClient
-internal import RaftConfiguration
 internal import RaftWire
 
 /// The loop of `raftctl serve`, which queries the peers and serves the clients.
@@ -10,43 +9,27 @@ struct WebServer: ~Copyable {
     /// The shortest time between two searches for the peers of this machine.
     private static let pause = Duration.seconds(1)
 
-    private var client: ClusterClient
+    private let client: ClusterClient
     private var sockets: WebSockets
     private var service: WebService
     private var questions: Questions
-    /// Whether the peers of this machine are found by its addresses.
-    private let findsPeersHere: Bool
     private var foundPeersHereAt: Instant?
     /// Whether something has happened since the last query of the history.
     private var isHistoryOld = false
 
-    /// Makes a server for the clients of a listener.
-    ///
-    /// - Parameters:
-    ///   - client: The client that queries the peers.
-    ///   - listener: The socket for clients.
-    ///   - peersHere: The indices of this machine's peers; `nil` to find them by its addresses.
-    ///   - hosts: The names under which it answers.
-    ///   - timeout: How long to wait for the peers.
-    /// - Throws: `SystemError`, if it cannot wait for sockets.
+    /// Makes a server that answers under these names, and waits this long for the peers.
     init(
-        _ client: consuming ClusterClient, _ listener: consuming TCPListener, peersHere: [Int]?,
-        hosts: HostNames, timeout: Duration
+        _ client: ClusterClient, _ listener: consuming TCPListener, hosts: HostNames,
+        timeout: Duration
     ) throws(SystemError) {
         let sockets = try WebSockets(listener)
-        service = WebService(client.configuration, peersHere: peersHere ?? [], hosts: hosts)
+        service = WebService(client.configuration, hosts: hosts)
         questions = Questions(freshness: service.freshness, timeout: timeout)
-        findsPeersHere = peersHere == nil
         self.client = client
         self.sockets = sockets
     }
 
-    /// Serves until `isOver` returns `true`.
-    ///
-    /// - Parameters:
-    ///   - descriptor: A descriptor that becomes readable when it may be time to stop.
-    ///   - isOver: Whether it is time to stop.
-    /// - Throws: `SystemError`, if a socket can no longer be used.
+    /// Serves until `isOver` returns `true`; the descriptor becomes readable when it may be time to stop.
     mutating func run(wakingOn descriptor: CInt, until isOver: () -> Bool) throws(SystemError) {
         var hasUnseenRequests = false
         while true {
@@ -95,10 +78,9 @@ struct WebServer: ~Copyable {
         case .here:
             findPeersHere(at: now)
             // The answer of one peer may become too old while the server waits for another.
-            var query = client.query(
-                .state,
-                RetryPolicy(
-                    retries: RetryPolicy.once.retries, repetition: questions.freshness))
+            let policy = RetryPolicy(
+                retries: RetryPolicy.once.retries, repetition: questions.freshness)
+            var query = client.query(.state, policy)
             query.limit(to: service.peersHere)
             questions.begin(kind, query, at: now)
         case .state:
@@ -111,13 +93,11 @@ struct WebServer: ~Copyable {
         }
     }
 
-    /// Finds the peers that have an address of this machine.
+    /// Finds this machine's peers.
     ///
     /// This is repeated, because names may resolve late, and a machine may get other addresses.
     private mutating func findPeersHere(at now: Instant) {
-        guard findsPeersHere, foundPeersHereAt.map({ now - $0 >= Self.pause }) ?? true else {
-            return
-        }
+        guard foundPeersHereAt.map({ now - $0 >= Self.pause }) ?? true else { return }
         foundPeersHereAt = now
         // This fails if no file descriptor is available; the last result then stays in use.
         if let found = try? client.peersHere() { service.peersHere = found }
@@ -153,16 +133,11 @@ struct WebServer: ~Copyable {
         if let query = questions.outcome(of: .history, at: now) {
             questions.end(.history)
             let timeline = client.configuration.timeline(of: query.targets)
-            service.watch.machines.addresses = query.targets.indices.map {
-                client.address(ofPeerAt: $0)
-            }
+            service.watch.machines.addresses = query.targets.indices.map(client.address)
             service.watch.rememberedEnd = timeline?.serviceEnd ?? timeline?.leaderlessSince
-            if let changes = timeline?.json(
-                of: client.configuration, at: now,
-                clock: { WallClock.timestamp(of: $0, at: now) })
-            {
-                service.publish(
-                    history: changes, time: WallClock.millisecondsSince1970, at: now)
+            let clock = { WallClock.timestamp(of: $0, at: now) }
+            if let changes = timeline?.json(of: client.configuration, at: now, clock: clock) {
+                service.publish(history: changes, time: WallClock.millisecondsSince1970, at: now)
             }
         }
         guard isHistoryOld, service.server.streams > 0, questions.rounds[.history] == nil else {
@@ -174,8 +149,7 @@ struct WebServer: ~Copyable {
 
     private func metrics(of query: PeerQuery) -> String? {
         guard query.targets.haveMetrics else { return nil }
-        return client.configuration.exposition(
-            of: query.targets, at: Array(query.targets.indices))
+        return client.configuration.exposition(of: query.targets, at: Array(query.targets.indices))
     }
 
     private mutating func answerState(at now: Instant) {

@@ -17,16 +17,12 @@ extension WebService {
     /// after a crash, and load balancers poll constantly.
     mutating func answer(here query: PeerQuery, at now: Instant) {
         let leader = leaderHere(query, at: now)
-        let report = leader ?? reportsHere(query, at: now).first
+        let text = text(of: leader ?? reportsHere(query, at: now).first, leadsHere: leader != nil)
         respond(
-            Response(
-                leader == nil ? .serviceUnavailable : .ok, .json,
-                text(of: report, leadsHere: leader != nil)),
-            to: "/leader", at: now)
+            Response(leader == nil ? .serviceUnavailable : .ok, .json, text), to: "/leader", at: now
+        )
         answerIfHealthy(query, at: now)
-        respond(
-            Response(.serviceUnavailable, .json, text(of: report, leadsHere: leader != nil)),
-            to: "/health", at: now)
+        respond(Response(.serviceUnavailable, .json, text), to: "/health", at: now)
     }
 
     /// Answers `/health` if a peer of this machine knows a leader, without waiting for the others.
@@ -34,9 +30,8 @@ extension WebService {
         let leader = leaderHere(query, at: now)
         guard let report = leader ?? reportsHere(query, at: now).first(where: { $0.leader != nil })
         else { return }
-        respond(
-            Response(.ok, .json, text(of: report, leadsHere: leader != nil)), to: "/health", at: now
-        )
+        let text = text(of: report, leadsHere: leader != nil)
+        respond(Response(.ok, .json, text), to: "/health", at: now)
     }
 
     /// Whether further answers of this machine's peers cannot change the response.
@@ -52,7 +47,6 @@ extension WebService {
         reportsHere(query, at: now, notOlderThan: freshness).first { $0.isLeader && $0.holdsLease }
     }
 
-    /// The last reports of this machine's peers.
     private func reportsHere(
         _ query: PeerQuery, at now: Instant, notOlderThan limit: Duration? = nil
     ) -> [StateReport] {

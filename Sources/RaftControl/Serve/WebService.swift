@@ -1,18 +1,15 @@
 internal import HTTP
-internal import JSON
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
 internal import RaftPage
-internal import RaftWire
 
 /// The routes of `raftctl serve`: the response for each path, and the query that it needs.
 struct WebService {
-    /// The connections.
     var server = HTTPServer()
 
     /// The peers of this machine, by their index.
-    var peersHere: [Int]
+    var peersHere: [Int] = []
 
     let configuration: ClusterConfiguration
     private let hosts: HostNames
@@ -28,11 +25,9 @@ struct WebService {
     /// Clients that watch and have not yet got the state.
     private var newcomers: [Int] = []
 
-    /// Makes the service of this cluster; `peersHere` are the indices of this machine's peers.
-    init(_ configuration: ClusterConfiguration, peersHere: [Int], hosts: HostNames) {
+    init(_ configuration: ClusterConfiguration, hosts: HostNames) {
         self.configuration = configuration
         self.hosts = hosts
-        self.peersHere = peersHere
         watch = ServiceWatch(Machines(configuration))
         page = Response(
             .ok, .html, Page.live.html, policy: Page.live.policy + "; frame-ancestors 'none'")
@@ -86,8 +81,7 @@ struct WebService {
         // Without watching clients, the peers were not queried, so nothing is known of that time.
         if server.streams == 1 { watch = ServiceWatch(watch.machines) }
         newcomers.append(number)
-        server.publish(
-            .event("settings", data: configuration.settings), to: number, at: now.span)
+        publish("settings", configuration.settings, to: [number], at: now)
         return true
     }
 
@@ -108,10 +102,8 @@ struct WebService {
 extension WebService {
     /// Answers the requests for the state, and sends the changes to the clients that watch.
     ///
-    /// - Parameters:
-    ///   - view: The states of the peers.
-    ///   - asked: For each peer, when it was asked for its last answer.
-    ///   - now: The time.
+    /// `asked` says for each peer when it was asked for its last answer.
+    ///
     /// - Returns: Whether the peers' histories might have changed; new log entries do not count.
     mutating func answer(view: ClusterView, asked: [Instant?] = [], at now: Instant) -> Bool {
         respond(Response(.ok, .json, view.json), to: "/state", at: now)
@@ -136,36 +128,40 @@ extension WebService {
     /// Sends the headline to new clients, and to all if it has changed.
     private mutating func publishHeadline(of view: ClusterView, at now: Instant) {
         let headline = watch.headline(for: view, at: now).steady(after: lastHeadline)
-        let event = ServerSentEvent.event("headline", data: headline.json(at: now))
-        for number in headline == lastHeadline ? newcomers : server.numbers {
-            server.publish(event, to: number, at: now.span)
-        }
+        let receivers = headline == lastHeadline ? newcomers : server.numbers
+        publish("headline", headline.json(at: now), to: receivers, at: now)
         lastHeadline = headline
     }
 
     /// Sends the verdict and the state to these clients.
     private mutating func publish(_ view: ClusterView, to numbers: [Int], at now: Instant) {
         guard !numbers.isEmpty else { return }
-        for (name, data) in [("verdict", view.toldVerdict), ("state", view.json)] {
-            let event = ServerSentEvent.event(name, data: data)
-            for number in numbers { server.publish(event, to: number, at: now.span) }
-        }
+        publish("verdict", view.toldVerdict, to: numbers, at: now)
+        publish("state", view.json, to: numbers, at: now)
+    }
+
+    /// Sends an event to these clients, or to all that watch.
+    private mutating func publish(
+        _ name: String, _ data: String, to numbers: [Int]? = nil, at now: Instant
+    ) {
+        let event = ServerSentEvent.event(name, data: data)
+        guard let numbers else { return server.publish(event, at: now.span) }
+        for number in numbers { server.publish(event, to: number, at: now.span) }
     }
 
     /// Sends the election timers once per heartbeat, and the verdict if its text has changed.
     ///
     /// The timers change all the time; everything else is sent only when it changes.
-    private mutating func publishTimers(
-        of view: ClusterView, _ asked: [Instant?], at now: Instant
-    ) {
+    private mutating func publishTimers(of view: ClusterView, _ asked: [Instant?], at now: Instant)
+    {
         guard timersSentAt.map({ now - $0 >= freshness }) ?? true else { return }
         timersSentAt = now
         publishAnswers(asked, at: now)
-        server.publish(.event("timers", data: view.timers), at: now.span)
+        publish("timers", view.timers, at: now)
         let verdict = view.toldVerdict
         guard verdict != lastVerdict else { return }
         lastVerdict = verdict
-        server.publish(.event("verdict", data: verdict), at: now.span)
+        publish("verdict", verdict, at: now)
     }
 
     /// Sends how many milliseconds ago each peer was certainly in the state that the last `state`
@@ -177,10 +173,9 @@ extension WebService {
     private mutating func publishAnswers(_ asked: [Instant?], at now: Instant) {
         guard !asked.isEmpty else { return }
         let ages = asked.map { $0.map { "\((now - $0).milliseconds)" } ?? "null" }
-        server.publish(.event("answers", data: "[\(ages.joined(separator: ","))]"), at: now.span)
+        publish("answers", "[\(ages.joined(separator: ","))]", at: now)
     }
 
-    /// Answers the requests for metrics.
     mutating func answer(metrics text: String?, at now: Instant) {
         respond(
             text.map { Response(.ok, .metrics, $0) } ?? Response(.serviceUnavailable),
@@ -190,13 +185,9 @@ extension WebService {
     /// Sends the history to the clients that watch, and the time of this machine, because theirs
     /// may differ.
     ///
-    /// - Parameters:
-    ///   - changes: The array of `raftctl history --json`, as of now.
-    ///   - time: The time of day, in milliseconds since the beginning of 1970.
-    ///   - now: The same time on the monotonic clock.
+    /// `changes` is the array of `raftctl history --json`; `time` is in milliseconds since 1970.
     mutating func publish(history changes: String, time: UInt64, at now: Instant) {
-        server.publish(
-            .event("history", data: #"{"now":\#(time),"changes":\#(changes)}"#), at: now.span)
+        publish("history", #"{"now":\#(time),"changes":\#(changes)}"#, at: now)
     }
 }
 

@@ -8,7 +8,6 @@ struct WebSockets: ~Copyable {
     private final class Owner {
         let stream: TCPStream
 
-        /// The events to wait for.
         var interest = ReadySet.Interest.reading
 
         init(_ stream: consuming TCPStream) { self.stream = stream }

@@ -12,15 +12,11 @@ extension ClusterView {
     var differentFiles: [String] { [differentPeers, differentHere].compactMap(\.self) }
 
     private var differentPeers: String? {
-        if !dissenters.isEmpty {
-            return "\(dissenters.asPeers) \(dissenters.count == 1 ? "has" : "have") other ids or "
-                + "timing in cluster.json than the others: give all peers the same file"
-        }
-        let others = peers(thatDifferIn: .layout)
-        guard !others.isEmpty else { return nil }
-        return
-            "\(others.asPeers) \(others.count == 1 ? "has" : "have") a different cluster.json, but "
-            + "the same ids and timing"
+        let serious =
+            "other ids or timing in cluster.json than the others: give all peers the same file"
+        let harmless = "a different cluster.json, but the same ids and timing"
+        return dissenters.sentence("has", "have", serious)
+            ?? peers(thatDifferIn: .layout).sentence("has", "have", harmless)
     }
 
     private var differentHere: String? {
@@ -33,54 +29,41 @@ extension ClusterView {
     }
 
     /// The peers whose ids or timing differ from what most peers have.
-    var dissenters: [NodeID] { peers(thatDifferIn: .safety) }
+    private var dissenters: [NodeID] { peers(thatDifferIn: .safety) }
 
-    private func peers(thatDifferIn part: FileDigest.Difference) -> [NodeID] {
+    private func peers(thatDifferIn part: ConfigurationDigest.Part) -> [NodeID] {
         let common = commonFile
-        return reports.filter {
-            FileDigest($0.configuration).difference(from: common) == part
-        }.map(\.id)
+        return ids { $0.configuration?.difference(from: common) == part }
     }
 
     /// How this machine's file differs from that of most peers.
-    private var differenceHere: FileDigest.Difference? {
-        FileDigest(configuration).difference(from: commonFile)
+    private var differenceHere: ConfigurationDigest.Part? {
+        configuration?.difference(from: commonFile)
     }
 
-    /// The file that most peers have.
-    var commonFile: FileDigest { FileDigest(mostOf: reports.compactMap(\.configuration)) }
+    /// The parts of the file as most peers have them.
+    var commonFile: ConfigurationDigest.Parts {
+        let digests = reports.compactMap(\.configuration)
+        return (digests.map(\.safety).mostFrequent, digests.map(\.layout).mostFrequent)
+    }
 }
 
-/// The digests of a `cluster.json`, as far as they are known.
-struct FileDigest {
-    /// The digest of the ids and the timing, on which safety rests.
-    let safety: String?
+extension ConfigurationDigest {
+    /// The digests of the two parts of a `cluster.json`, as far as they are known.
+    typealias Parts = (safety: String?, layout: String?)
 
-    /// The digest of the rest.
-    let layout: String?
-
-    /// The part in which two files differ; the names are those of the JSON.
-    enum Difference: String {
-        /// The ids or the timing.
+    /// The names are those of the JSON.
+    enum Part: String {
+        /// The ids and the timing.
         case safety
-        /// Only something else, such as an address or a priority.
+        /// The rest, such as addresses and priorities.
         case layout
     }
 
-    init(_ digest: ConfigurationDigest?) {
-        safety = digest?.safety
-        layout = digest?.layout
-    }
-
-    init(mostOf digests: [ConfigurationDigest]) {
-        safety = digests.map(\.safety).mostFrequent
-        layout = digests.map(\.layout).mostFrequent
-    }
-
-    /// How the file differs from another one; `nil` if it does not, or if that is not known.
-    func difference(from other: FileDigest) -> Difference? {
-        if let safety, let others = other.safety, safety != others { return .safety }
-        if let layout, let others = other.layout, layout != others { return .layout }
+    /// The first part in which the file differs from another one, as far as that is known.
+    func difference(from other: Parts) -> Part? {
+        if let other = other.safety, other != safety { return .safety }
+        if let other = other.layout, other != layout { return .layout }
         return nil
     }
 }

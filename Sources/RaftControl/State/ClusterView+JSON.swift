@@ -10,10 +10,11 @@ extension ClusterView {
     /// If a peer's `cluster.json` differs from that of most peers, or from this machine's, a field
     /// says in which part.
     var json: String {
-        let (common, here) = (commonFile, FileDigest(configuration))
+        let common = commonFile
+        let here = (safety: configuration?.safety, layout: configuration?.layout)
         return JSONWriter.lines(peers) { peer, json in
             peer.write(to: &json)
-            let file = FileDigest(peer.report?.configuration)
+            guard let file = peer.report?.configuration else { return }
             for (other, key) in [(common, "differsFromMost"), (here, "differsFromHere")] {
                 guard let difference = file.difference(from: other) else { continue }
                 json.write(difference.rawValue, key)

@@ -14,22 +14,18 @@ extension ClusterView {
         let columns = StateColumn.all.dropLast(sharedCause == nil ? 0 : 1).filter { column in
             column.isTold.map { reports.contains(where: $0) } ?? true
         }
-        var table = Table(
-            columns: [.init(title: "ID", isNumber: true), .init(title: "ADDRESS")]
-                + columns.map { .init(title: $0.title, isNumber: $0.isNumber) })
-        table.rows = peers.map { $0.row(columns) }
+        let table = Table(
+            columns: [("ID", true), ("ADDRESS", false)] + columns.map { ($0.title, $0.isNumber) },
+            rows: peers.map { $0.row(columns) })
         let reason = sharedCause.map { ["elected because \($0)"] } ?? []
-        return table.lines(paint) + [""] + reason
-            + [paint(verdict, isHealthy ? .good : .bad)]
+        return table.lines(paint) + [""] + reason + [paint(verdict, isHealthy ? .good : .bad)]
     }
 
     /// The reason for the last change of leader, if all peers that give one give the same.
     private var sharedCause: String? {
         let causes = Set(reports.compactMap(\.cause))
-        guard causes.count == 1, agreement.leadership != nil, let cause = causes.first,
-            ElectionCause(rawValue: cause) != nil
-        else { return nil }
-        return Cause.inWords(cause)
+        guard causes.count == 1, agreement.leadership != nil else { return nil }
+        return causes.first.flatMap(ElectionCause.init)?.description
     }
 }
 
@@ -43,38 +39,35 @@ private struct StateColumn: Sendable {
 
     static let all = [
         Self(title: "ROLE") { $0.roleCell },
-        Self(title: "TERM", isNumber: true) { .init(text: "\($0.term)") },
-        Self(title: "LEADER", isNumber: true) { .init(text: $0.leader?.description ?? "-") },
-        Self(title: "VOTE", isNumber: true) { .init(text: $0.votedFor?.description ?? "-") },
-        Self(title: "LEASE") { .init(text: $0.holdsLease ? "held" : "-") },
+        Self(title: "TERM", isNumber: true) { "\($0.term)" },
+        Self(title: "LEADER", isNumber: true) { "\($0.leader?.description ?? "-")" },
+        Self(title: "VOTE", isNumber: true) { "\($0.votedFor?.description ?? "-")" },
+        Self(title: "LEASE") { $0.holdsLease ? "held" : "-" },
         Self(title: "PRIORITY", isNumber: true, isTold: { $0.priority != nil }) {
-            .init(text: $0.priority.map { "\($0)" } ?? "-")
+            "\($0.priority?.description ?? "-")"
         },
         Self(title: "LOG", isNumber: true, isTold: { $0.lastLog != .zero }) {
-            .init(text: "\($0.lastLog.index)/\($0.lastLog.term)")
+            "\($0.lastLog.index)/\($0.lastLog.term)"
         },
         Self(title: "COMMIT", isNumber: true, isTold: { $0.commitIndex != .zero }) {
-            .init(text: "\($0.commitIndex)")
+            "\($0.commitIndex)"
         },
         Self(title: "SNAPSHOT", isNumber: true, isTold: { $0.store?.snapshotText != nil }) {
-            .init(text: $0.store?.snapshotText ?? "-")
+            "\($0.store?.snapshotText ?? "-")"
         },
-        Self(title: "STORE", isTold: { $0.store != nil }) { .init(text: $0.store?.text ?? "-") },
-        Self(title: "KEY", isTold: { $0.key != nil }) { .init(text: $0.key?.printable ?? "-") },
-        Self(title: "COMMAND", isTold: { $0.command != nil }) {
-            $0.command?.cell ?? .init(text: "-")
-        },
-        Self(title: "WHY", isTold: { $0.cause != nil }) { .init(text: Cause.inWords($0.cause)) },
+        Self(title: "STORE", isTold: { $0.store != nil }) { "\($0.store?.text ?? "-")" },
+        Self(title: "KEY", isTold: { $0.key != nil }) { "\($0.key?.printable ?? "-")" },
+        Self(title: "COMMAND", isTold: { $0.command != nil }) { $0.command?.cell ?? "-" },
+        Self(title: "WHY", isTold: { $0.cause != nil }) { "\($0.cause?.causeInWords ?? "")" },
     ]
 }
 
 extension PeerView {
     fileprivate func row(_ columns: [StateColumn]) -> [Table.Cell] {
-        let name = [Table.Cell(text: "\(id)"), .init(text: "\(peer.address)")]
+        let name: [Table.Cell] = ["\(id)", "\(peer.address)"]
         return switch status {
         case .answered(let report): name + columns.map { $0.cell(report) }
-        case .unreachable(let reason):
-            name + [.init(text: "unreachable", colour: .bad), .init(text: "\(reason)")]
+        case .unreachable(let reason): name + [.init("unreachable", .bad), "\(reason)"]
         }
     }
 }
@@ -82,12 +75,10 @@ extension PeerView {
 extension StateReport {
     /// The role, and whether the peer may not vote, has a full disk or is drained.
     fileprivate var roleCell: Table.Cell {
-        if mayVote == false {
-            return .init(text: "\(role.rawValue), no vote yet", colour: .doubtful)
-        }
-        if isDiskFull { return .init(text: "\(role.rawValue), disk full", colour: .bad) }
-        if isDrained { return .init(text: "\(role.rawValue), drained", colour: .doubtful) }
-        return .init(text: role.rawValue, colour: role.colour)
+        if mayVote == false { return .init("\(role.rawValue), no vote yet", .doubtful) }
+        if isDiskFull { return .init("\(role.rawValue), disk full", .bad) }
+        if isDrained { return .init("\(role.rawValue), drained", .doubtful) }
+        return .init(role.rawValue, role.colour)
     }
 }
 
@@ -98,7 +89,7 @@ extension StoreReport {
     /// The number of keys, and their size.
     var text: String {
         let size = bytes < 10_000 ? "\(bytes) B" : "\(bytes / 1_000) kB"
-        return "\(keys) key\(keys == 1 ? "" : "s"), \(size)"
+        return "\(counted(keys, "key")), \(size)"
     }
 }
 
@@ -119,14 +110,11 @@ extension CommandReport {
 
     fileprivate var cell: Table.Cell {
         switch state {
-        case .idle: .init(text: text, colour: reason == nil ? .faint : .bad)
-        case .starting, .stopping: .init(text: text, colour: reason == nil ? .doubtful : .bad)
+        case .idle: .init(text, reason == nil ? .faint : .bad)
+        case .starting, .stopping: .init(text, reason == nil ? .doubtful : .bad)
         case .running:
-            reason == nil
-                ? .init(text: "running for \(since.inWords)", colour: .good)
-                : .init(text: text, colour: .bad)
-        case .backingOff, .cannotStart, .failingCheck:
-            .init(text: trouble ?? state.rawValue, colour: .bad)
+            reason == nil ? .init("running for \(since.inWords)", .good) : .init(text, .bad)
+        case .backingOff, .cannotStart, .failingCheck: .init(trouble ?? state.rawValue, .bad)
         }
     }
 

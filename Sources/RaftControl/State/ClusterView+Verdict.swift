@@ -2,20 +2,22 @@ internal import Raft
 internal import RaftClient
 internal import RaftWire
 
+/// The colour of a verdict or a headline; the words are those of the JSON.
+enum Tone: String {
+    /// All is well.
+    case good
+    /// There is a leader and a service, but something else is wrong.
+    case warning
+    /// There is no leader, the service does not do its work, or the peers have different files.
+    case bad
+    /// The state is unknown, or about to change; only a headline has this tone.
+    case unknown
+}
+
 extension ClusterView {
     /// Whether there is an agreed leader, its service works, and the safety-relevant configuration
     /// is the same on all peers and this machine.
     var isHealthy: Bool { agreement.leadership != nil && serviceTrouble == nil && isOfOneFile }
-
-    /// How good a verdict is, for colours; the words are those of the JSON.
-    enum Tone: String {
-        /// All is well.
-        case good
-        /// There is a leader, but something else is wrong.
-        case warning
-        /// There is no leader, the service does not do its work, or the peers have different files.
-        case bad
-    }
 
     var tone: Tone {
         guard isHealthy else { return .bad }
@@ -37,6 +39,11 @@ extension ClusterView {
         differentFiles + [withoutVote, withoutRoom, drained, withoutService].compactMap(\.self)
     }
 
+    /// The ids of the peers whose reports satisfy a condition.
+    func ids(where isWanted: (StateReport) -> Bool) -> [NodeID] {
+        reports.filter(isWanted).map(\.id)
+    }
+
     private var withoutVote: String? {
         let without = reports.filter { $0.mayVote == false }
         let isSaid = without.contains { !$0.awaitedPeers.isEmpty }
@@ -51,24 +58,20 @@ extension ClusterView {
     }
 
     private var withoutRoom: String? {
-        let ids = reports.filter(\.isDiskFull).map(\.id)
+        let ids = ids(where: \.isDiskFull)
         guard !ids.isEmpty else { return nil }
         return "\(ids.count == 1 ? "the disk" : "the disks") of \(ids.asPeers) "
             + "\(ids.count == 1 ? "is" : "are") full: make some room"
     }
 
-    private var drained: String? {
-        let ids = reports.filter(\.isDrained).map(\.id)
-        return ids.isEmpty ? nil : "\(ids.asPeers) \(ids.count == 1 ? "is" : "are") drained"
-    }
+    private var drained: String? { ids(where: \.isDrained).sentence("is", "are", "drained") }
 
     /// The message if the terms are exhausted, which only a forged datagram can cause.
     private var usedUp: String? {
-        let ids = reports.filter { $0.term == .last }.map(\.id)
-        guard !ids.isEmpty else { return nil }
-        return "\(ids.asPeers) \(ids.count == 1 ? "is" : "are") in the highest possible term, "
-            + "which was forged: stop all peers, empty their data directories, and sign datagrams "
-            + "(raftctl keygen)"
+        ids { $0.term == .last }.sentence(
+            "is", "are",
+            "in the highest possible term, which was forged: stop all peers, empty their data "
+                + "directories, and sign datagrams (raftctl keygen)")
     }
 
     /// The reason if there is no leader only because none of the remaining peers would lead.
@@ -86,13 +89,8 @@ extension ClusterView {
     }
 
     private var outcome: String {
-        switch agreement {
-        case .leader(let leadership, let count):
-            "\(leadership)\(serviceTrouble ?? ""); \(count) of \(peers.count) "
-                + "\(peers.count == 1 ? "peer agrees" : "peers agree"); \(outlook(for: leadership))"
-        case .none(let disagreement):
-            "no agreed leader: \(usedUp ?? unwilling ?? words(for: disagreement))"
-        }
+        guard agreement.leadership == nil else { return agreementInWords }
+        return "no agreed leader: \(usedUp ?? unwilling ?? agreementInWords)"
     }
 
     /// The reason why the agreed leader's service does not do its work.
@@ -106,9 +104,7 @@ extension ClusterView {
 
     /// A warning about other peers that could not start the service while they led.
     private var withoutService: String? {
-        let ids = reports.filter { report in
-            report.command?.state == .cannotStart && report.id != agreement.leadership?.leader
-        }.map(\.id)
+        let ids = ids { $0.command?.state == .cannotStart && $0.id != agreement.leadership?.leader }
         return ids.isEmpty ? nil : "\(ids.asPeers) could not start the service"
     }
 
@@ -133,7 +129,7 @@ extension ClusterView {
     /// ``spare`` in words.
     var outlook: String {
         spare > 0
-            ? "the cluster can lose \(spare) more peer\(spare == 1 ? "" : "s")"
+            ? "the cluster can lose \(counted(spare, "more peer"))"
             : "the cluster cannot lose another peer"
     }
 
@@ -145,8 +141,11 @@ extension ClusterView {
             : "\(outlook), because only \(others.asPeers) would lead then"
     }
 
-    private func words(for disagreement: Disagreement) -> String {
-        switch disagreement {
+    private var agreementInWords: String {
+        switch agreement {
+        case .leader(let leadership, let count):
+            "\(leadership)\(serviceTrouble ?? ""); \(count) of \(peers.count) "
+                + "\(peers.count == 1 ? "peer agrees" : "peers agree"); \(outlook(for: leadership))"
         case .tooFewAnswer(let count): "\(answering(count)); \(remedy(count))"
         case .nobodyNamed:
             "\(reports.count) of \(peers.count) \(peers.count == 1 ? "peer answers" : "peers answer"), "
@@ -186,19 +185,17 @@ extension ClusterView {
                 + silentPeers
         }
         // Peers drop datagrams that name another cluster, without a reply.
-        guard !peers.contains(where: { $0.status != .unreachable(.noAnswer) }) else {
+        guard ids(.noAnswer).count == peers.count else {
             return "start them as they were started before, or try a longer --timeout"
         }
         return
             "are they in cluster \"\(cluster)\", as this file says? Peers of another cluster do not "
             + "answer. Start them, or try a longer --timeout"
     }
-}
 
-extension ClusterView {
     /// A hint about peers that neither answer nor refuse datagrams; empty if there are none.
-    fileprivate var silentPeers: String {
-        let ids = peers.filter { $0.status == .unreachable(.noAnswer) }.map(\.id)
+    private var silentPeers: String {
+        let ids = ids(.noAnswer)
         guard !ids.isEmpty else { return "" }
         return "; if \(ids.count == 1 ? "it runs" : "they run"), \(ids.asPeers) may be in another "
             + "cluster than \"\(cluster)\""

@@ -9,72 +9,57 @@ internal import RaftWire
 final class DatagramStore: StoreAccess {
     private var store: StoreClient
     private let term: Term?
-    private let patience: Duration
 
     /// Creates a store whose changes take effect only in `term`, or in any term if it is `nil`.
-    init(_ client: consuming ClusterClient, in term: Term?, patience: Duration) {
+    init(_ client: ClusterClient, in term: Term?, patience: Duration) {
         store = StoreClient(client, patience: patience)
         self.term = term
-        self.patience = patience
     }
 
     func ask(_ question: StoreQuestion) throws -> StoreAnswer {
-        do throws(StoreClient.Failure) {
-            return try store.ask(question)
-        } catch {
-            throw try problem(error, changing: nil)
-        }
+        try reach(.answer(question), changing: nil)
     }
 
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex {
         let request = StoreRequest(term: term, conditions: conditions, changes: changes)
         if let problem = request.problem { throw problem }
-        let answer: StoreAnswer
-        do throws(StoreClient.Failure) {
-            answer = try store.change(in: term, if: conditions, changes)
-        } catch {
-            throw try problem(error, changing: changes.first?.key)
-        }
-        guard case .outcome(let outcome) = answer else { throw Self.notUnderstood }
+        let answer = try reach(
+            .change(in: term, if: conditions, changes), changing: changes.first?.key)
+        guard case .outcome(let outcome) = answer else { throw StoreProblem.notUnderstood }
         if case .done(let revision) = outcome { return revision }
-        throw outcome.problem ?? Self.notUnderstood
+        throw outcome.problem ?? .notUnderstood
     }
 
-    /// The error for an answer that only another version would send.
-    static let notUnderstood = StoreProblem(
-        .busy, "the leader does not understand the question; install the same version everywhere")
-
-    private func problem(
-        _ failure: StoreClient.Failure, changing key: StoreKey?
-    ) throws -> StoreProblem {
-        switch failure {
-        case .system(let error): throw error
-        case .refused(.forbidden):
-            return StoreProblem(
+    private func reach(_ goal: StoreExchange.Goal, changing key: StoreKey?) throws -> StoreAnswer {
+        do {
+            return try store.reach(goal)
+        } catch StoreClient.Failure.refused(.forbidden) {
+            throw StoreProblem(
                 .forbidden,
                 "without keys, the peers answer only programs on the peers' machines; run this there, or "
                     + "give the cluster a key file")
-        case .refused:
-            return StoreProblem(
+        } catch StoreClient.Failure.refused {
+            throw StoreProblem(
                 .busy, "the peers cannot read their store; install the same version everywhere")
-        case .noAnswer(isUndecided: true):
+        } catch StoreClient.Failure.noAnswer(let isUndecided) {
+            guard isUndecided else {
+                throw try silence(key == nil ? "no answer" : "nothing was changed")
+            }
             let name = key.map { " \("\($0)".inShell)" } ?? ""
-            return StoreProblem(
+            throw StoreProblem(
                 .unknown,
-                "the outcome is unknown: no peer confirmed the change within \(patience.inWords), and it "
+                "the outcome is unknown: no peer confirmed the change within \(store.patience.inWords), and it "
                     + "may still take effect; raftctl get\(name) shows whether it has", key: key)
-        case .noAnswer(isUndecided: false):
-            let prefix = key == nil ? "no answer" : "nothing was changed"
-            return try silence(prefix)
         }
     }
 
     /// Why no peer has answered, as far as the peers say.
     private func silence(_ prefix: String) throws -> StoreProblem {
         var view = try store.client.view(until: .now + .milliseconds(500)) { $0.isComplete }
-        view.patience = patience
+        view.patience = store.patience
         guard let leadership = view.agreement.leadership else {
-            return StoreProblem(.busy, "\(prefix) within \(patience.inWords): \(view.verdict)")
+            return StoreProblem(
+                .busy, "\(prefix) within \(store.patience.inWords): \(view.verdict)")
         }
         if !store.client.isSigning, view.report(of: leadership.leader)?.key != nil {
             return StoreProblem(
@@ -82,7 +67,7 @@ final class DatagramStore: StoreAccess {
         }
         return StoreProblem(
             .busy,
-            "\(prefix) within \(patience.inWords): \(leadership), and does not answer questions about the "
+            "\(prefix) within \(store.patience.inWords): \(leadership), and does not answer questions about the "
                 + "store; if its raftd is an earlier version, upgrade it")
     }
 }

@@ -1,7 +1,6 @@
 internal import JSON
 internal import POSIX
 internal import Raft
-internal import RaftClient
 internal import RaftStore
 
 /// Access to the store for the guarded command: HTTP on the socket of its leadership.

@@ -3,7 +3,6 @@ internal import CommandLine
 internal import JSON
 internal import POSIX
 internal import Raft
-internal import RaftClient
 internal import RaftConfiguration
 internal import RaftStore
 
@@ -33,7 +32,7 @@ extension CommandContext {
     ) throws -> any StoreAccess {
         let patience = min(storePatience, longest ?? storePatience)
         guard !arguments.has(.term) || !arguments.has(.unfenced) else {
-            throw UsageError("--term and --unfenced exclude each other", command: arguments.command)
+            throw arguments.mistake("--term and --unfenced exclude each other")
         }
         let isElsewhere = [Flag.configuration, .term, .unfenced].contains { arguments.has($0) }
         if let path = environment["RAFT_SOCKET"], !path.isEmpty, !isElsewhere {
@@ -55,8 +54,7 @@ extension CommandContext {
             let inherited = environment["RAFT_TERM"], !inherited.isEmpty
         else { return nil }
         guard let number = UInt64(inherited) else {
-            throw UsageError(
-                "RAFT_TERM is a whole number, not \(inherited.quoted)", command: arguments.command)
+            throw arguments.mistake("RAFT_TERM is a whole number, not \(inherited.quoted)")
         }
         return Term(number)
     }
@@ -97,7 +95,6 @@ extension CommandContext {
 }
 
 extension ExitStatus {
-    /// The status of a command that has this problem.
     init(_ problem: StoreProblem) {
         self =
             switch problem.kind {
@@ -112,6 +109,10 @@ extension ExitStatus {
 
 extension StoreProblem: CustomStringConvertible {
     package var description: String { message }
+
+    /// The error for an answer that only another version would send.
+    static let notUnderstood = StoreProblem(
+        .busy, "the leader does not understand the question; install the same version everywhere")
 
     /// Any error of a command about the store, for `--json`.
     init(reporting error: any Error) {

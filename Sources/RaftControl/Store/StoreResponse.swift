@@ -34,7 +34,6 @@ struct StoreResponse {
         self.body = Array(body.prefix(length))
     }
 
-    /// The error that the response reports.
     var problem: StoreProblem {
         let object = try? JSONParser.value(of: body)
         guard let word = object?["error"]?.text, let kind = StoreProblem.Kind(rawValue: word) else {

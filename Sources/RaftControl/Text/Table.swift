@@ -2,23 +2,29 @@
 ///
 /// A row with fewer cells than columns ends in a note, which may run across the remaining columns.
 struct Table {
-    /// A column: its title, and whether its cells are aligned to the right.
-    struct Column {
-        let title: String
-        var isNumber = false
-    }
-
-    struct Cell {
+    struct Cell: ExpressibleByStringInterpolation {
         let text: String
-        var colour = Colour.plain
+        let colour: Colour
+
+        init(_ text: String, _ colour: Colour = .plain) {
+            (self.text, self.colour) = (text, colour)
+        }
+
+        init(stringLiteral text: String) { self.init(text) }
     }
 
-    let columns: [Column]
-    var rows: [[Cell]] = []
+    /// The title of each column, and whether its cells are aligned to the right.
+    var columns: [(title: String, isNumber: Bool)]
+    var rows: [[Cell]]
+
+    mutating func removeColumn(at index: Int) {
+        columns.remove(at: index)
+        for row in rows.indices { rows[row].remove(at: index) }
+    }
 
     /// The lines of the table, titles first; no line ends in spaces.
     func lines(_ paint: Paint) -> [String] {
-        let all = [columns.map { Cell(text: $0.title, colour: .faint) }] + rows
+        let all = [columns.map { Cell($0.title, .faint) }] + rows
         let widths = columns.indices.map { column in
             all.compactMap { $0.width(ofCell: column, of: columns.count) }.max() ?? 0
         }
@@ -47,19 +53,13 @@ extension [Table.Cell] {
     }
 }
 
-enum Colour {
-    case plain, faint, good, doubtful, bad
-
-    /// The parameter of the terminal's escape sequence (SGR); `nil` for the normal look.
-    fileprivate var parameter: String? {
-        switch self {
-        case .plain: nil
-        case .faint: "2"
-        case .good: "1;32"
-        case .doubtful: "33"
-        case .bad: "31"
-        }
-    }
+/// A colour, and its parameter in the terminal's escape sequence (SGR).
+enum Colour: String {
+    case plain = "0"
+    case faint = "2"
+    case good = "1;32"
+    case doubtful = "33"
+    case bad = "31"
 }
 
 /// Adds colours on a terminal that can show them, and nothing elsewhere.
@@ -67,8 +67,8 @@ struct Paint {
     let isOn: Bool
 
     func callAsFunction(_ text: String, _ colour: Colour) -> String {
-        guard isOn, !text.isEmpty, let parameter = colour.parameter else { return text }
-        return "\u{1B}[\(parameter)m\(text)\u{1B}[0m"
+        guard isOn, !text.isEmpty, colour != .plain else { return text }
+        return "\u{1B}[\(colour.rawValue)m\(text)\u{1B}[0m"
     }
 }
 
@@ -76,7 +76,6 @@ struct Paint {
 struct Screen {
     private var shown: [String] = []
 
-    /// Whether there is anything on it.
     var isInUse: Bool { !shown.isEmpty }
 
     /// The output that redraws `lines` at the bottom and prints `others` permanently above them;

@@ -6,42 +6,20 @@ internal import RaftConfiguration
 
 extension LeaderTimeline {
     /// A line for each tenure, oldest first, and one for the present if there is no leader.
-    func lines(
-        _ paint: Paint, at now: Instant, clock: (Instant) -> String
-    ) -> [String] {
+    func lines(_ paint: Paint, at now: Instant, clock: (Instant) -> String) -> [String] {
         guard !tenures.isEmpty else { return ["the peers remember no leader"] }
-        let gapNow = serviceGap(at: now)
-        let hasService = gapNow != nil || tenures.contains { $0.serviceGap(at: now) != nil }
+        let numbers = ["TERM", "LEADER", "LED FOR", "GAP BEFORE", "SERVICE GAP"]
         var table = Table(
-            columns: [
-                .init(title: "SINCE"), .init(title: "TERM", isNumber: true),
-                .init(title: "LEADER", isNumber: true), .init(title: "LED FOR", isNumber: true),
-                .init(title: "GAP BEFORE", isNumber: true),
-            ] + (hasService ? [.init(title: "SERVICE GAP", isNumber: true)] : [])
-                + [.init(title: "WHY")])
-        table.rows = tenures.map { tenure in
-            [
-                .init(text: clock(tenure.since)),
-                .init(text: "\(tenure.leadership.term)"),
-                .init(
-                    text: "\(tenure.leadership.leader)",
-                    colour: tenure.until == nil ? .good : .plain),
-                .init(
-                    text: (tenure.beganEarlier ? "at least " : "")
-                        + tenure.length(at: now).inWords),
-                .init(text: tenure.gap?.inWords ?? "-"),
-            ] + (hasService ? [.init(text: tenure.serviceGap(at: now)?.inWords ?? "-")] : [])
-                + [.init(text: Cause.inWords(tenure.cause))]
-        }
+            columns: [("SINCE", false)] + numbers.map { ($0, true) } + [("WHY", false)],
+            rows: tenures.map { $0.row(at: now, clock: clock) })
         if let since = leaderlessSince {
-            table.rows.append(
-                [
-                    .init(text: clock(since)), .init(text: "-"),
-                    .init(text: "nobody", colour: .bad), .init(text: (now - since).inWords),
-                    .init(text: "-"),
-                ] + (hasService ? [.init(text: gapNow?.inWords ?? "-")] : [])
-                    + [.init(text: "no leader now")])
+            table.rows.append([
+                "\(clock(since))", "-", .init("nobody", .bad), "\((now - since).inWords)", "-",
+                "\(serviceGap(at: now)?.inWords ?? "-")", "no leader now",
+            ])
         }
+        let gaps = tenures.map { $0.serviceGap(at: now) } + [serviceGap(at: now)]
+        if gaps.allSatisfy({ $0 == nil }) { table.removeColumn(at: numbers.count) }
         return table.lines(paint)
     }
 
@@ -69,7 +47,17 @@ extension LeaderTimeline {
 }
 
 extension LeaderTimeline.Tenure {
-    func length(at now: Instant) -> Duration { (until ?? now) - since }
+    fileprivate func length(at now: Instant) -> Duration { (until ?? now) - since }
+
+    fileprivate func row(at now: Instant, clock: (Instant) -> String) -> [Table.Cell] {
+        [
+            "\(clock(since))", "\(leadership.term)",
+            .init("\(leadership.leader)", until == nil ? .good : .plain),
+            "\(beganEarlier ? "at least " : "")\(length(at: now).inWords)",
+            "\(gap?.inWords ?? "-")",
+            "\(serviceGap(at: now)?.inWords ?? "-")", "\(cause?.causeInWords ?? "")",
+        ]
+    }
 }
 
 extension Duration {
@@ -87,12 +75,22 @@ extension Duration {
     }
 }
 
-/// The reasons for a change of leader in words.
-enum Cause {
+extension String {
     /// The sentence for the word that a peer gives as a reason; an unknown word stays as it is.
-    static func inWords(_ word: String?) -> String {
-        guard let word else { return "" }
-        if let cause = ElectionCause(rawValue: word) { return cause.description }
-        return StepDownReason.Kind(rawValue: word)?.description ?? word.printable
+    var causeInWords: String {
+        ElectionCause(rawValue: self)?.description ?? StepDownReason.Kind(rawValue: self)?
+            .description ?? printable
+    }
+}
+
+/// A number and its noun, such as `1 key` or `2 keys`.
+func counted(_ count: some BinaryInteger, _ noun: String) -> String {
+    "\(count) \(noun)\(count == 1 ? "" : "s")"
+}
+
+extension [NodeID] {
+    /// A sentence about these peers, with the verb for one or for several; `nil` if there are none.
+    func sentence(_ one: String, _ several: String, _ rest: String) -> String? {
+        isEmpty ? nil : "\(asPeers) \(count == 1 ? one : several) \(rest)"
     }
 }

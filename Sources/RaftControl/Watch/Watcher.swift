@@ -28,7 +28,6 @@ struct Watcher {
         lost = (now, false)
     }
 
-    /// Whether no leader is agreed on.
     var hasLostLeader: Bool { lost != nil }
 
     /// The change that this view shows, if it shows one.
@@ -46,8 +45,7 @@ struct Watcher {
     private mutating func miss(_ view: ClusterView, _ now: Instant) -> LeaderChangeNotice? {
         let since = lost ?? (now, false)
         lost = since
-        let patience = last == nil ? firstPatience : Self.patience
-        guard !since.isReported, now - since.at >= patience else { return nil }
+        guard let deadline, now >= deadline else { return nil }
         lost = (since.at, true)
         return LeaderChangeNotice(lost: last, verdict: view.verdict)
     }
@@ -75,7 +73,7 @@ struct LeaderChangeNotice: Equatable {
         (leader, term) = (leadership.leader, leadership.term)
         self.address = address
         self.cause = cause
-        let reason = cause.map { ": \(Cause.inWords($0))" } ?? ""
+        let reason = cause.map { ": \($0.causeInWords)" } ?? ""
         let wait = gap.map { "; no leader was seen for \($0.inWords)" } ?? ""
         text = "\(leadership)\(reason)\(wait)"
     }
