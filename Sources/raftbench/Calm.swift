@@ -6,6 +6,19 @@ import RaftClient
 import RaftTesting
 import RaftWire
 
+extension Benchmark {
+    static let calm = Benchmark(
+        syntax: CommandSyntax(
+            "calm", "how often the leader changes although it should not",
+            explanation: """
+                Counts changes of leader while the network loses and delays datagrams, followers
+                restart, or other processes keep the machine busy.
+                """,
+            flags: [.minutes, .loss, .delay, .restarts, .busy, .against],
+            examples: ["raftbench calm --loss 10 --delay 27 --minutes 10"]),
+        measure: Calm.measure)
+}
+
 /// Watches a cluster whose leader should stay, while the network, the followers or the machine
 /// give it a hard time.
 struct Calm {
@@ -15,30 +28,37 @@ struct Calm {
     private let first: Leadership
     private var newest: Leadership
     private var highestTerm: Term
-    private var changes: [CalmReport.Change] = []
-    private var restarts = 0
+    private var changes: [(after: Duration, to: Leadership, cause: String)] = []
     private let progress: Progress
 
+    /// The argument that runs `raftbench` as a process that keeps a core busy.
+    static let spinArgument = "--spin"
+
+    /// The main loop of that process.
+    static func spin() -> Never {
+        var state: UInt64 = 1
+        while true { state = state &* 6_364_136_223_846_793_005 &+ 1 }
+    }
+
     /// Watches for the requested time, or for the requested number of follower restarts.
-    static func measure(_ options: Options) throws -> [CalmReport] {
-        // The generators are killed when this array is released.
-        let generators = try (0..<options.busy).map { _ in try LoadGenerator() }
+    static func measure(_ options: Options, _ progress: Progress) throws -> [Report] {
+        let busy = try (0..<options.busy).map { _ in
+            try OwnedProcess(Launch(ownProgram, [spinArgument], diesWithParent: true))
+        }
+        defer { withExtendedLifetime(busy) {} }
         return try options.variants.map { variant in
-            var calm = try Calm(variant, options)
+            var calm = try Calm(variant, options, progress)
             try calm.watch()
-            calm.progress.clear()
-            return calm.report(of: variant, generators: generators.count)
+            return calm.report(of: variant)
         }
     }
 
-    private init(_ variant: Variant, _ options: Options) throws {
-        let isDisturbed = options.loss > 0 || options.delay > 0
-        cluster = try Cluster.started(options) { plan in
-            variant.apply(to: &plan)
-            plan.isProxied = isDisturbed
-        }
+    private init(_ variant: Variant, _ options: Options, _ progress: Progress) throws {
+        var plan = options.plan(variant)
+        plan.isProxied = options.loss > 0 || options.delay > 0
+        cluster = try .started(plan)
         self.options = options
-        progress = try Progress("calm")
+        self.progress = progress
         first = try cluster.waitUntilCalm()
         newest = first
         highestTerm = first.term
@@ -50,7 +70,9 @@ struct Calm {
 
     private mutating func watch() throws {
         guard options.restarts == 0 else {
-            for _ in 0..<options.restarts { try restartFollower() }
+            for round in 0..<options.restarts {
+                try restartFollower(by: round.isMultiple(of: 2) ? .kill : .terminate)
+            }
             return
         }
         let span = Duration.seconds(60 * options.minutes)
@@ -76,97 +98,46 @@ struct Calm {
         highestTerm = max(highestTerm, reports.values.map(\.term).max() ?? .zero)
         for report in reports.values where report.isLeader && report.term > newest.term {
             newest = Leadership(leader: report.id, term: report.term)
-            changes.append(
-                CalmReport.Change(
-                    after: Instant.now - start, to: newest, cause: report.cause ?? "unknown"))
+            changes.append((Instant.now - start, newest, report.cause ?? "unknown"))
         }
     }
 
-    /// Restarts a random follower, alternating between a crash and a clean stop.
-    private mutating func restartFollower() throws {
+    /// Restarts a random follower, after a crash or a clean stop.
+    private mutating func restartFollower(by signal: Signal) throws {
         let followers = cluster.ids.filter { $0 != newest.leader }
         guard let id = followers.randomElement() else { throw Timeout("there is no follower") }
-        let signal = restarts.isMultiple(of: 2) ? Signal.kill : .terminate
         cluster[id].send(signal)
         try cluster.revive(id, after: signal)
         try look(for: .milliseconds(Int.random(in: 50...1_000)))
-        restarts += 1
     }
 
-    private func report(of variant: Variant, generators: Int) -> CalmReport {
-        CalmReport(
-            variant: variant, peers: options.peers, loss: options.loss, delay: options.delay,
-            restarts: restarts,
-            generators: generators, span: Instant.now - start,
-            terms: highestTerm.number - first.term.number, changes: changes)
-    }
-}
-
-/// How often the leader changed although it could have stayed.
-struct CalmReport: Report {
-    let variant: Variant
-    let peers: Int
-    let loss: Int
-    let delay: Int
-    let restarts: Int
-    let generators: Int
-    let span: Duration
-    let terms: UInt64
-    let changes: [Change]
-
-    /// A change of leader.
-    struct Change {
-        let after: Duration
-        let to: Leadership
-        let cause: String
-    }
-
-    private var conditions: String {
-        var words = ["\(peers) peers", "\(span.components.seconds) s"]
-        if loss > 0 { words.append("\(loss) % loss") }
-        if delay > 0 { words.append("0 to \(delay) ms delay") }
-        if restarts > 0 { words.append("\(restarts) restarts of followers") }
-        if generators > 0 { words.append("\(generators) busy processes") }
-        return words.joined(separator: ", ") + variant.title
-    }
-
-    func lines(columns: Int) -> [String] {
-        [conditions, "  changes of leader: \(changes.count), terms used: \(terms)"]
-            + changes.map { "  after \($0.after.inMilliseconds) ms: \($0.to), \($0.cause)" }
-    }
-
-    func write(to json: inout JSONWriter) {
-        json.write(UInt64(peers), "peers")
-        if let program = variant.program { json.write(program, "program") }
-        json.write(UInt64(loss), "lossPercent")
-        json.write(UInt64(delay), "delayMilliseconds")
-        json.write(UInt64(restarts), "restarts")
-        json.write(UInt64(generators), "busy")
-        json.write(span.wholeMicroseconds, "span")
-        json.write(terms, "terms")
-        json.writeList(of: changes, "changes") { change, json in
-            json.write(change.after.wholeMicroseconds, "after")
-            json.write(change.to.leader.number, "leader")
-            json.write(change.to.term.number, "term")
-            json.write(change.cause, "cause")
+    private func report(of variant: Variant) -> Report {
+        let (span, terms) = (Instant.now - start, highestTerm.number - first.term.number)
+        var conditions = ["\(options.peers) peers", "\(span.components.seconds) s"]
+        if options.loss > 0 { conditions.append("\(options.loss) % loss") }
+        if options.delay > 0 { conditions.append("0 to \(options.delay) ms delay") }
+        if options.restarts > 0 { conditions.append("\(options.restarts) restarts of followers") }
+        if options.busy > 0 { conditions.append("\(options.busy) busy processes") }
+        let head = [
+            conditions.joined(separator: ", ") + variant.title,
+            "  changes of leader: \(changes.count), terms used: \(terms)",
+        ]
+        let lines = changes.map { "  after \($0.after.inMilliseconds) ms: \($0.to), \($0.cause)" }
+        return Report(lines: head + lines) { [options, changes] json in
+            json.write(UInt64(options.peers), "peers")
+            if let program = variant.program { json.write(program, "program") }
+            json.write(UInt64(options.loss), "lossPercent")
+            json.write(UInt64(options.delay), "delayMilliseconds")
+            json.write(UInt64(options.restarts), "restarts")
+            json.write(UInt64(options.busy), "busy")
+            json.write(span.wholeMicroseconds, "span")
+            json.write(terms, "terms")
+            json.writeList(of: changes, "changes") { change, json in
+                json.write(change.after.wholeMicroseconds, "after")
+                json.write(change.to.leader.number, "leader")
+                json.write(change.to.term.number, "term")
+                json.write(change.cause, "cause")
+            }
         }
     }
 }
-
-/// A process that keeps a core busy.
-final class LoadGenerator {
-    private let process: ChildProcess
-
-    init() throws {
-        process = try ChildProcess(
-            Launch(ownProgram, [Command.spin], diesWithParent: true))
-    }
-
-    /// The main loop of that process.
-    static func spin() -> Never {
-        var state: UInt64 = 1
-        while true { state = state &* 6_364_136_223_846_793_005 &+ 1 }
-    }
-}
-
-let ownProgram = siblingProgram("raftbench")

@@ -4,27 +4,25 @@ import RaftClient
 import RaftTesting
 
 extension Cluster {
-    /// A running cluster of the daemon that is to be measured.
-    static func started(_ options: Options, _ adjust: (inout ClusterPlan) -> Void = { _ in }) throws
-        -> Cluster
-    {
-        var plan = options.plan
-        adjust(&plan)
+    /// A cluster that runs; `command` is the argument with which its peers guard `raftbench` itself.
+    static func started(_ plan: ClusterPlan, guarding command: String? = nil) throws -> Cluster {
+        var plan = plan
+        if let command { plan.arguments = ["--", ownProgram, command] }
         let cluster = try Cluster(plan)
         try cluster.startAll()
         return cluster
     }
 
-    /// Waits until all peers have agreed on a leader for `span` without a break.
+    /// Waits until all peers have agreed on a leader for a second without a break.
     ///
     /// A restarted peer does not vote until it is sure not to break a promise. After a longer calm
     /// period, the cluster behaves as if no peer had restarted.
-    @discardableResult
-    func waitUntilCalm(for span: Duration = .seconds(1)) throws -> Leadership {
+    func waitUntilCalm() throws -> Leadership {
+        let span = Duration.seconds(1)
         var since: (leadership: Leadership, start: Instant)?
         let found = try poll(for: .seconds(30), every: .milliseconds(25)) {
             reports -> Leadership? in
-            let agreed = Array(reports.values).leadership(namedBy: ids.count)
+            let agreed = reports.values.leadership(namedBy: ids.count)
             if agreed != since?.leadership { since = agreed.map { ($0, .now) } }
             guard let since, Instant.now - since.start >= span else { return nil }
             return since.leadership
@@ -36,15 +34,6 @@ extension Cluster {
     /// Lets time pass without querying any peer.
     func rest(for span: Duration) throws {
         _ = try poll(for: span, asking: []) { _ in nil as Never? }
-    }
-
-    /// Sends a signal to a peer, and optionally to its guard.
-    ///
-    /// The guard gets the signal first, because it would otherwise announce the peer's death.
-    func send(_ signal: Signal, to id: NodeID, withGuard: Bool) {
-        let guards = withGuard ? self[id].guards : []
-        for guardian in guards { try? guardian.send(signal) }
-        self[id].send(signal)
     }
 
     /// Brings back a peer that got this signal.
@@ -59,6 +48,15 @@ extension PeerProcess {
     /// The peer's guard, found by the name that it gives itself.
     var guards: [ProcessID] { (processID?.children ?? []).filter { $0.name == "raftd-guard" } }
 }
+
+/// A process that is killed with its last reference.
+final class OwnedProcess {
+    let process: ChildProcess
+
+    init(_ launch: Launch) throws { process = try ChildProcess(launch) }
+}
+
+let ownProgram = siblingProgram("raftbench")
 
 /// A fault to inject into a leader.
 enum Fault: Equatable {
@@ -90,7 +88,10 @@ enum Fault: Equatable {
 
     func inject(into id: NodeID, of cluster: Cluster) {
         switch self {
-        case .signal(let signal, let withGuard): cluster.send(signal, to: id, withGuard: withGuard)
+        case .signal(let signal, let withGuard):
+            // The guard gets the signal first, because it would otherwise announce the peer's death.
+            for guardian in withGuard ? cluster[id].guards : [] { try? guardian.send(signal) }
+            cluster[id].send(signal)
         case .deafness: cluster.proxy?.cutIncoming(of: id)
         }
     }

@@ -1,3 +1,4 @@
+import CommandLine
 import JSON
 import POSIX
 import Raft
@@ -5,14 +6,47 @@ import RaftClient
 import RaftTesting
 import RaftWire
 
+extension Benchmark {
+    static let failover = Benchmark(
+        syntax: CommandSyntax(
+            "failover", "the time from a signal to the leader until the next one",
+            explanation: """
+                Measures from a signal to the leader, at a random moment between two
+                heartbeats, until a majority of the others name one new leader in one term and
+                that one says so. KILL is a crash, TERM a clean stop, STOP a silent host.
+                """,
+            flags: [
+                .rounds, .signal([.kill, .terminate, .stop]), .deaf, .compare, .against, .keys,
+                .memory,
+                .withGuard,
+            ],
+            examples: [
+                "raftbench failover --peers 5 --rounds 200 --signal KILL",
+                "raftbench failover --rounds 100 --signal STOP --compare",
+                "raftbench failover --against ../before/raftd",
+            ]),
+        leastPeers: 3, signals: [.kill, .terminate, .stop], measure: Failover.measure)
+
+    static let service = Benchmark(
+        syntax: CommandSyntax(
+            "service", "the time until a guarded command runs elsewhere",
+            explanation: """
+                Measures from a signal to the leader until the command that it guards has
+                started elsewhere; the command itself exits at once.
+                """,
+            flags: [.rounds, .signal([.kill, .terminate]), .withGuard, .against],
+            examples: ["raftbench service --signal TERM"]),
+        leastPeers: 3, signals: [.kill, .terminate], measure: Failover.measure)
+}
+
 /// Repeatedly takes the leader down, and measures the time until another peer leads or runs the
 /// command.
 struct Failover {
-    private let cluster: Cluster
-    private let fault: Fault
+    let cluster: Cluster
+    let fault: Fault
 
     /// Whether a round lasts until the command has started, instead of until the election.
-    private let isOfCommand: Bool
+    let isOfCommand: Bool
 
     private(set) var rounds: [Round] = []
 
@@ -20,7 +54,6 @@ struct Failover {
     struct Round {
         /// The time from the fault to the end of the round.
         let span: Duration
-        /// How many terms it took.
         let terms: UInt64
         /// The cause of the election, as the new leader reports it.
         let cause: String
@@ -33,32 +66,19 @@ struct Failover {
     private static let quiet = Duration.milliseconds(450)
 
     /// Measures each variant, a round of each in turn.
-    static func measure(_ options: Options) throws -> [FailoverReport] {
-        let isOfCommand = options.command == .service
+    static func measure(_ options: Options, _ progress: Progress) throws -> [Report] {
+        let isOfCommand = options.benchmark.syntax.name == "service"
         var runs = try options.variants.map { variant in
-            let cluster = try Cluster.started(options) { plan in
-                variant.apply(to: &plan)
-                if isOfCommand { plan.arguments = ["--", ownProgram, Command.stamp] }
-            }
-            return (variant, Failover(cluster, after: options.fault, isOfCommand: isOfCommand))
+            Failover(
+                cluster: try .started(
+                    options.plan(variant), guarding: isOfCommand ? CommandStart.stamp : nil),
+                fault: options.fault, isOfCommand: isOfCommand)
         }
-        let progress = try Progress("\(options.command) after \(options.fault.name)")
-        for round in 1...options.rounds {
-            for index in runs.indices { try runs[index].1.perform() }
-            try progress.show("round \(round) of \(options.rounds)")
+        progress.title += " after \(options.fault.name)"
+        try progress.rounds(options.rounds) {
+            for index in runs.indices { try runs[index].perform() }
         }
-        progress.clear()
-        return runs.map { variant, run in
-            FailoverReport(
-                subject: isOfCommand ? "its command has started elsewhere" : "another one leads",
-                peers: options.peers, fault: options.fault, variant: variant, rounds: run.rounds)
-        }
-    }
-
-    init(_ cluster: Cluster, after fault: Fault, isOfCommand: Bool) {
-        self.cluster = cluster
-        self.fault = fault
-        self.isOfCommand = isOfCommand
+        return zip(runs, options.variants).map { $0.report(of: $1) }
     }
 
     mutating func perform() throws {
@@ -72,12 +92,12 @@ struct Failover {
     }
 
     private func replaceCommand(of old: Leadership) throws -> Round {
-        guard try start(upTo: .seconds(30), where: { $0.term == old.term }) != nil else {
+        guard try start(where: { $0.term == old.term }) != nil else {
             throw Timeout("the command does not run on \(old)")
         }
         let signal = Instant.now
         fault.inject(into: old.leader, of: cluster)
-        guard let start = try start(upTo: .seconds(30), where: { $0.term > old.term }) else {
+        guard let start = try start(where: { $0.term > old.term }) else {
             throw Timeout("the command has not started again after \(old)")
         }
         return Round(
@@ -87,12 +107,40 @@ struct Failover {
     /// Waits for a start of the command that matches `isWanted`.
     ///
     /// The command reports its own start time, so the polling interval does not affect the result.
-    private func start(
-        upTo limit: Duration, where isWanted: (CommandStart) -> Bool
-    ) throws -> CommandStart? {
-        try cluster.poll(for: limit, asking: [], every: .milliseconds(10)) { _ in
-            cluster.peers.compactMap { CommandStart.last(in: $0.log) }
-                .filter(isWanted).min { $0.at < $1.at }
+    private func start(where isWanted: (CommandStart) -> Bool) throws -> CommandStart? {
+        try cluster.poll(for: .seconds(30), asking: [], every: .milliseconds(10)) { _ in
+            cluster.commandStarts.filter(isWanted).min { $0.at < $1.at }
+        }
+    }
+
+    private func report(of variant: Variant) -> Report {
+        let sample = Sample(rounds.map(\.span))
+        let terms = rounds.map(\.terms).reduce(0, +)
+        // These terms had no leader, or lost their leader at once.
+        let splitVotes = terms - UInt64(rounds.count)
+        let causes = Dictionary(grouping: rounds, by: \.cause).map { (name: $0, count: $1.count) }
+            .sorted { ($1.count, $0.name) < ($0.count, $1.name) }
+        let peers = cluster.ids.count
+        let end = isOfCommand ? "its command has started elsewhere" : "another one leads"
+        let title = "\(peers) peers, from \(fault.title) until \(end), \(rounds.count) rounds"
+        let totals = [
+            "  split votes \(splitVotes), terms used \(terms)",
+            "  " + causes.map { "\($0.name) \($0.count)" }.joined(separator: ", "),
+        ]
+        return Report(lines: [title + variant.title] + sample.chart + totals) { [fault] json in
+            json.write(UInt64(peers), "peers")
+            json.write(fault.name, "signal")
+            json.write(variant.isProbing, "probing")
+            json.write(variant.hasKeys, "keys")
+            if let program = variant.program { json.write(program, "program") }
+            json.write(variant.isInMemory, "inMemory")
+            json.write(fault.hitsGuard, "withGuard")
+            sample.write(to: &json)
+            json.write(splitVotes, "splitVotes")
+            json.write(terms, "terms")
+            json.writeObject("causes") { json in
+                for cause in causes { json.write(UInt64(cause.count), cause.name) }
+            }
         }
     }
 }
@@ -108,9 +156,8 @@ extension Cluster {
         let majority = ids.count / 2 + 1
         let start = Instant.now
         fault.inject(into: old.leader, of: self)
-        let round = try poll(
-            for: .seconds(30), asking: survivors, every: .milliseconds(1)
-        ) { reports in
+        let round = try poll(for: .seconds(30), asking: survivors, every: .milliseconds(1)) {
+            reports in
             let others = survivors.compactMap { reports[$0] }
             guard let new = others.leadership(namedBy: majority), new.term > old.term else {
                 return nil as Failover.Round?
@@ -121,91 +168,5 @@ extension Cluster {
         }
         guard let round else { throw Timeout("nobody has replaced \(old) within 30 seconds") }
         return (round, start)
-    }
-}
-
-/// How fast a leader was replaced.
-struct FailoverReport: Report {
-    let subject: String
-    let peers: Int
-    let fault: Fault
-    let variant: Variant
-    let rounds: [Failover.Round]
-
-    private var sample: Sample { Sample(rounds.map(\.span)) }
-    private var terms: UInt64 { rounds.map(\.terms).reduce(0, +) }
-
-    /// The number of terms that had no leader, or lost their leader at once.
-    private var splitVotes: UInt64 { terms - UInt64(rounds.count) }
-
-    /// How often each cause was given, the most frequent first.
-    private var causes: [(name: String, count: Int)] {
-        Dictionary(grouping: rounds, by: \.cause).map { (name: $0, count: $1.count) }
-            .sorted { ($1.count, $0.name) < ($0.count, $1.name) }
-    }
-
-    func lines(columns: Int) -> [String] {
-        let title =
-            "\(peers) peers, from \(fault.title) until \(subject), \(rounds.count) rounds"
-            + variant.title
-        return [title, "  " + sample.summary]
-            + Histogram(sample).lines(columns: columns)
-            + ["  split votes \(splitVotes), terms used \(terms)"]
-            + ["  " + causes.map { "\($0.name) \($0.count)" }.joined(separator: ", ")]
-    }
-
-    func write(to json: inout JSONWriter) {
-        json.write(UInt64(peers), "peers")
-        json.write(fault.name, "signal")
-        json.write(variant.isProbing, "probing")
-        json.write(variant.hasKeys, "keys")
-        if let program = variant.program { json.write(program, "program") }
-        json.write(variant.isInMemory, "inMemory")
-        json.write(fault.hitsGuard, "withGuard")
-        sample.write(to: &json)
-        json.write(splitVotes, "splitVotes")
-        json.write(terms, "terms")
-        json.writeObject("causes") { json in
-            for cause in causes { json.write(UInt64(cause.count), cause.name) }
-        }
-    }
-}
-
-/// The line that the guarded command writes to its peer's standard error when it starts.
-struct CommandStart {
-    let at: Instant
-    let term: Term
-
-    /// The path of the store's socket; `nil` if this version of `raftd` has no store.
-    let socket: String?
-
-    private static let mark = "raftbench-stamp"
-
-    /// Runs as the guarded command: reports the start, and waits to be killed.
-    ///
-    /// - Parameter hasCursor: Whether to read the cursor from the store first.
-    /// - Throws: ``Timeout``, if the store does not answer.
-    static func tellAndWait(hasCursor: Bool) throws -> Never {
-        let socket = Environment.inherited["RAFT_SOCKET"] ?? ""
-        if hasCursor {
-            _ = try HTTPClient(at: socket).ask(HTTPClient.request("GET", "/store/cursor"))
-        }
-        let now = Instant.now
-        let term = Environment.inherited["RAFT_TERM"] ?? ""
-        StandardStream.error.write("\(mark) \(term) \(now.microseconds) \(socket)\n")
-        while true { _ = try Poll.wait(for: [], until: nil) }
-    }
-
-    /// The last start in the log of a peer.
-    static func last(in log: String) -> CommandStart? {
-        let line = log.utf8.suffix(8_192).split(separator: UInt8(ascii: "\n"))
-            .last { $0.starts(with: mark.utf8) }
-        let words = line.map { String(decoding: $0, as: UTF8.self).split(separator: " ") } ?? []
-        guard words.count >= 3, let term = UInt64(words[1]), let at = UInt64(words[2]) else {
-            return nil
-        }
-        return CommandStart(
-            at: Instant(microseconds: at), term: Term(term),
-            socket: words.count > 3 ? String(words[3]) : nil)
     }
 }

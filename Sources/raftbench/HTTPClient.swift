@@ -1,6 +1,5 @@
 import POSIX
 import Raft
-import RaftClient
 import RaftTesting
 
 /// An HTTP client that sends one request at a time over a Unix socket.
@@ -37,13 +36,7 @@ final class HTTPClient {
 
     /// Runs the clients concurrently; each repeats its request as soon as it has a response.
     ///
-    /// - Parameters:
-    ///   - clients: The clients to run.
-    ///   - span: How long to run them.
-    ///   - requests: The request of each client.
-    ///   - isLeft: Whether to return without waiting for the last responses.
-    /// - Returns: how long each response took.
-    /// - Throws: ``Timeout``, if a response is missing, or its status is neither 2xx nor 404.
+    /// Returns how long each response took. If `isLeft`, it does not wait for the last responses.
     static func ask(
         _ clients: [HTTPClient], for span: Duration, _ requests: [[UInt8]], isLeft: Bool = false
     ) throws -> [Duration] {
@@ -67,6 +60,15 @@ final class HTTPClient {
             }
         }
         return spans
+    }
+
+    /// Runs the clients in the same way, and returns their responses a second and in all.
+    static func rate(of clients: [HTTPClient], for span: Duration, _ requests: [[UInt8]]) throws
+        -> (perSecond: Int, count: Int)
+    {
+        let start = Instant.now
+        let count = try ask(clients, for: span, requests).count
+        return (count * 1_000_000 / Int((Instant.now - start).wholeMicroseconds), count)
     }
 
     private var limit: Instant { askedAt + Self.patience }

@@ -1,41 +1,46 @@
-import POSIX
 import Authentication
+import CommandLine
 import JSON
-import Raft
-import RaftClient
 import RaftTesting
 
+extension Benchmark {
+    static let hash = Benchmark(
+        syntax: CommandSyntax(
+            "hash", "what keys cost on one core",
+            explanation: """
+                Measures SHA-256, and how long a heartbeat takes to be signed and verified. No
+                peer runs.
+                """,
+            flags: [.rounds], excluding: [.peers, .raftd], examples: ["raftbench hash"]),
+        measure: measureKeys)
+}
+
 /// Measures what keys cost: hashing, signing and verifying, in this process and on one core.
-enum Hash {
-    /// The bytes that are hashed in one round.
-    private static let bytesPerRound = 1 << 23
-    /// The datagrams that are signed and verified in one round.
-    private static let datagramsPerRound = 1_000
-
-    static func measure(_ options: Options) throws -> [HashReport] {
-        let progress = try Progress("hash")
-        let message = [UInt8](repeating: 0x5a, count: bytesPerRound)
-        var pair = SigningPair()
-        var hashing: [Duration] = []
-        var signing: [Duration] = []
-        for round in 0..<options.rounds {
-            try progress.show("\(round) of \(options.rounds)")
-            hashing.append(span { _ = SHA256.digest(of: message) })
-            signing.append(span { pair.exchange(datagramsPerRound) })
-        }
-        progress.clear()
-        return [
-            HashReport(
-                hashing: Sample(hashing), bytes: bytesPerRound, signing: Sample(signing),
-                datagrams: datagramsPerRound)
-        ]
+private func measureKeys(_ options: Options, _ progress: Progress) throws -> [Report] {
+    let (message, datagrams) = ([UInt8](repeating: 0x5a, count: 1 << 23), 1_000)
+    var pair = SigningPair()
+    var spans = (hashing: [Duration](), signing: [Duration]())
+    for round in 0..<options.rounds {
+        try progress.show("\(round) of \(options.rounds)")
+        spans.hashing.append(Duration { _ = SHA256.digest(of: message) })
+        spans.signing.append(Duration { pair.exchange(datagrams) })
     }
-
-    private static func span(_ work: () -> Void) -> Duration {
-        let start = Instant.now
-        work()
-        return Instant.now - start
+    let (hashing, signing) = (Sample(spans.hashing), Sample(spans.signing))
+    // Millions of bytes in a second are as many as bytes in a microsecond.
+    let rate = { (span: Duration) in UInt64(message.count) / max(1, span.wholeMicroseconds) }
+    let nanoseconds = { (span: Duration) in span.wholeMicroseconds * 1_000 / UInt64(datagrams) }
+    let lines = [
+        "SHA-256: median \(rate(hashing.median)), slowest \(rate(hashing.greatest)),"
+            + " fastest \(rate(hashing.least)) MB a second",
+        "a heartbeat signed and verified: median \(nanoseconds(signing.median)),"
+            + " slowest \(nanoseconds(signing.greatest)), fastest \(nanoseconds(signing.least)) ns",
+    ]
+    let report = Report(lines: lines) { json in
+        json.write(UInt64(options.rounds), "rounds")
+        json.write(rate(hashing.median), "megabytesPerSecond")
+        json.write(nanoseconds(signing.median), "nanosecondsPerDatagram")
     }
+    return [report]
 }
 
 /// Two peers with an established session.
@@ -53,11 +58,9 @@ private struct SigningPair {
     init() {
         let ring = KeyRing([Key(bytes: [UInt8](repeating: 7, count: Key.byteCount))])
         sender = Authenticator(
-            id: 1, cluster: "demo", others: [2], ring: ring, unsigned: .refused,
-            using: &generator)
+            id: 1, cluster: "demo", others: [2], ring: ring, unsigned: .refused, using: &generator)
         receiver = Authenticator(
-            id: 2, cluster: "demo", others: [1], ring: ring, unsigned: .refused,
-            using: &generator)
+            id: 2, cluster: "demo", others: [1], ring: ring, unsigned: .refused, using: &generator)
         exchange(1)
     }
 
@@ -74,39 +77,5 @@ private struct SigningPair {
 
     private mutating func receive(_ bytes: [UInt8]) -> Reception {
         receiver.receive(bytes, from: 1, at: .zero, using: &generator)
-    }
-}
-
-/// What keys cost.
-struct HashReport: Report {
-    /// How long a round of hashing took, and how many bytes it had.
-    let hashing: Sample
-    let bytes: Int
-    /// How long a round of signing and verifying took, and how many datagrams it had.
-    let signing: Sample
-    let datagrams: Int
-
-    /// Millions of bytes in a second: the same number as bytes in a microsecond.
-    private func rate(_ span: Duration) -> UInt64 { UInt64(bytes) / max(1, span.wholeMicroseconds) }
-
-    /// The time per datagram.
-    private func nanoseconds(_ span: Duration) -> UInt64 {
-        span.wholeMicroseconds * 1_000 / UInt64(datagrams)
-    }
-
-    func lines(columns: Int) -> [String] {
-        [
-            "SHA-256: median \(rate(hashing.median)), slowest \(rate(hashing.greatest)),"
-                + " fastest \(rate(hashing.least)) MB a second",
-            "a heartbeat signed and verified: median \(nanoseconds(signing.median)),"
-                + " slowest \(nanoseconds(signing.greatest)), fastest"
-                + " \(nanoseconds(signing.least)) ns",
-        ]
-    }
-
-    func write(to json: inout JSONWriter) {
-        json.write(UInt64(hashing.spans.count), "rounds")
-        json.write(rate(hashing.median), "megabytesPerSecond")
-        json.write(nanoseconds(signing.median), "nanosecondsPerDatagram")
     }
 }

@@ -1,3 +1,4 @@
+import CommandLine
 import JSON
 import POSIX
 import Raft
@@ -5,6 +6,18 @@ import RaftClient
 import RaftStore
 import RaftTesting
 import RaftWire
+
+extension Benchmark {
+    static let log = Benchmark(
+        syntax: CommandSyntax(
+            "log", "how fast the replicated log is",
+            explanation: """
+                Measures commands of 100 bytes, a failover while 32 clients write, how long a
+                follower takes to get 4 MiB, and a start with 8 MiB of log.
+                """,
+            flags: [.rounds], excluding: [.peers], examples: ["raftbench log"]),
+        leastPeers: 3, measure: Log.measure)
+}
 
 /// Measures the replicated log through the store, which is the only way into it.
 struct Log {
@@ -22,35 +35,51 @@ struct Log {
     /// The number of maximum-size values that fit into the store.
     private static let values = 62
 
-    static func measure(_ options: Options) throws -> [LogReport] {
-        let log = try Log(options)
-        var report = LogReport(flushes: try log.flushes())
-        try log.measureCommands(options.rounds, &report)
-        try log.measureFailover(options.rounds, &report)
-        try log.measureReplacedDisk(&report)
-        try log.measureStart(&report)
-        log.progress.clear()
+    static func measure(_ options: Options, _ progress: Progress) throws -> [Report] {
+        let log = Log(
+            cluster: try .started(options.plan(), guarding: CommandStart.stamp), progress: progress)
+        let flushes = try log.flushes()
+        let commands = try log.commands(options.rounds)
+        let failovers = try log.failovers(options.rounds)
+        let catchUps = try log.catchUps()
+        let samples = [
+            ("flush", "a flush of this disk", flushes),
+            ("command", "a command of 100 bytes, one after the other", commands.single),
+            (
+                "processorTime", "processor time of all peers for one of 32 at a time",
+                commands.costs
+            ),
+            (
+                "failover", "from kill -9 under 32 writers until another peer leads",
+                failovers.leader
+            ),
+            ("nextCommand", "the same until the next command is committed", failovers.command),
+            ("catchUp", "a follower without a log gets 4 MiB", catchUps.spans),
+            ("start", "a start with 8 MiB of log", try log.starts()),
+        ].map { (key: $0, title: $1, sample: Sample($2)) }
+        var lines = ["three peers", "  commands a second, 32 at a time: \(commands.rates.spread)"]
+        lines += samples.flatMap { ["  \($0.title):", "    \($0.sample.fineSummary)"] }
+        lines.append("  late heartbeats while the follower caught up: \(catchUps.lateHeartbeats)")
+        let report = Report(lines: lines) { json in
+            json.write(UInt64(commands.rates.median), "commandsPerSecond")
+            for (key, _, sample) in samples { json.writeObject(key) { sample.write(to: &$0) } }
+            json.write(UInt64(catchUps.lateHeartbeats), "lateHeartbeats")
+        }
         return [report]
     }
 
-    private init(_ options: Options) throws {
-        progress = try Progress("log")
-        cluster = try Cluster.started(options) { $0.arguments = ["--", ownProgram, Command.stamp] }
-    }
-
     /// Measures writing and flushing a few bytes in a file that does not grow.
-    private func flushes() throws -> Sample {
+    private func flushes() throws -> [Duration] {
         let directory = try TemporaryDirectory(isInMemory: false)
         let file = try LocalFiles().openDirectory(directory.path).create("flushes")
         try file.write([UInt8](repeating: 0, count: 1 << 20), at: 0)
         try file.flush()
-        return Sample(
-            try (0..<500).map { number in
-                let start = Instant.now
+        return try (0..<500).map { number in
+            try Duration {
                 try file.write([UInt8](repeating: 1, count: 150), at: 150 * number)
                 try file.flush()
-                return Instant.now - start
-            })
+            }
+        }
     }
 
     private func connect(_ count: Int) throws -> [HTTPClient] {
@@ -58,18 +87,21 @@ struct Log {
         return try (0..<count).map { _ in try HTTPClient(at: path) }
     }
 
-    private func measureCommands(_ rounds: Int, _ report: inout LogReport) throws {
+    /// Measures commands one after the other, and their rate and processor time under load.
+    private func commands(_ rounds: Int) throws -> (
+        single: [Duration], rates: [Int], costs: [Duration]
+    ) {
         let clients = try connect(Self.writers)
-        for round in 1...rounds {
-            try progress.show("commands, round \(round) of \(rounds)")
-            report.single += try HTTPClient.ask(
-                [clients[0]], for: .milliseconds(100), Self.changes)
-            let (start, before) = (Instant.now, try processorTime())
-            let count = try HTTPClient.ask(clients, for: .milliseconds(200), Self.changes).count
-            let span = Int((Instant.now - start).wholeMicroseconds)
-            report.rates.append(count * 1_000_000 / span)
-            report.processorTimes.append(.microseconds((try processorTime() - before) / count))
+        var (single, rates, costs) = ([Duration](), [Int](), [Duration]())
+        try progress.rounds(rounds, "commands, round") {
+            single += try HTTPClient.ask([clients[0]], for: .milliseconds(100), Self.changes)
+            let before = try processorTime()
+            let (rate, count) = try HTTPClient.rate(
+                of: clients, for: .milliseconds(200), Self.changes)
+            rates.append(rate)
+            costs.append(.microseconds((try processorTime() - before) / count))
         }
+        return (single, rates, costs)
     }
 
     /// The total processor time of all peers, in microseconds.
@@ -80,33 +112,32 @@ struct Log {
     }
 
     /// Kills the leader under write load, and writes again as soon as there is a new leader.
-    private func measureFailover(_ rounds: Int, _ report: inout LogReport) throws {
-        guard let key = StoreKey("failover") else { return }
-        for round in 1...rounds {
-            try progress.show("failover, round \(round) of \(rounds)")
+    private func failovers(_ rounds: Int) throws -> (leader: [Duration], command: [Duration]) {
+        let key = try StoreKey(checking: Array("failover".utf8))
+        var spans = (leader: [Duration](), command: [Duration]())
+        try progress.rounds(rounds, "failover, round") {
             let old = try cluster.waitUntilCalm()
             _ = try HTTPClient.ask(
                 try connect(Self.writers), for: .milliseconds(100), Self.changes, isLeft: true)
             let (next, start) = try cluster.replace(old, by: .signal(.kill, withGuard: false))
-            report.failovers.append(next.span)
+            spans.leader.append(next.span)
             var client = StoreClient(
                 try ClusterClient(cluster.configuration), patience: .seconds(10))
             _ = try client.change(in: nil, if: [], [.put(key, value: [])])
-            report.nextCommands.append(Instant.now - start)
+            spans.command.append(Instant.now - start)
             try cluster.revive(old.leader, after: .kill)
         }
+        return spans
     }
 
     /// Wipes a follower's disk, and waits until the follower has caught up.
-    private func measureReplacedDisk(_ report: inout LogReport) throws {
-        let leader = try cluster.waitUntilCalm().leader
+    private func catchUps() throws -> (spans: [Duration], lateHeartbeats: Int) {
+        let (leader, follower) = try roles()
         let client = try connect(1)[0]
         for number in 0..<Self.values { try fill(number, client) }
-        guard let follower = cluster.ids.first(where: { $0 != leader }) else { return }
-        for round in 1...5 {
-            try progress.show("a follower without a log, round \(round) of 5")
-            cluster[follower].send(.kill)
-            _ = try cluster.waitForExit(of: follower, upTo: .seconds(10))
+        var result = (spans: [Duration](), lateHeartbeats: 0)
+        try progress.rounds(5, "a follower without a log, round") {
+            try cluster[follower].kill()
             let late = try lateHeartbeats(ofPeers: cluster.ids.count - 1)
             cluster.wipe(follower)
             let start = Instant.now
@@ -115,9 +146,16 @@ struct Log {
                 guard let last = $0[leader]?.commitIndex else { return nil as Void? }
                 return $0[follower]?.commitIndex == last ? () : nil
             }
-            report.catchUps.append(Instant.now - start)
-            report.lateHeartbeats += try lateHeartbeats(ofPeers: cluster.ids.count) - late
+            result.spans.append(Instant.now - start)
+            result.lateHeartbeats += try lateHeartbeats(ofPeers: cluster.ids.count) - late
         }
+        return result
+    }
+
+    /// The leader of the calm cluster, and one of its followers.
+    private func roles() throws -> (leader: NodeID, follower: NodeID) {
+        let leader = try cluster.waitUntilCalm().leader
+        return (leader, cluster.ids.filter { $0 != leader }[0])
     }
 
     private func fill(_ number: Int, _ client: HTTPClient) throws {
@@ -129,7 +167,7 @@ struct Log {
     ///
     /// - Throws: `Timeout`, unless this many peers report a number.
     private func lateHeartbeats(ofPeers running: Int) throws -> Int {
-        var client = try ClusterClient(cluster.configuration)
+        let client = try ClusterClient(cluster.configuration)
         let counts = try client.replies(to: .metrics(after: 0), until: .now + .seconds(1))
             .flatMap(\.replies).compactMap { received -> Int? in
                 guard case .metrics(let page) = received.reply else { return nil }
@@ -145,9 +183,8 @@ struct Log {
     }
 
     /// Repeatedly restarts a follower that has 8 MiB of log.
-    private func measureStart(_ report: inout LogReport) throws {
-        let leader = try cluster.waitUntilCalm().leader
-        guard let follower = cluster.ids.first(where: { $0 != leader }) else { return }
+    private func starts() throws -> [Duration] {
+        let follower = try roles().follower
         let client = try connect(1)[0]
         var bytes: UInt64 = 0
         while bytes < 8 << 20 {
@@ -156,61 +193,17 @@ struct Log {
                 $0[follower]?.store?.logBytes
             }
         }
-        for round in 1...10 {
-            try progress.show("a start, round \(round) of 10")
-            cluster[follower].send(.kill)
-            _ = try cluster.waitForExit(of: follower, upTo: .seconds(10))
+        var spans: [Duration] = []
+        try progress.rounds(10, "a start, round") {
+            try cluster[follower].kill()
             let before = cluster[follower].logged("listening").count
             let start = Instant.now
             try cluster[follower].start()
             _ = try cluster.poll(for: .seconds(10), asking: []) { _ in
                 cluster[follower].logged("listening").count > before ? () : nil
             }
-            report.starts.append(Instant.now - start)
+            spans.append(Instant.now - start)
         }
-    }
-}
-
-/// How fast the log is.
-struct LogReport: Report {
-    let flushes: Sample
-    var single: [Duration] = []
-    var rates: [Int] = []
-    var processorTimes: [Duration] = []
-    var failovers: [Duration] = []
-    var nextCommands: [Duration] = []
-    var catchUps: [Duration] = []
-    var lateHeartbeats = 0
-    var starts: [Duration] = []
-
-    /// The samples, each with its JSON key and its title.
-    private var samples: [(key: String, title: String, sample: Sample)] {
-        [
-            ("flush", "a flush of this disk", flushes),
-            ("command", "a command of 100 bytes, one after the other", Sample(single)),
-            (
-                "processorTime", "processor time of all peers for one of 32 at a time",
-                Sample(processorTimes)
-            ),
-            (
-                "failover", "from kill -9 under 32 writers until another peer leads",
-                Sample(failovers)
-            ),
-            ("nextCommand", "the same until the next command is committed", Sample(nextCommands)),
-            ("catchUp", "a follower without a log gets 4 MiB", Sample(catchUps)),
-            ("start", "a start with 8 MiB of log", Sample(starts)),
-        ]
-    }
-
-    func lines(columns: Int) -> [String] {
-        ["three peers", "  commands a second, 32 at a time: \(rates.spread)"]
-            + samples.flatMap { ["  \($0.title):", "    \($0.sample.fineSummary)"] }
-            + ["  late heartbeats while the follower caught up: \(lateHeartbeats)"]
-    }
-
-    func write(to json: inout JSONWriter) {
-        json.write(UInt64(rates.median), "commandsPerSecond")
-        for (key, _, sample) in samples { json.writeObject(key) { sample.write(to: &$0) } }
-        json.write(UInt64(lateHeartbeats), "lateHeartbeats")
+        return spans
     }
 }

@@ -3,9 +3,8 @@ import POSIX
 import Raft
 import RaftTesting
 
-/// The parsed command line.
 struct Options {
-    let command: Command
+    let benchmark: Benchmark
     let peers: Int
     let rounds: Int
     let fault: Fault
@@ -23,13 +22,14 @@ struct Options {
     let busy: Int
 
     init(_ arguments: ParsedArguments) throws(UsageError) {
-        guard let command = arguments.command.flatMap(Command.init(rawValue:)) else {
+        guard let benchmark = Benchmark.all.first(where: { $0.syntax.name == arguments.command })
+        else {
             preconditionFailure("the syntax has no other commands")
         }
-        self.command = command
-        peers = try arguments.count(.peers, in: command.leastPeers...101, default: 3)
+        self.benchmark = benchmark
+        peers = try arguments.count(.peers, in: benchmark.leastPeers...101, default: 3)
         rounds = try arguments.count(.rounds, in: 1...100_000, default: 50)
-        fault = try arguments.fault(of: command)
+        fault = try arguments.fault(among: benchmark.signals)
         isJSON = arguments.has(.json)
         variants =
             [Variant()] + (arguments.has(.compare) ? [Variant(isProbing: false)] : [])
@@ -46,11 +46,13 @@ struct Options {
         busy = try arguments.count(.busy, in: 1...1_024, default: 0)
     }
 
-    /// The requested cluster, with its state on this machine's disk.
-    var plan: ClusterPlan {
-        var plan = ClusterPlan(program, peers: peers)
-        plan.isInMemory = false
+    /// The requested cluster in this variant.
+    func plan(_ variant: Variant = Variant()) -> ClusterPlan {
+        var plan = ClusterPlan(variant.program ?? program, peers: peers)
+        plan.timing = Timing(isProbing: variant.isProbing)
+        plan.isInMemory = variant.isInMemory
         plan.isProxied = fault == .deafness
+        if variant.hasKeys { plan.keys = [String(repeating: "0f", count: 32)] }
         return plan
     }
 }
@@ -62,24 +64,17 @@ extension ParsedArguments {
         try number(flag, in: range).map { Int($0) } ?? fallback
     }
 
-    fileprivate func fault(of command: Command) throws(UsageError) -> Fault {
-        guard has(.deaf) else {
-            return .signal(try signal(of: command), withGuard: has(.withGuard))
-        }
-        guard value(.signal(command.signals)) == nil, !has(.withGuard) else {
+    fileprivate func fault(among signals: [Signal]) throws(UsageError) -> Fault {
+        let flag = Flag.signal(signals)
+        if has(.deaf) {
+            guard has(flag) || has(.withGuard) else { return .deafness }
             throw UsageError("--deaf sends no signal: leave out --signal and --with-guard")
         }
-        return .deafness
-    }
-
-    private func signal(of command: Command) throws(UsageError) -> Signal {
-        let flag = Flag.signal(command.signals)
-        guard let text = value(flag) else { return .kill }
-        guard let signal = command.signals.first(where: { $0.shortName == text }) else {
-            let known = command.signals.map(\.shortName).joined(separator: ", ")
-            throw refusal(flag, "one of \(known)", text)
+        guard let text = value(flag) else { return .signal(.kill, withGuard: has(.withGuard)) }
+        guard let signal = signals.first(where: { $0.shortName == text }) else {
+            throw refusal(flag, "one of " + signals.map(\.shortName).joined(separator: ", "), text)
         }
-        return signal
+        return .signal(signal, withGuard: has(.withGuard))
     }
 }
 
@@ -98,10 +93,4 @@ struct Variant {
             + (isInMemory ? ", state in memory" : "") + (program.map { ", \($0)" } ?? "")
     }
 
-    func apply(to plan: inout ClusterPlan) {
-        plan.timing = Timing(isProbing: isProbing)
-        plan.isInMemory = isInMemory
-        plan.program = program ?? plan.program
-        if hasKeys { plan.keys = [String(repeating: "0f", count: 32)] }
-    }
 }

@@ -5,12 +5,11 @@ import Raft
 import RaftTesting
 
 /// The result of a benchmark, as text or as JSON.
-protocol Report {
-    /// A few lines of text.
-    func lines(columns: Int) -> [String]
+struct Report {
+    let lines: [String]
 
-    /// The fields of an object; spans are in microseconds.
-    func write(to json: inout JSONWriter)
+    /// Writes the fields of an object; spans are in microseconds.
+    let fields: (inout JSONWriter) -> Void
 }
 
 extension Sample {
@@ -21,6 +20,11 @@ extension Sample {
             ("max", greatest),
         ]
         return figures.map { "\($0) \($1.inMilliseconds)" }.joined(separator: "   ") + " ms"
+    }
+
+    /// The figures, and a histogram below them.
+    var chart: [String] {
+        ["  " + summary] + Histogram(self).lines(columns: StandardStream.output.columns ?? 80)
     }
 
     /// The figures on one line, for spans of less than a millisecond.
@@ -52,6 +56,13 @@ extension [Int] {
 extension Duration {
     /// Whole microseconds; 0 for a negative duration.
     var wholeMicroseconds: UInt64 { UInt64(max(0, microseconds)) }
+
+    /// How long some work takes.
+    init(of work: () throws -> Void) rethrows {
+        let start = Instant.now
+        try work()
+        self = .now - start
+    }
 }
 
 /// A progress line, shown only if standard error is a terminal.
@@ -61,18 +72,15 @@ extension Duration {
 final class Progress {
     private let stream = StandardStream.error
     private let signals: SignalPipe
-    private let title: String
+    var title: String
 
-    /// - Throws: `SystemError`, if there are too many open files.
     init(_ title: String) throws(SystemError) {
         self.title = title
         signals = try SignalPipe([.interrupt, .terminate])
     }
 
-    /// Replaces the line.
-    ///
-    /// - Throws: ``Interrupted`` if the program was told to stop.
-    func show(_ text: String) throws(Interrupted) {
+    /// Replaces the line; throws if the program was told to stop.
+    func show(_ text: String) throws {
         guard signals.next() == nil else {
             clear()
             throw Interrupted()
@@ -80,7 +88,14 @@ final class Progress {
         if stream.isTerminal { stream.write("\r\u{1B}[K\(title): \(text)") }
     }
 
-    /// Removes the line.
+    /// Repeats some work, and counts the rounds on the line.
+    func rounds(_ count: Int, _ name: String = "round", _ work: () throws -> Void) throws {
+        for round in 1...count {
+            try work()
+            try show("\(name) \(round) of \(count)")
+        }
+    }
+
     func clear() {
         if stream.isTerminal { stream.write("\r\u{1B}[K") }
     }

@@ -1,133 +1,104 @@
+import CommandLine
 import JSON
 import POSIX
 import Raft
-import RaftClient
 import RaftTesting
 
+extension Benchmark {
+    static let store = Benchmark(
+        syntax: CommandSyntax(
+            "store", "how fast the store is, and an etcd beside it",
+            explanation: """
+                Measures changes and reads through the socket of the guarded command, and the same
+                with three members of etcd through its JSON gateway, in turn. Without etcd on PATH it
+                measures raftd alone.
+                """,
+            flags: [.rounds, .etcd], excluding: [.peers], examples: ["raftbench store"]),
+        leastPeers: 3, measure: measureStores)
+}
+
 /// Measures the store as the guarded command uses it, alternating rounds with etcd.
-enum Store {
+private func measureStores(_ options: Options, _ progress: Progress) throws -> [Report] {
+    let cluster = try Cluster.started(options.plan(), guarding: CommandStart.stampWithCursor)
+    let etcd = try options.etcd.map { try Etcd($0) }
+    defer { withExtendedLifetime(etcd) {} }
+    var contenders = [try Contender(cluster)]
+    if let etcd { contenders.append(try Contender(etcd)) }
+    try progress.rounds(options.rounds) {
+        for index in contenders.indices { try contenders[index].perform() }
+    }
+    for index in contenders.indices { try contenders[index].measureMemory() }
+    var failover = Failover(
+        cluster: cluster, fault: .signal(.kill, withGuard: false), isOfCommand: true)
+    try progress.rounds(options.rounds, "failover") { try failover.perform() }
+    contenders[0].recovery = Sample(failover.rounds.map(\.span))
+    return contenders.map(\.report)
+}
+
+/// A store that is measured.
+private struct Contender {
     /// How many clients there are when throughput is measured.
-    private static let clients = 32
+    private static let clientCount = 32
 
-    static func measure(_ options: Options) throws -> [StoreReport] {
-        let cluster = try Cluster.started(options) {
-            $0.arguments = ["--", ownProgram, Command.stampWithCursor]
-        }
-        let etcd = try options.etcd.map { try Etcd($0) }
-        var contenders = [try Contender(cluster)]
-        if let etcd { contenders.append(try Contender(etcd)) }
-        let progress = try Progress("store")
-        for round in 1...options.rounds {
-            for index in contenders.indices { try contenders[index].perform() }
-            try progress.show("round \(round) of \(options.rounds)")
-        }
-        var reports = try contenders.map { try StoreReport($0) }
-        var failover = Failover(
-            cluster, after: .signal(.kill, withGuard: false), isOfCommand: true)
-        for round in 1...options.rounds {
-            try failover.perform()
-            try progress.show("failover \(round) of \(options.rounds)")
-        }
-        reports[0].recovery = Sample(failover.rounds.map { $0.span })
-        progress.clear()
-        return reports
-    }
-
-    /// A store that is measured.
-    struct Contender {
-        let name: String
-        let processes: [ProcessID]
-        private let clients: [HTTPClient]
-        private let changes: [[UInt8]]
-        private let reads: [[UInt8]]
-
-        /// The latencies of changes and of reads, with one client.
-        private(set) var (change, read) = ([Duration](), [Duration]())
-
-        /// The changes and the reads per second in each round, with 32 clients.
-        private(set) var (changeRates, readRates) = ([Int](), [Int]())
-
-        /// Measures a `raftd` cluster, including its guards.
-        init(_ cluster: Cluster) throws {
-            name = "raftd"
-            processes = cluster.peers.flatMap { peer in
-                (peer.processID.map { [$0] } ?? []) + peer.guards
-            }
-            let path = try cluster.storeSocket()
-            clients = try (0..<Store.clients).map { _ in try HTTPClient(at: path) }
-            let value = String(repeating: "x", count: 100)
-            changes = clients.indices.map { HTTPClient.request("PUT", "/store/k\($0)", value) }
-            reads = clients.indices.map { HTTPClient.request("GET", "/store/k\($0)") }
-        }
-
-        init(_ etcd: Etcd) throws {
-            name = "etcd"
-            processes = etcd.processes
-            let path = try etcd.leader()
-            clients = try (0..<Store.clients).map { _ in try HTTPClient(at: path) }
-            let value = Base64.text(of: [UInt8](repeating: 0x78, count: 100))
-            let keys = clients.indices.map { Base64.text(of: Array("k\($0)".utf8)) }
-            changes = keys.map {
-                HTTPClient.request("POST", "/v3/kv/put", #"{"key":"\#($0)","value":"\#(value)"}"#)
-            }
-            reads = keys.map {
-                HTTPClient.request("POST", "/v3/kv/range", #"{"key":"\#($0)"}"#)
-            }
-        }
-
-        mutating func perform() throws {
-            change += try HTTPClient.ask([clients[0]], for: .milliseconds(60), changes)
-            changeRates.append(try rate(changes, for: .milliseconds(100)))
-            read += try HTTPClient.ask([clients[0]], for: .milliseconds(30), reads)
-            readRates.append(try rate(reads, for: .milliseconds(60)))
-        }
-
-        private func rate(_ requests: [[UInt8]], for span: Duration) throws -> Int {
-            let start = Instant.now
-            let count = try HTTPClient.ask(clients, for: span, requests).count
-            return count * 1_000_000 / Int((Instant.now - start).wholeMicroseconds)
-        }
-    }
-}
-
-extension Cluster {
-    /// Waits until the guarded command has reported the store's socket, and returns its path.
-    func storeSocket() throws -> String {
-        try wait(for: "the command to start", upTo: .seconds(20)) { _ in
-            peers.compactMap { CommandStart.last(in: $0.log) }.max { $0.term < $1.term }?.socket
-        }
-    }
-}
-
-/// The performance of a store.
-struct StoreReport: Report {
     private let name: String
-    private let change: Sample
-    private let read: Sample
-    private let changeRates: [Int]
-    private let readRates: [Int]
+    private let processes: [ProcessID]
+    private let clients: [HTTPClient]
+    private let changes: [[UInt8]]
+    private let reads: [[UInt8]]
 
-    /// The average private memory of a peer, in bytes.
-    private let memory: UInt64
+    /// The latencies of changes and of reads, with one client.
+    private var (changeSpans, readSpans) = ([Duration](), [Duration]())
+
+    /// The changes and the reads per second in each round, with 32 clients.
+    private var (changeRates, readRates) = ([Int](), [Int]())
+
+    /// The average private memory of a peer after the last round, in bytes.
+    private var memory: UInt64 = 0
 
     /// From `kill -9` of the leader until the service runs elsewhere and has read its cursor.
-    fileprivate(set) var recovery: Sample?
+    var recovery: Sample?
 
-    init(_ contender: Store.Contender) throws {
-        name = contender.name
-        change = Sample(contender.change)
-        read = Sample(contender.read)
-        changeRates = contender.changeRates
-        readRates = contender.readRates
-        memory =
-            try contender.processes.reduce(0) { sum, process in
-                let statistics = try ProcessStatistics(of: process)
-                return sum + statistics.privateBytes
-            } / 3
+    /// Measures a `raftd` cluster, including its guards.
+    init(_ cluster: Cluster) throws {
+        name = "raftd"
+        processes = cluster.peers.flatMap { peer in
+            (peer.processID.map { [$0] } ?? []) + peer.guards
+        }
+        let path = try cluster.storeSocket()
+        clients = try (0..<Self.clientCount).map { _ in try HTTPClient(at: path) }
+        let value = String(repeating: "x", count: 100)
+        changes = clients.indices.map { HTTPClient.request("PUT", "/store/k\($0)", value) }
+        reads = clients.indices.map { HTTPClient.request("GET", "/store/k\($0)") }
     }
 
-    func lines(columns: Int) -> [String] {
-        [
+    init(_ etcd: Etcd) throws {
+        name = "etcd"
+        processes = etcd.processes
+        let path = try etcd.leader()
+        clients = try (0..<Self.clientCount).map { _ in try HTTPClient(at: path) }
+        let value = Base64.text(of: [UInt8](repeating: 0x78, count: 100))
+        let keys = clients.indices.map { Base64.text(of: Array("k\($0)".utf8)) }
+        changes = keys.map {
+            HTTPClient.request("POST", "/v3/kv/put", #"{"key":"\#($0)","value":"\#(value)"}"#)
+        }
+        reads = keys.map { HTTPClient.request("POST", "/v3/kv/range", #"{"key":"\#($0)"}"#) }
+    }
+
+    mutating func perform() throws {
+        changeSpans += try HTTPClient.ask([clients[0]], for: .milliseconds(60), changes)
+        changeRates.append(
+            try HTTPClient.rate(of: clients, for: .milliseconds(100), changes).perSecond)
+        readSpans += try HTTPClient.ask([clients[0]], for: .milliseconds(30), reads)
+        readRates.append(try HTTPClient.rate(of: clients, for: .milliseconds(60), reads).perSecond)
+    }
+
+    mutating func measureMemory() throws {
+        memory = try processes.reduce(0) { try $0 + ProcessStatistics(of: $1).privateBytes } / 3
+    }
+
+    var report: Report {
+        let (change, read) = (Sample(changeSpans), Sample(readSpans))
+        var lines = [
             "\(name), three peers, \(changeRates.count) rounds",
             "  a change, one client: " + change.fineSummary,
             "  changes a second, 32 clients: \(changeRates.spread)",
@@ -135,36 +106,30 @@ struct StoreReport: Report {
             "  reads a second, 32 clients: \(readRates.spread)",
             "  memory of a peer: \(memory / 100_000 / 10).\(memory / 100_000 % 10) MB",
         ]
-            + (recovery.map {
-                ["  after kill -9 of the leader, the service has read its cursor: \($0.summary)"]
-            } ?? [])
-    }
-
-    func write(to json: inout JSONWriter) {
-        json.write(name, "name")
-        json.writeObject("change") { change.write(to: &$0) }
-        json.write(UInt64(changeRates.median), "changesPerSecond")
-        json.writeObject("read") { read.write(to: &$0) }
-        json.write(UInt64(readRates.median), "readsPerSecond")
-        json.write(memory, "privateBytes")
-        if let recovery { json.writeObject("recovery") { recovery.write(to: &$0) } }
+        if let recovery {
+            lines.append(
+                "  after kill -9 of the leader, the service has read its cursor: \(recovery.summary)"
+            )
+        }
+        return Report(lines: lines) { json in
+            json.write(name, "name")
+            json.writeObject("change") { change.write(to: &$0) }
+            json.write(UInt64(changeRates.median), "changesPerSecond")
+            json.writeObject("read") { read.write(to: &$0) }
+            json.write(UInt64(readRates.median), "readsPerSecond")
+            json.write(memory, "privateBytes")
+            if let recovery { json.writeObject("recovery") { recovery.write(to: &$0) } }
+        }
     }
 }
 
 /// Three members of etcd with default settings, on this machine's disk.
 ///
 /// Clients use its JSON gateway, on a Unix socket.
-final class Etcd {
+private final class Etcd {
     private let directory: TemporaryDirectory
-    private var members: [Member] = []
+    private var members: [OwnedProcess] = []
 
-    private final class Member {
-        let process: ChildProcess
-
-        init(_ process: consuming ChildProcess) { self.process = process }
-    }
-
-    /// Starts the members.
     init(_ program: String) throws {
         directory = try TemporaryDirectory(isInMemory: false)
         let host = "127." + (0..<3).map { _ in "\(Int.random(in: 1...254))" }.joined(separator: ".")
@@ -179,7 +144,7 @@ final class Etcd {
                 --listen-peer-urls \(peer) --initial-advertise-peer-urls \(peer) \
                 --initial-cluster \(cluster) >log\(number) 2>&1
                 """
-            members.append(Member(try ChildProcess(.shell(command))))
+            members.append(try OwnedProcess(.shell(command)))
         }
     }
 
