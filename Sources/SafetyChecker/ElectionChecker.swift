@@ -2,7 +2,8 @@ package import Raft
 
 /// Records votes, leaders and each peer's term, and reports contradictions.
 ///
-/// It works both for the simulator and for an observer of real processes.
+/// It works both for the simulator and for an observer of real processes. Each check returns its
+/// violations.
 package struct ElectionChecker: Sendable {
     private var votes: [Ballot: NodeID] = [:]
     private var leaders: [Term: NodeID] = [:]
@@ -13,9 +14,6 @@ package struct ElectionChecker: Sendable {
 
     /// The votes that were lost with their voter's disk but still count.
     private var forgotten: Set<Ballot> = []
-
-    /// A cache of the last recorded leader, which usually repeats.
-    private var lastLeader: (term: Term, id: NodeID)?
 
     private struct Ballot: Hashable {
         let voter: NodeID
@@ -33,12 +31,6 @@ package struct ElectionChecker: Sendable {
     /// The number of terms that had a leader.
     package var leaderCount: Int { leaders.count }
 
-    /// The observed leader of a term.
-    package func leader(of term: Term) -> NodeID? {
-        if let lastLeader, lastLeader.term == term { return lastLeader.id }
-        return leaders[term]
-    }
-
     /// The observed vote of a peer in a term.
     package func vote(of voter: NodeID, in term: Term) -> NodeID? {
         votes[Ballot(voter: voter, term: term)]
@@ -47,8 +39,6 @@ package struct ElectionChecker: Sendable {
     /// Records a vote that counts: one that was sent, or a candidate's own.
     ///
     /// "Each server will vote for at most one candidate in a given term" (§5.2).
-    ///
-    /// - Returns: Any violations.
     package mutating func note(vote candidate: NodeID, of voter: NodeID, in term: Term) -> [String]
     {
         terms[voter] = max(terms[voter] ?? .zero, term)
@@ -67,11 +57,7 @@ package struct ElectionChecker: Sendable {
     /// Notes who leads a term.
     ///
     /// Election Safety: "at most one leader can be elected in a given term" (Figure 3).
-    ///
-    /// - Returns: Any violations.
     package mutating func note(leader: NodeID, in term: Term) -> [String] {
-        if let lastLeader, lastLeader == (term, leader) { return [] }
-        lastLeader = (term, leader)
         guard let other = leaders.updateValue(leader, forKey: term), other != leader else {
             return []
         }
@@ -79,8 +65,6 @@ package struct ElectionChecker: Sendable {
     }
 
     /// Records a peer's reported term, which must never decrease (§5.1).
-    ///
-    /// - Returns: Any violations.
     package mutating func note(term: Term, of peer: NodeID) -> [String] {
         let before = terms[peer] ?? .zero
         terms[peer] = max(before, term)

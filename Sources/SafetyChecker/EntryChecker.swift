@@ -1,16 +1,9 @@
 package import Raft
 
-/// All entries that were ever on a disk, and those that were ever committed.
+/// All entries that were ever on a disk or committed; each check returns its violations.
 package struct EntryChecker: Sendable {
-    /// An entry and the term of its predecessor.
-    private struct Known: Sendable {
-        let term: Term
-        let previous: Term
-        let command: [UInt8]
-    }
-
-    /// The entries seen at each index, one per term.
-    private var known: [[Known]] = []
+    /// The command of each entry that was seen, and the term of its predecessor.
+    private var known: [LogPosition: (previous: Term, command: [UInt8])] = [:]
 
     /// The committed entries, from index 1 on.
     package private(set) var committed: [LogEntry] = []
@@ -19,7 +12,7 @@ package struct EntryChecker: Sendable {
     private var terms: [Term] = []
 
     /// The last entry that each peer has applied since it started.
-    private var applied: [LogIndex] = []
+    private var applied: [Int: LogIndex] = [:]
 
     /// The highest term that was known when each peer's disk was last replaced.
     private var wipes: [NodeID: Term] = [:]
@@ -35,22 +28,15 @@ package struct EntryChecker: Sendable {
         var previous = log.term(at: change.start.previous) ?? .zero
         var broken = deletions(change, from: log)
         for entry in change.entries {
-            broken += note(entry, after: previous)
+            let other = known[entry.position] ?? (previous, entry.command)
+            known[entry.position] = other
+            if other != (previous, entry.command) {
+                broken.append(
+                    "two different logs contain \(entry.position) (log matching, Figure 3)")
+            }
             previous = entry.term
         }
         return broken
-    }
-
-    private mutating func note(_ entry: LogEntry, after previous: Term) -> [String] {
-        let index = Int(entry.index.number)
-        while known.count <= index { known.append([]) }
-        guard let other = known[index].first(where: { $0.term == entry.term }) else {
-            known[index].append(
-                Known(term: entry.term, previous: previous, command: entry.command))
-            return []
-        }
-        if other.command == entry.command && other.previous == previous { return [] }
-        return ["two different logs contain \(entry.position) (log matching, Figure 3)"]
     }
 
     /// Reports a committed entry that a change would delete from the log.
@@ -72,16 +58,10 @@ package struct EntryChecker: Sendable {
     /// machine, no other server will ever apply a different log entry for the same index" (Figure
     /// 3). Each peer must also apply, in order, all entries that it knows to be committed.
     ///
-    /// - Parameters:
-    ///   - entries: The entries that the peer applies in this step.
-    ///   - index: The peer.
-    ///   - node: The peer's state after the step.
-    ///   - base: The last entry of a snapshot that the peer restores first, if any.
-    /// - Returns: Any violations.
+    /// `node` is the peer after the step, and `base` ends the snapshot that it restores first.
     package mutating func noteApplied(
         _ entries: [LogEntry], by index: Int, _ node: RaftNode, after base: LogPosition? = nil
     ) -> [String] {
-        while applied.count <= index { applied.append(.zero) }
         if let base {
             guard committedTerm(at: base.index) == base.term else {
                 return ["it restores a snapshot up to \(base), which is not committed (§7)"]
@@ -89,19 +69,17 @@ package struct EntryChecker: Sendable {
             applied[index] = base.index
         }
         var broken = entries.flatMap { noteApplied($0, by: index, in: node.durable.term) }
-        if applied[index] != node.commitIndex {
+        let last = applied[index] ?? .zero
+        if last != node.commitIndex {
             broken.append(
-                "it has applied entries up to \(applied[index]), but its commit index is "
+                "it has applied entries up to \(last), but its commit index is "
                     + "\(node.commitIndex) (Figure 2)")
         }
         return broken
     }
 
-    private mutating func noteApplied(
-        _ entry: LogEntry, by index: Int, in term: Term
-    ) -> [String] {
-        let last = applied[index]
-        applied[index] = entry.index
+    private mutating func noteApplied(_ entry: LogEntry, by index: Int, in term: Term) -> [String] {
+        let last = applied.updateValue(entry.index, forKey: index) ?? .zero
         guard entry.index == last.next else {
             return ["it applies entry \(entry.index) after entry \(last) (Figure 2)"]
         }
@@ -121,7 +99,6 @@ package struct EntryChecker: Sendable {
 
     /// Resets a starting peer's applied index to that of its snapshot.
     package mutating func noteStart(of index: Int, after base: LogIndex = .zero) {
-        while applied.count <= index { applied.append(.zero) }
         applied[index] = base
     }
 
@@ -147,8 +124,6 @@ package struct EntryChecker: Sendable {
     /// Checks a leader's match index for a follower against the follower's disk.
     ///
     /// "Index of highest log entry known to be replicated on server" (Figure 2, matchIndex).
-    ///
-    /// - Returns: Any violations.
     package func check(
         _ match: LogIndex, of peer: NodeID, by leader: RaftNode, _ disk: DurableState, _ log: Log
     ) -> [String] {

@@ -27,31 +27,25 @@ package struct KeyOperation: Hashable, Sendable {
     /// never.
     package let end: Int64?
 
-    private init(_ condition: Condition, _ effect: Effect, _ start: Int64, _ end: Int64?) {
-        (self.condition, self.effect, self.start, self.end) = (condition, effect, start, end)
-    }
-
     /// A client has read this value.
     package static func read(_ value: String?, from start: Int64, to end: Int64) -> KeyOperation {
-        KeyOperation(.value(value), .none, start, end)
+        KeyOperation(condition: .value(value), effect: .none, start: start, end: end)
     }
 
     /// A client has written a value or deleted the key, subject to a condition.
     package static func write(
         _ value: String?, if condition: Condition = .anything, from start: Int64, to end: Int64?
     ) -> KeyOperation {
-        KeyOperation(condition, .value(value), start, end)
+        KeyOperation(condition: condition, effect: .value(value), start: start, end: end)
     }
 
     /// A change was rejected because the key did not have the expected value.
     package static func conflict(
         with expected: String?, from start: Int64, to end: Int64
     ) -> KeyOperation {
-        KeyOperation(.anythingBut(expected), .none, start, end)
+        KeyOperation(condition: .anythingBut(expected), effect: .none, start: start, end: end)
     }
 
-    /// The same change without a response.
-    func unanswered() -> KeyOperation { KeyOperation(condition, effect, start, nil) }
 }
 
 extension KeyOperation: CustomStringConvertible {

@@ -56,7 +56,8 @@ extension [KeyOperation] {
     fileprivate func beginning(until time: Int64) -> [KeyOperation] {
         filter { $0.start <= time }.compactMap { operation in
             guard let end = operation.end, end > time else { return operation }
-            return operation.effect == .none ? nil : operation.unanswered()
+            guard case .value(let value) = operation.effect else { return nil }
+            return .write(value, if: operation.condition, from: operation.start, to: nil)
         }
     }
 

@@ -185,14 +185,11 @@ struct LinearizationSearch {
             if unanswered[needed]?.isEmpty == true { unanswered[needed] = nil }
         }
         states = Set(
-            states.map { state in
-                State(
-                    value: state.value, applied: state.applied.filter { !certain.contains($0) })
+            states.map {
+                State(value: $0.value, applied: $0.applied.filter { !certain.contains($0) })
             })
     }
-}
 
-extension LinearizationSearch {
     /// A number for each value that an answer depends on, directly or through changes without an answer.
     private static func numbers(in history: [KeyOperation]) -> [String?: Int] {
         var numbers: [String?: Int] = [:]
