@@ -9,22 +9,66 @@ extension Explorer {
         /// The violations of the last step.
         package let violations: [String]
 
-        /// Describes a step in one line: the event, and the peer's reaction.
-        static func line(_ peer: NodeID, _ action: Action, _ outcome: Outcome) -> String {
-            var results = outcome.observations.map(\.description)
-            if action == .crash { results.append(outcome.state.disk.state.summary) }
-            if action == .wipe { results.append("starts again") }
-            if action == .proposal { results.append("appends \(outcome.state.node.log.last)") }
-            // Most replies are not logged, but they can be the point of a counterexample.
-            if results.isEmpty {
-                results = outcome.messages.map { "sends peer \($0.to) its \($0.summary)" }
-            }
-            return "\(action.summary(peer)): \(results.joined(separator: "; "))"
+        init(to state: Int, in search: Search) {
+            let path = CounterexamplePath(to: state, in: search)
+            var replay = Replay(search.relation)
+            lines = path.story.map { replay.perform($0) }
+            violations = path.violations
         }
     }
 }
 
-extension Explorer.Action {
+/// Replays a path with real nodes and real messages.
+private struct Replay {
+    private let relation: TransitionRelation
+    private let minimization: StateMinimization
+    private var peers: [PeerState]
+    private var sent: [InFlightMessage] = []
+
+    init(_ relation: TransitionRelation) {
+        self.relation = relation
+        minimization = relation.automaton.minimization
+        peers = minimization.stateIndex.generator.newPeers
+    }
+
+    /// Takes a step, and describes it in one line: the event, and the peer's reaction.
+    mutating func perform(_ step: CounterexamplePath.Step) -> String {
+        let (state, generator) = (peers[step.peer], minimization.stateIndex.generator)
+        let datings = generator.timeAbstraction.datings(of: state.node)
+        for action in actions(for: step.move, in: state) {
+            for outcome in generator.outcomes(of: action, to: state, datedAs: datings)
+            where edge(to: outcome) == step.move.edge {
+                peers[step.peer] = outcome.state
+                sent += outcome.messages
+                return "\(action.summary(state.node.id)): \(outcome.summary(of: action))"
+            }
+        }
+        preconditionFailure("every state can take the steps of its class")
+    }
+
+    /// The concrete actions that a move could stand for.
+    private func actions(for move: Automaton.Move, in state: PeerState) -> [Action] {
+        guard let trigger = move.trigger else {
+            return minimization.stateIndex.generator.actions(of: state.node.id).filter {
+                ($0 == .crash) == move.isCrash && ($0 == .wipe) == move.isWipe
+            }
+        }
+        return sent.filter { message in
+            guard message.to == state.node.id, let own = minimization.class(of: state),
+                let number = minimization.class(of: message)
+            else { return false }
+            return relation.kept(number, by: own) == trigger
+        }.map { .receive($0) }
+    }
+
+    private func edge(to outcome: Outcome) -> StateIndex.Edge? {
+        guard let target = minimization.class(of: outcome.state) else { return nil }
+        let messages = Set(outcome.messages.compactMap(minimization.class)).sorted()
+        return StateIndex.Edge(target: target, messages: messages, violations: outcome.violations)
+    }
+}
+
+extension Action {
     fileprivate func summary(_ peer: NodeID) -> String {
         switch self {
         case .clock: "peer \(peer)'s clock goes on"
@@ -39,14 +83,22 @@ extension Explorer.Action {
     }
 }
 
-extension DurableState {
-    fileprivate var summary: String {
-        "starts again in term \(term), "
-            + (vote.map { "in which it voted for peer \($0)" } ?? "in which it has not voted")
+extension Outcome {
+    fileprivate func summary(of action: Action) -> String {
+        var results = observations.map(\.description)
+        if action == .crash {
+            let vote = state.disk.state.vote.map { "voted for peer \($0)" } ?? "has not voted"
+            results.append("starts again in term \(state.disk.state.term), in which it \(vote)")
+        }
+        if action == .wipe { results.append("starts again") }
+        if action == .proposal { results.append("appends \(state.node.log.last)") }
+        // Most replies are not logged, but they can be the point of a counterexample.
+        if results.isEmpty { results = messages.map { "sends peer \($0.to) its \($0.summary)" } }
+        return results.joined(separator: "; ")
     }
 }
 
-extension Explorer.InFlightMessage {
+extension InFlightMessage {
     fileprivate var summary: String { "\(name), term \(content.term)" }
 
     private var name: String {

@@ -1,34 +1,34 @@
 /// Takes a cluster through every order of events within some bounds, and checks every step.
 ///
-/// The transition function is the shipped `RaftNode`. The simulator's `Testing.md` describes what
+/// The transition function is the shipped `RaftNode`. The module's page describes what
 /// is explored, how time is abstracted and what the bounds leave out.
 package enum Explorer {
     /// How far the exploration goes.
     package struct Bounds: Hashable, Sendable {
         /// The number of peers, 1 to 7; ids start at 1.
-        package let peers: Int
+        package var peers = 3
 
         /// The highest term, 1 to 12: steps that would lead beyond it are not taken.
-        package let terms: Int
+        package var terms = 2
 
         /// The total number of crashes with a restart from the saved state, 0 to 15.
-        package let crashes: Int
+        package var crashes = 0
 
         /// The total number of restarts with an empty disk, 0 or 1.
-        package let wipes: Int
+        package var wipes = 0
 
         /// The maximum length of a log, 0 to 4; a leader with a full log accepts no commands.
-        package let entries: Int
+        package var entries = 0
 
         /// Whether followers probe a late leader, and hear of refused connections.
-        package let isProbing: Bool
+        package var isProbing = false
 
         /// Whether leaders may be asked, at any time, to hand over to any follower.
-        package let transfersLeadership: Bool
+        package var transfersLeadership = false
 
         /// Whether the peers start with empty disks, and have to find out that the cluster is new;
         /// otherwise they may vote from the beginning.
-        package let startsFresh: Bool
+        package var startsFresh = false
 
         /// Whether peers take snapshots, at any time.
         package var takesSnapshots = false
@@ -38,43 +38,22 @@ package enum Explorer {
         /// This is slower, and reaches the same number of states.
         package var isThorough = false
 
-        /// Creates the bounds.
-        ///
-        /// - Precondition: Each bound is in its range.
-        package init(
-            peers: Int, terms: Int, crashes: Int = 0, wipes: Int = 0, entries: Int = 0,
-            isProbing: Bool = false, transfersLeadership: Bool = false,
-            startsFresh: Bool = false
-        ) {
-            precondition((1...7).contains(peers), "1 to 7 peers")
-            precondition((1...12).contains(terms), "1 to 12 terms")
-            precondition((0...15).contains(crashes), "0 to 15 crashes")
-            self.peers = peers
-            self.terms = terms
-            precondition((0...1).contains(wipes), "one disk at a time")
-            self.crashes = crashes
-            precondition((0...Cluster.mostEntries).contains(entries), "0 to 4 entries")
-            self.wipes = wipes
-            self.entries = entries
-            self.isProbing = isProbing
-            self.transfersLeadership = transfersLeadership
-            self.startsFresh = startsFresh
-        }
+        package static let standard = Bounds()
     }
 
     /// How far an exploration has come.
     package struct Progress: Hashable, Sendable {
         /// States of the cluster that were reached.
-        package let states: Int
+        package var states = 0
 
         /// Steps that were taken from those states, whether they led to a new state or not.
-        package let transitions: Int
+        package var transitions = 0
 
         /// The number of steps needed to reach the farthest of these states.
-        package let depth: Int
+        package var depth = 0
 
         /// States that were reached but not yet expanded.
-        package let waiting: Int
+        package var waiting = 0
     }
 
     /// Why an exploration ended.
@@ -89,24 +68,38 @@ package enum Explorer {
 
     /// The result of an exploration.
     package struct Report: Hashable, Sendable {
-        /// Why it ended.
-        package let end: End
+        package var end = End.stopped
+        package var progress = Progress()
 
-        package let progress: Progress
+        /// The states of single peers, and the classes of those that no event distinguishes.
+        package var peerStates, stateClasses: Int
 
-        /// The states of single peers; states that no event distinguishes are equivalent.
-        package let peerStates: Count
-
-        /// The messages that peers can send; messages that no peer distinguishes are equivalent.
-        package let messages: Count
+        /// The messages that peers can send, and the classes of those that no peer distinguishes.
+        package var messages, messageClasses: Int
     }
 
-    /// A count before and after merging equivalent items.
-    package struct Count: Hashable, Sendable {
-        package let all: Int
-
-        /// The number of equivalence classes.
-        package let distinct: Int
+    /// Explores every order of events within the bounds, up to the first violation.
+    ///
+    /// `mayGoOn` is called periodically with the progress; `false` stops the exploration.
+    package static func explore(
+        _ bounds: Bounds, of transition: Transition = .shipped,
+        while mayGoOn: (Progress) -> Bool = { _ in true }
+    ) -> Report {
+        precondition(1...7 ~= bounds.peers && 1...12 ~= bounds.terms, "1 to 7 peers, 1 to 12 terms")
+        precondition(0...15 ~= bounds.crashes && 0...1 ~= bounds.wipes, "15 crashes, one lost disk")
+        precondition(0...Cluster.mostEntries ~= bounds.entries, "0 to 4 entries")
+        let stateIndex = StateIndex(SuccessorGenerator(bounds, transition)) { mayGoOn(Progress()) }
+        let (states, messages) = (stateIndex.states.count, stateIndex.messages.count)
+        var report = Report(
+            peerStates: states, stateClasses: states, messages: messages, messageClasses: messages)
+        guard stateIndex.isComplete else { return report }
+        let minimization = StateMinimization(stateIndex)
+        var search = Search(TransitionRelation(Automaton(minimization), bounds))
+        report.end = search.run(while: mayGoOn)
+        report.progress = search.progress
+        report.stateClasses = minimization.stateClasses
+        report.messageClasses = minimization.messageClasses
+        return report
     }
 }
 

@@ -1,97 +1,91 @@
-extension Explorer {
-    /// All states of the cluster that were reached, each with the one it was first reached from.
+/// All states of the cluster that were reached, each with the one it was first reached from.
+///
+/// The table stores packed states, not fingerprints, so distinct states are never confused.
+struct StateTable {
+    private let peers: Int
+    private let stride: Int
+    private let template: Cluster
+    private var words: [UInt64] = []
+    private var parents: [UInt32] = []
+
+    /// The hash slots: a state's number plus one, or 0 if free.
     ///
-    /// The table stores packed states, not fingerprints, so distinct states are never confused.
-    struct StateTable {
-        private let peers: Int
-        private let stride: Int
-        private let template: Cluster
-        private var words: [UInt64] = []
-        private var parents: [UInt32] = []
+    /// At most half of them are in use.
+    private var slots: [UInt32] = Array(repeating: 0, count: 1 << 12)
 
-        /// The hash slots: a state's number plus one, or 0 if free.
-        ///
-        /// At most half of them are in use.
-        private var slots: [UInt32] = Array(repeating: 0, count: 1 << 12)
+    init(like cluster: Cluster) {
+        template = cluster
+        peers = cluster.states.count
+        stride = (peers + 1) / 2 + 2 + cluster.messages.count
+    }
 
-        init(like cluster: Cluster) {
-            template = cluster
-            peers = cluster.states.count
-            stride = (peers + 1) / 2 + 2 + cluster.messages.count
+    var count: Int { parents.count }
+
+    func parent(of number: Int) -> Int { Int(parents[number]) }
+
+    /// Adds a state, and returns whether it is new.
+    mutating func insert(_ cluster: Cluster, parent: Int) -> Bool {
+        let packed = pack(cluster)
+        let slot = slot(for: packed[...])
+        guard slots[slot] == 0 else { return false }
+        words.append(contentsOf: packed)
+        parents.append(UInt32(parent))
+        slots[slot] = UInt32(count)
+        if count * 2 > slots.count { grow() }
+        return true
+    }
+
+    subscript(number: Int) -> Cluster {
+        var cluster = template
+        let first = number * stride
+        for peer in 0..<peers {
+            cluster.states[peer] = Int(words[first + peer / 2] >> (peer % 2 * 32) & 0xFFFF_FFFF)
         }
+        let rest = first + (peers + 1) / 2
+        cluster.crashes = Int(words[rest] >> 56 & 15)
+        cluster.wipes = Int(words[rest] >> 60)
+        cluster.leaders = words[rest] & (1 << 56 - 1)
+        cluster.committed = words[rest + 1]
+        cluster.messages = Array(words[(rest + 2)..<(first + stride)])
+        return cluster
+    }
 
-        var count: Int { parents.count }
-
-        func parent(of number: Int) -> Int { Int(parents[number]) }
-
-        /// Adds a state, and returns whether it is new.
-        mutating func insert(_ cluster: Cluster, parent: Int) -> Bool {
-            let packed = pack(cluster)
-            var slot = Int(truncatingIfNeeded: hash(packed[...])) & (slots.count - 1)
-            while slots[slot] != 0 {
-                if isEqual(Int(slots[slot]) - 1, packed) { return false }
-                slot = (slot + 1) & (slots.count - 1)
-            }
-            words.append(contentsOf: packed)
-            parents.append(UInt32(parent))
-            slots[slot] = UInt32(count)
-            if count * 2 > slots.count { grow() }
-            return true
+    private func pack(_ cluster: Cluster) -> [UInt64] {
+        var packed = Array(repeating: UInt64(0), count: stride)
+        for (peer, state) in cluster.states.enumerated() {
+            packed[peer / 2] |= UInt64(UInt32(state)) << UInt64(peer % 2 * 32)
         }
+        let rest = (peers + 1) / 2
+        packed[rest] = UInt64(cluster.wipes) << 60 | UInt64(cluster.crashes) << 56 | cluster.leaders
+        packed[rest + 1] = cluster.committed
+        for (index, word) in cluster.messages.enumerated() { packed[rest + 2 + index] = word }
+        return packed
+    }
 
-        subscript(number: Int) -> Cluster {
-            var cluster = template
-            let first = number * stride
-            for peer in 0..<peers {
-                let word = words[first + peer / 2]
-                cluster.states[peer] = Int(word >> UInt64(peer % 2 * 32) & 0xFFFF_FFFF)
-            }
-            let rest = first + (peers + 1) / 2
-            cluster.crashes = Int(words[rest] >> 56 & 15)
-            cluster.wipes = Int(words[rest] >> 60)
-            cluster.leaders = words[rest] & (1 << 56 - 1)
-            cluster.committed = words[rest + 1]
-            for index in cluster.messages.indices {
-                cluster.messages[index] = words[rest + 2 + index]
-            }
-            return cluster
-        }
+    private func packed(_ number: Int) -> ArraySlice<UInt64> {
+        words[(number * stride)..<((number + 1) * stride)]
+    }
 
-        private func pack(_ cluster: Cluster) -> [UInt64] {
-            var packed = Array(repeating: UInt64(0), count: stride)
-            for (peer, state) in cluster.states.enumerated() {
-                packed[peer / 2] |= UInt64(UInt32(state)) << UInt64(peer % 2 * 32)
-            }
-            let rest = (peers + 1) / 2
-            packed[rest] =
-                UInt64(cluster.wipes) << 60 | UInt64(cluster.crashes) << 56 | cluster.leaders
-            packed[rest + 1] = cluster.committed
-            for (index, word) in cluster.messages.enumerated() { packed[rest + 2 + index] = word }
-            return packed
+    /// The slot that has this state, or the free slot where it belongs.
+    private func slot(for state: ArraySlice<UInt64>) -> Int {
+        var slot = Int(hash(state)) & (slots.count - 1)
+        while slots[slot] != 0, packed(Int(slots[slot]) - 1) != state {
+            slot = (slot + 1) & (slots.count - 1)
         }
+        return slot
+    }
 
-        private func isEqual(_ number: Int, _ packed: [UInt64]) -> Bool {
-            let first = number * stride
-            return packed.indices.allSatisfy { words[first + $0] == packed[$0] }
+    private func hash(_ packed: ArraySlice<UInt64>) -> UInt64 {
+        var mixed: UInt64 = 0
+        for word in packed {
+            mixed = (mixed ^ word) &* 0x9E37_79B9_7F4A_7C15
+            mixed ^= mixed >> 29
         }
+        return (mixed &* 0xBF58_476D_1CE4_E5B9) >> 16
+    }
 
-        private func hash(_ packed: ArraySlice<UInt64>) -> UInt64 {
-            var mixed: UInt64 = 0
-            for word in packed {
-                mixed = (mixed ^ word) &* 0x9E37_79B9_7F4A_7C15
-                mixed ^= mixed >> 29
-            }
-            return (mixed &* 0xBF58_476D_1CE4_E5B9) >> 16
-        }
-
-        private mutating func grow() {
-            slots = Array(repeating: 0, count: slots.count * 2)
-            for number in parents.indices {
-                let first = number * stride
-                var slot = Int(hash(words[first..<(first + stride)])) & (slots.count - 1)
-                while slots[slot] != 0 { slot = (slot + 1) & (slots.count - 1) }
-                slots[slot] = UInt32(number + 1)
-            }
-        }
+    private mutating func grow() {
+        slots = Array(repeating: 0, count: slots.count * 2)
+        for number in parents.indices { slots[slot(for: packed(number))] = UInt32(number + 1) }
     }
 }

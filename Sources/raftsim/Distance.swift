@@ -2,8 +2,8 @@ import CommandLine
 import POSIX
 import RaftSimulation
 
-/// The flags of `raftsim distance`.
-private enum DistanceFlags {
+/// `raftsim distance`: how long a cluster is without a leader, by the distance of its peers.
+enum Distance {
     static let peers = Flag(
         "--peers", .required("N,..."), "how many peers, 1 to 101 (default 3,5,7)")
     static let trial = Flag(
@@ -13,25 +13,12 @@ private enum DistanceFlags {
     static let roundTrip = Flag(
         "--round-trip", .required("MS,..."),
         "the round-trip time between peers (default 0.1,1,10,20,50,100,200)")
-    static let flush = Flag(
-        "--flush", .required("MS"), "the time to save a vote (default 0)")
+    static let flush = Flag("--flush", .required("MS"), "the time to save a vote (default 0)")
     static let datagramCost = Flag(
-        "--datagram-cost", .required("MS"),
-        "the time to send or receive one datagram (default 0)")
+        "--datagram-cost", .required("MS"), "the time to send or receive one datagram (default 0)")
     static let runs = Flag(
         "--runs", .required("N"), "how many clusters for each line (default 300)")
-}
 
-/// `raftsim distance`: how long a cluster is without a leader, by the distance of its peers.
-struct Distance {
-    private let sizes: [Int]
-    private let trials: [Trial]
-    private let roundTrips: [Int64]
-    private let flush: Int64
-    private let datagramCost: Int64
-    private let runs: UInt64
-
-    /// The command line of `raftsim distance`.
     static let syntax = CommandSyntax(
         "distance", "measure elections at different round-trip times",
         explanation: """
@@ -39,34 +26,33 @@ struct Distance {
             elections they need, on simulated time. Exits with 1 if a cluster never elects another
             leader.
             """,
-        flags: [
-            DistanceFlags.peers, DistanceFlags.trial, DistanceFlags.roundTrip, DistanceFlags.flush,
-            DistanceFlags.datagramCost, DistanceFlags.runs,
-        ], examples: ["raftsim distance --peers 5 --trial kill --round-trip 20,50"])
+        flags: [peers, trial, roundTrip, flush, datagramCost, runs],
+        examples: ["raftsim distance --peers 5 --trial kill --round-trip 20,50"])
 
-    init(_ arguments: ParsedArguments) throws(UsageError) {
-        sizes =
-            try arguments.list(DistanceFlags.peers) { Self.number($0, in: 1...101) }
-            ?? [3, 5, 7]
-        trials =
-            try arguments.list(DistanceFlags.trial) { Trial(rawValue: $0) }
-            ?? [.kill, .silence, .firstStart]
-        roundTrips =
-            try arguments.list(DistanceFlags.roundTrip, Self.microseconds)
-            ?? [100, 1_000, 10_000, 20_000, 50_000, 100_000, 200_000]
-        flush =
-            try arguments.duration(
-                DistanceFlags.flush, in: .zero ... .seconds(1), unit: .milliseconds
-            ).map { Int64($0 / .microseconds(1)) } ?? 0
-        datagramCost =
-            try arguments.duration(
-                DistanceFlags.datagramCost, in: .zero ... .milliseconds(100), unit: .milliseconds
-            ).map { Int64($0 / .microseconds(1)) } ?? 0
-        runs = try arguments.number(DistanceFlags.runs, in: 1...1_000_000) ?? 300
-    }
-
-    private static func number(_ word: String, in range: ClosedRange<Int>) -> Int? {
-        Int(word).flatMap { range.contains($0) ? $0 : nil }
+    /// Prints a line for each study, and returns whether every trial ended with a leader.
+    static func measure(_ arguments: ParsedArguments) throws(UsageError) -> Bool {
+        let sizes = try arguments.list(peers) { Int($0).flatMap { 1...101 ~= $0 ? $0 : nil } }
+        let trials = try arguments.list(trial, Trial.init(rawValue:))
+        let roundTrips = try arguments.list(roundTrip, microseconds)
+        let flush = try arguments.microseconds(flush, upTo: .seconds(1))
+        let cost = try arguments.microseconds(datagramCost, upTo: .milliseconds(100))
+        let runs = try arguments.number(runs, in: 1...1_000_000) ?? 300
+        say(
+            "trial                 peers  round trip      mean       p99     worst  "
+                + "one election  most  none in 30 s")
+        var isSound = true
+        for trial in trials ?? [.kill, .silence, .firstStart] {
+            for peers in sizes ?? [3, 5, 7] where trial.applies(toPeers: peers) {
+                for trip in roundTrips ?? [100, 1_000, 10_000, 20_000, 50_000, 100_000, 200_000] {
+                    let study = TrialStudy(
+                        trial, peers: peers, roundTrip: trip, flush: flush, datagramCost: cost,
+                        runs: runs)
+                    say(line(of: study, trial, peers: peers, roundTrip: trip))
+                    isSound = isSound && study.failures == 0
+                }
+            }
+        }
+        return isSound
     }
 
     private static func microseconds(_ word: String) -> Int64? {
@@ -74,6 +60,22 @@ struct Distance {
             span <= .seconds(10)
         else { return nil }
         return Int64(span / .microseconds(1))
+    }
+
+    /// The numbers in one line, times in milliseconds.
+    private static func line(
+        of study: TrialStudy, _ trial: Trial, peers: Int, roundTrip: Int64
+    ) -> String {
+        let single = study.elections.count { $0 <= 1 } * 1_000 / study.elections.count
+        let times = [study.mean, study.quantile(0.99), study.quantile(1)]
+        return [
+            trial.description.padded(to: -20), "\(peers)".padded(to: 5),
+            Duration.microseconds(roundTrip).inMilliseconds.padded(to: 10),
+            times.map { Duration.microseconds($0).inMilliseconds.padded(to: 8) }.joined(
+                separator: "  "),
+            "\(single / 10).\(single % 10) %".padded(to: 12),
+            "\(study.elections.max() ?? 0)".padded(to: 4), "\(study.failures)".padded(to: 12),
+        ].joined(separator: "  ")
     }
 }
 
@@ -90,46 +92,11 @@ extension ParsedArguments {
         }
         return values
     }
-}
 
-extension Distance {
-    /// Prints a line for each study, and returns whether every trial ended with a leader.
-    func measure() -> Bool {
-        StandardStream.output.write(
-            "trial                 peers  round trip      mean       p99     worst  "
-                + "one election  most  none in 30 s\n")
-        var isSound = true
-        for trial in trials {
-            for peers in sizes where trial.applies(toPeers: peers) {
-                for roundTrip in roundTrips {
-                    var study = TrialStudy(
-                        trial, peers: peers, roundTrip: roundTrip, flush: flush,
-                        datagramCost: datagramCost)
-                    for seed in 0..<runs { study.run(seed: seed) }
-                    StandardStream.output.write(study.line + "\n")
-                    isSound = isSound && study.failures == 0
-                }
-            }
-        }
-        return isSound
+    /// A time that is typed in milliseconds; zero if the flag is missing.
+    fileprivate func microseconds(_ flag: Flag, upTo limit: Duration) throws(UsageError) -> Int64 {
+        Int64(
+            try (duration(flag, in: .zero...limit, unit: .milliseconds) ?? .zero) / .microseconds(1)
+        )
     }
-}
-
-extension TrialStudy {
-    /// The numbers in one line, times in milliseconds.
-    fileprivate var line: String {
-        let single = elections.count { $0 <= 1 } * 1_000 / max(1, elections.count)
-        return [
-            trial.description.padded(to: -20), "\(peers)".padded(to: 5),
-            roundTrip.milliseconds.padded(to: 10), mean.milliseconds.padded(to: 8),
-            quantile(0.99).milliseconds.padded(to: 8), quantile(1).milliseconds.padded(to: 8),
-            "\(single / 10).\(single % 10) %".padded(to: 12),
-            "\(elections.max() ?? 0)".padded(to: 4), "\(failures)".padded(to: 12),
-        ].joined(separator: "  ")
-    }
-}
-
-extension Int64 {
-    /// Microseconds as milliseconds, with one decimal place.
-    fileprivate var milliseconds: String { Duration.microseconds(self).inMilliseconds }
 }

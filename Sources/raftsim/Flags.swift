@@ -11,14 +11,12 @@ extension Flag {
     static let shrink = Flag(
         "--shrink", .required("N"),
         "find a shorter run, with fewer faults, that still breaks a promise")
-    static let speed = Flag(
-        "--speed", .none, "measure how fast a healthy cluster is simulated")
+    static let speed = Flag("--speed", .none, "measure how fast a healthy cluster is simulated")
     static let stories = Flag(
         "--stories", .directory,
         "write lessons as web pages: a first election, a split vote, and so on")
     static let worker = Flag(
-        "--worker", .required("A..B"), "many runs, reported to a pipe",
-        isHidden: true)
+        "--worker", .required("A..B"), "many runs, reported to a pipe", isHidden: true)
     static let peers = Flag(
         "--peers", .required("N"), "how many peers, 1 to 101 (default 5); all: 1 to 7, in turn")
     static let seconds = Flag(
@@ -70,8 +68,7 @@ let syntax = ProgramSyntax(
     flags: [],
     withoutCommand: [
         .seed, .seeds, .shrink, .stories, .speed, .peers, .seconds, .pace, .clients, .burst, .jobs,
-        .with,
-        .without, .trace, .details, .page, .picture, .worker, .noBytes,
+        .with, .without, .trace, .details, .page, .picture, .worker, .noBytes,
     ],
     commands: [Explore.syntax, Distance.syntax],
     sections: [

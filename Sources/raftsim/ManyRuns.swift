@@ -3,36 +3,38 @@ import RaftSimulation
 
 /// Many runs, shared by several processes.
 struct ManyRuns {
-    private let options: Options
-    private let seeds: Range<UInt64>
-    private var done = 0
-    private var failed: [UInt64] = []
-    private var failures: [String] = []
-    private var total = RunStatistics()
-    private let start = MonotonicClock.now
+    let options: Options
+    let seeds: Range<UInt64>
+    var done = 0
+    var failed: [UInt64] = []
+    var total = RunStatistics()
+    let progress = ProgressLine()
 
-    init(_ options: Options, _ seeds: Range<UInt64>) {
-        self.options = options
-        self.seeds = seeds
+    /// Some runs did not finish, so violations might have been missed.
+    private struct Incomplete: Error, CustomStringConvertible {
+        let reasons: [String]
+
+        var description: String { "some seeds were not run: \(reasons.joined(separator: "; "))" }
     }
 
     /// Runs all seeds, and returns `true` if there was no violation.
     mutating func run() throws -> Bool {
-        let parts = share()
-        var workers: [WorkerProcess] = []
-        for part in parts { workers.append(try WorkerProcess(options, part)) }
+        let workers = try share().map { try WorkerProcess(options, $0) }
         while !workers.allSatisfy(\.hasEnded) {
             _ = try Poll.wait(
                 for: workers.filter { !$0.hasEnded }.map(\.descriptor),
                 until: MonotonicClock.now + 1_000_000)
-            for worker in workers { for line in try worker.newLines() { take(line) } }
-            showProgress()
+            for worker in workers { for line in try worker.newLines() { take(line, from: worker) } }
+            progress.show(
+                "\(done) of \(seeds.count) runs (\(done * 100 / seeds.count) %), \(rate) a second, "
+                    + "\(failed.count) violations ")
         }
-        for worker in workers { failures += [try worker.finish()].compactMap { $0 } }
-        ProgressLine.clear()
-        let isKept = summarise()
+        let failures = try workers.compactMap { try $0.finish() }
+        let isComplete = failures.isEmpty && total[.runs] == seeds.count
+        progress.clear()
+        summarise(isComplete: isComplete)
         guard isComplete else { throw Incomplete(reasons: failures) }
-        return isKept
+        return failed.isEmpty
     }
 
     /// Divides the seeds evenly among the processes.
@@ -44,56 +46,37 @@ struct ManyRuns {
         }
     }
 
-    private mutating func take(_ line: String) {
+    private mutating func take(_ line: Substring, from worker: WorkerProcess) {
         let words = line.split(separator: " ", maxSplits: 1).map(String.init)
         guard words.count == 2 else { return }
         switch words[0] {
-        case "done": done += Int(words[1]) ?? 0
-        case "failed": failed += [UInt64(words[1])].compactMap { $0 }
+        case "begun": worker.seed = words[1]
+        case "kept": done += 1
+        case "failed":
+            done += 1
+            if let seed = UInt64(words[1]) { failed.append(seed) }
         case "statistics": if let more = RunStatistics(line: words[1]) { total.add(more) }
         default: break
         }
     }
 
-    private var seconds: Double { Double(MonotonicClock.now - start) / 1_000_000 }
-
-    private func showProgress() {
-        let rate = Int(Double(done) / max(seconds, 0.001))
-        let share = done * 100 / max(1, seeds.count)
-        ProgressLine.show(
-            "\(done) of \(seeds.count) runs (\(share) %), \(rate) a second, "
-                + "\(failed.count) violations ")
-    }
+    /// The runs in a second.
+    private var rate: Int { Int(Double(done) / max(progress.seconds, 0.001)) }
 
     /// Prints the statistics and the first few failed runs.
-    private func summarise() -> Bool {
-        for seed in failed.sorted().prefix(3) {
-            let simulation = options.simulation(of: seed)
-            StandardStream.output.write(options.report(on: simulation.run(), of: simulation))
+    private func summarise(isComplete: Bool) {
+        for simulation in failed.sorted().prefix(3).map(options.simulation) {
+            options.report(on: simulation.run(), of: simulation)
         }
-        if total.runs > 0 { StandardStream.output.write(total.summary) }
-        let rate = Int(Double(done) / max(seconds, 0.001))
-        StandardStream.output.write(
+        if total[.runs] > 0 { StandardStream.output.write(total.summary) }
+        let (fewest, most) = (options.sizes.lowerBound, options.sizes.upperBound)
+        let list = failed.sorted().prefix(20).map { "\($0)" }.joined(separator: ", ")
+        say(
             """
-            seeds \(seeds.lowerBound)..<\(seeds.upperBound), \(options.sizesText) peers: \
-            \(Int(seconds)) s, \(rate) runs a second
-            violations: \(isComplete ? "" : "INCOMPLETE; at least ")\(failed.count)\(list)
-
+            seeds \(seeds), \(fewest == most ? "" : "\(fewest) to ")\(most) peers: \
+            \(Int(progress.seconds)) s, \(rate) runs a second
+            violations: \(isComplete ? "" : "INCOMPLETE; at least ")\(failed.count)\
+            \(failed.isEmpty ? "" : " (seeds \(list))")
             """)
-        return failed.isEmpty
-    }
-
-    private var isComplete: Bool { failures.isEmpty && total.runs == seeds.count }
-
-    /// Some runs did not finish, so violations might have been missed.
-    private struct Incomplete: Error, CustomStringConvertible {
-        let reasons: [String]
-
-        var description: String { "some seeds were not run: \(reasons.joined(separator: "; "))" }
-    }
-
-    private var list: String {
-        let seeds = failed.sorted().prefix(20).map { "\($0)" }.joined(separator: ", ")
-        return failed.isEmpty ? "" : " (seeds \(seeds))"
     }
 }

@@ -3,17 +3,6 @@ import RaftSimulation
 
 /// The parsed arguments of a command line without a command.
 struct Options {
-    enum Task {
-        case one(seed: UInt64)
-        case many(Range<UInt64>)
-        case work(Range<UInt64>)
-        case shrink(seed: UInt64)
-        case speed
-        case stories(directory: String)
-    }
-
-    let task: Task
-
     /// The cluster sizes, which successive seeds cycle through.
     let sizes: ClosedRange<Int>
 
@@ -32,20 +21,13 @@ struct Options {
     let page, picture: String?
     let with, without: [FaultKind]
 
-    /// The valid durations of a run, in simulated or real time.
-    static let spans = Duration.microseconds(1)...Duration.seconds(1_000_000)
-
     init(_ arguments: ParsedArguments) throws(UsageError) {
-        task = try arguments.task()
         sizes = try arguments.sizes()
-        jobs = Int(try arguments.number(.jobs, in: 1...1_024) ?? 1)
-        seconds =
-            try arguments.duration(.seconds, in: Self.spans, unit: .seconds).map {
-                $0 / .seconds(1)
-            } ?? 20
-        pace = Int(try arguments.number(.pace, in: 1...64) ?? 1)
-        clients = try arguments.number(.clients, in: 0...64).map { Int($0) }
-        burst = try arguments.number(.burst, in: 1...1_024).map { Int($0) }
+        jobs = try arguments.count(.jobs, in: 1...1_024) ?? 1
+        seconds = try arguments.seconds(.seconds) ?? 20
+        pace = try arguments.count(.pace, in: 1...64) ?? 1
+        clients = try arguments.count(.clients, in: 0...64)
+        burst = try arguments.count(.burst, in: 1...1_024)
         showsTrace = arguments.has(.trace)
         showsDetails = arguments.has(.details)
         page = arguments.value(.page)
@@ -56,31 +38,27 @@ struct Options {
 }
 
 extension ParsedArguments {
-    fileprivate func task() throws(UsageError) -> Options.Task {
-        if let range = try range(.worker) { return .work(range) }
-        if let range = try range(.seeds) { return .many(range) }
-        if let seed = try number(.seed, in: 0...UInt64.max) { return .one(seed: seed) }
-        if let seed = try number(.shrink, in: 0...UInt64.max) { return .shrink(seed: seed) }
-        if let directory = value(.stories) { return .stories(directory: directory) }
-        guard has(.speed) else {
-            throw UsageError("one of --seed, --seeds, --shrink, --stories and --speed is required")
-        }
-        return .speed
+    func count(_ flag: Flag, in range: ClosedRange<UInt64>) throws(UsageError) -> Int? {
+        try number(flag, in: range).map { Int($0) }
+    }
+
+    /// The duration of a run, in simulated or real time.
+    func seconds(_ flag: Flag) throws(UsageError) -> Double? {
+        let spans = Duration.microseconds(1)...Duration.seconds(1_000_000)
+        return try duration(flag, in: spans, unit: .seconds).map { $0 / .seconds(1) }
     }
 
     /// The given size, or the usual sizes for `all`.
     fileprivate func sizes() throws(UsageError) -> ClosedRange<Int> {
         guard value(.peers) != "all" else { return 1...7 }
-        let size = Int(try number(.peers, in: 1...101) ?? 5)
+        let size = try count(.peers, in: 1...101) ?? 5
         return size...size
     }
 
     /// Parses a half-open range (`0..1000`, `0..<1000`) or a closed one (`0-999`, `0...999`).
-    private func range(_ flag: Flag) throws(UsageError) -> Range<UInt64>? {
+    func range(_ flag: Flag) throws(UsageError) -> Range<UInt64>? {
         guard let text = value(flag) else { return nil }
-        for (separator, extra) in [("..<", 0), ("...", 1), ("..", 0), ("-", 1)]
-            as [(String, UInt64)]
-        {
+        for (separator, extra) in [("..<", UInt64(0)), ("...", 1), ("..", 0), ("-", 1)] {
             let ends = text.split(separator: separator, omittingEmptySubsequences: false)
             guard ends.count == 2, let first = UInt64(ends[0]), let last = UInt64(ends[1]),
                 last < .max, first < last + extra
@@ -107,19 +85,10 @@ extension ParsedArguments {
 }
 
 extension Options {
-    /// How many peers the cluster of a seed has.
-    func peers(of seed: UInt64) -> Int {
-        sizes.lowerBound + Int(seed % UInt64(sizes.count))
-    }
-
-    /// How many peers the clusters have, in a few words.
-    var sizesText: String {
-        sizes.count == 1 ? "\(sizes.lowerBound)" : "\(sizes.lowerBound) to \(sizes.upperBound)"
-    }
-
     /// The run of a seed, with the options applied.
     func simulation(of seed: UInt64) -> Simulation {
-        var simulation = Simulation(peers: peers(of: seed), seed: seed, seconds: seconds)
+        let peers = sizes.lowerBound + Int(seed % UInt64(sizes.count))
+        var simulation = Simulation(peers: peers, seed: seed, seconds: seconds)
         simulation.settings.pace = pace
         simulation.settings.storeClients = clients ?? simulation.settings.storeClients
         simulation.settings.keepsWholeTrace = showsTrace
@@ -137,21 +106,21 @@ extension Options {
         // The settings that `--with` enables remain even if `--without` disables the kind.
         let kinds = FaultKind.allCases.filter { drawn[$0] > 0 || with.contains($0) }
         let without = kinds.filter { simulation.settings.mix[$0] == 0 }
-        var words = ["raftsim", "--seed", "\(simulation.settings.seed)", "--peers", "\(peers)"]
-        words += ["--seconds", "\(Double(simulation.faultyMilliseconds) / 1_000)"] + pacing
-        words += naming(with, .with) + naming(without, .without)
-        return words.joined(separator: " ")
+        let seconds = Double(simulation.faultyMilliseconds) / 1_000
+        let flags = flags(peers: "\(peers)", seconds: seconds, without: without)
+        return "raftsim --seed \(simulation.settings.seed) " + flags.joined(separator: " ")
     }
 
-    /// The flags for the pace and the clients, as words of a command line.
-    var pacing: [String] {
-        (pace == 1 ? [] : [Flag.pace.name, "\(pace)"])
-            + (clients.map { [Flag.clients.name, "\($0)"] } ?? [])
-            + (burst.map { [Flag.burst.name, "\($0)"] } ?? [])
-    }
-
-    /// A flag that names kinds of faults, as words of a command line.
-    func naming(_ kinds: [FaultKind], _ flag: Flag) -> [String] {
-        kinds.isEmpty ? [] : [flag.name, kinds.map { "\($0)" }.joined(separator: ",")]
+    /// The flags that shape a run, as words of a command line.
+    func flags(peers: String, seconds: Double, without: [FaultKind]) -> [String] {
+        func list(_ kinds: [FaultKind]) -> String? {
+            kinds.isEmpty ? nil : kinds.map(\.rawValue).joined(separator: ",")
+        }
+        let values: KeyValuePairs<Flag, String?> = [
+            .peers: peers, .seconds: "\(seconds)", .pace: pace == 1 ? nil : "\(pace)",
+            .clients: clients?.description, .burst: burst?.description, .with: list(with),
+            .without: list(without),
+        ]
+        return values.flatMap { flag, value in value.map { [flag.name, $0] } ?? [] }
     }
 }

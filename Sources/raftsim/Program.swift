@@ -26,35 +26,47 @@ enum Program {
     private static func run(_ arguments: ParsedArguments) throws -> CInt {
         switch arguments.command {
         case Explore.syntax.name: try Explore.run(arguments)
-        case Distance.syntax.name: try Distance(arguments).measure() ? success : violation
-        case _: try carryOut(Options(arguments)) ? success : violation
+        case Distance.syntax.name: try Distance.measure(arguments) ? success : violation
+        case _: try carryOut(arguments) ? success : violation
         }
     }
 
-    /// Executes the task, and returns whether it succeeded.
-    private static func carryOut(_ options: Options) throws -> Bool {
-        switch options.task {
-        case .one(let seed): return try options.runOne(seed)
-        case .many(let seeds):
-            var runs = ManyRuns(options, seeds)
+    /// Executes the task of a command line without a command, and returns whether it succeeded.
+    private static func carryOut(_ arguments: ParsedArguments) throws -> Bool {
+        func options() throws -> Options { try Options(arguments) }
+        if let seeds = try arguments.range(.worker) {
+            try options().work(on: seeds)
+        } else if let seeds = try arguments.range(.seeds) {
+            var runs = ManyRuns(options: try options(), seeds: seeds)
             return try runs.run()
-        case .work(let seeds):
-            options.work(on: seeds)
-            return true  // The parent reports violations.
-        case .shrink(let seed): return options.shrink(seed)
-        case .speed:
-            try options.measureSpeed()
-            return true
-        case .stories(let directory): return try options.writeLessons(to: directory)
+        } else if let seed = try arguments.number(.seed, in: 0...UInt64.max) {
+            return try options().runOne(seed)
+        } else if let seed = try arguments.number(.shrink, in: 0...UInt64.max) {
+            return try options().shrink(seed)
+        } else if let directory = arguments.value(.stories) {
+            return try options().writeLessons(to: directory)
+        } else if arguments.has(.speed) {
+            try options().measureSpeed()
+        } else {
+            throw UsageError("one of --seed, --seeds, --shrink, --stories and --speed is required")
         }
+        return true
     }
 }
 
+/// Prints a line.
+func say(_ line: String) { StandardStream.output.write(line + "\n") }
+
 /// The line that shows progress on standard error, if that is a terminal.
-enum ProgressLine {
-    static func show(_ text: String) {
+struct ProgressLine {
+    private let start = MonotonicClock.now
+
+    /// The time since the work began.
+    var seconds: Double { Double(MonotonicClock.now - start) / 1_000_000 }
+
+    func show(_ text: String) {
         if StandardStream.error.isTerminal { StandardStream.error.write("\r\(text)") }
     }
 
-    static func clear() { show("\u{1B}[K") }
+    func clear() { show("\u{1B}[K") }
 }

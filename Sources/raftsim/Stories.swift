@@ -8,7 +8,7 @@ extension Options {
         let lessons = Lesson.all
         try makeDirectories(directory)
         for lesson in lessons {
-            try write(Page(playing: lesson.runs.json).html, to: "\(directory)/\(lesson.name).html")
+            try write(Page(playing: lesson.json).html, to: "\(directory)/\(lesson.name).html")
         }
         try write(startPage(of: lessons), to: "\(directory)/index.html")
         let gaps = lessons.flatMap { lesson in lesson.gaps.map { "\(lesson.name): \($0)" } }
@@ -26,14 +26,14 @@ extension Options {
 
     private func write(_ page: String, to path: String) throws {
         try WholeFile.write(page, to: path)
-        StandardStream.output.write("\(path)\n")
+        say(path)
     }
 
     private func startPage(of lessons: [Lesson]) -> String {
         let items = lessons.map { lesson in
             """
-            <li><a href="\(lesson.name).html">\(lesson.runs.title ?? lesson.name)</a><br>
-            \(lesson.runs.introduction ?? "")</li>
+            <li><a href="\(lesson.name).html">\(lesson.title)</a><br>
+            \(lesson.introduction)</li>
             """
         }
         return """

@@ -10,8 +10,7 @@ extension Options {
         let cluster = simulation.run()
         if let page, var recording = cluster.recording {
             recording.command = command(for: simulation)
-            try WholeFile.write(
-                Page(playing: RecordedRuns(of: [recording]).json).html, to: page)
+            try WholeFile.write(Page(playing: recording.json).html, to: page)
         }
         if let picture, let recording = cluster.recording {
             try WholeFile.write(recording.picture, to: picture)
@@ -21,7 +20,7 @@ extension Options {
                 ? cluster.trace.text(withDetails: showsDetails)
                 : "seed \(seed): \(simulation.settings.mix)\n\(cluster.statistics.summary)")
         guard !cluster.violations.isEmpty else { return true }
-        StandardStream.output.write(report(on: cluster, of: simulation))
+        report(on: cluster, of: simulation)
         return false
     }
 
@@ -33,25 +32,26 @@ extension Options {
         }
         let cluster = simplest.run()
         let isKept = cluster.violations.isEmpty
-        StandardStream.output.write(
-            isKept ? "seed \(seed) keeps every promise\n" : report(on: cluster, of: simplest))
+        if isKept {
+            say("seed \(seed) keeps every promise")
+        } else {
+            report(on: cluster, of: simplest)
+        }
         return isKept
     }
 
     /// Runs these seeds as a worker, reporting to the parent line by line.
     ///
-    /// The lines are `begun SEED`, `done N` for N runs, `failed SEED`, and finally `statistics`.
+    /// The lines are `begun SEED`, then `kept SEED` or `failed SEED`, and finally `statistics`.
     func work(on seeds: Range<UInt64>) {
         var total = RunStatistics()
-        for (done, seed) in seeds.enumerated() {
-            StandardStream.output.write("begun \(seed)\n")
+        for seed in seeds {
+            say("begun \(seed)")
             let cluster = simulation(of: seed).run()
             total.add(cluster.statistics)
-            if !cluster.violations.isEmpty { StandardStream.output.write("failed \(seed)\n") }
-            if done % 16 == 15 { StandardStream.output.write("done 16\n") }
+            say("\(cluster.violations.isEmpty ? "kept" : "failed") \(seed)")
         }
-        StandardStream.output.write("done \(seeds.count % 16)\n")
-        StandardStream.output.write("statistics \(total.line)\n")
+        say("statistics \(total.line)")
     }
 
     /// Measures how much faster than real time one core simulates a healthy cluster.
@@ -66,18 +66,15 @@ extension Options {
             let used = try ProcessStatistics(of: .current).processorMicroseconds - start
             return span * 1_000_000 / Double(max(1, used))
         }
-        StandardStream.output.write(
-            "\(Int(speeds.max() ?? 0)) simulated seconds of \(peers) healthy peers per CPU second\n"
-        )
+        say("\(Int(speeds.max() ?? 0)) simulated seconds of \(peers) healthy peers per CPU second")
     }
 
-    /// The text needed to understand and reproduce a violation.
-    func report(on cluster: SimulatedCluster, of simulation: Simulation) -> String {
-        let mix = simulation.settings.mix
-        var lines = ["", "seed \(simulation.settings.seed) breaks a promise; its faults: \(mix)"]
-        if !showsTrace { lines += cluster.trace.lines.suffix(60).map { "\($0)" } }
-        lines += cluster.violations.map { "VIOLATION \($0)" }
-        lines += ["to reproduce it: \(command(for: simulation)) --trace", ""]
-        return lines.map { $0 + "\n" }.joined()
+    /// Prints what is needed to understand and reproduce a violation.
+    func report(on cluster: SimulatedCluster, of simulation: Simulation) {
+        let settings = simulation.settings
+        say("\nseed \(settings.seed) breaks a promise; its faults: \(settings.mix)")
+        if !showsTrace { for line in cluster.trace.lines.suffix(60) { say("\(line)") } }
+        for violation in cluster.violations { say("VIOLATION \(violation)") }
+        say("to reproduce it: \(command(for: simulation)) --trace\n")
     }
 }

@@ -7,7 +7,7 @@ final class WorkerProcess {
     private var unread: [UInt8] = []
 
     /// The seed of the run that was begun last.
-    private var lastBegun: UInt64?
+    var seed: String?
 
     /// Whether the pipe has reached end of file.
     private(set) var hasEnded = false
@@ -20,32 +20,26 @@ final class WorkerProcess {
         var pipe = try Pipe()
         let writer = pipe.takeWriter()
         reader = pipe.takeReader()
+        let peers = options.sizes.count == 1 ? "\(options.sizes.lowerBound)" : "all"
+        let flags = options.flags(peers: peers, seconds: options.seconds, without: options.without)
         child = try ChildProcess(
             Launch(
-                "/proc/self/exe", options.workerArguments(seeds), standardOutput: writer.rawValue,
+                "/proc/self/exe", ["--worker", "\(seeds)"] + flags, standardOutput: writer.rawValue,
                 diesWithParent: true))
     }
 
     /// The lines received since the last call.
-    func newLines() throws(SystemError) -> [String] {
-        while !hasEnded {
+    func newLines() throws(SystemError) -> [Substring] {
+        reading: while !hasEnded {
             switch try reader.read(maximumBytes: 65_536) {
             case .bytes(let bytes): unread += bytes
-            case .wouldBlock: return takeLines()
+            case .wouldBlock: break reading
             case .ended: hasEnded = true
             }
         }
-        return takeLines()
-    }
-
-    private func takeLines() -> [String] {
         guard let end = unread.lastIndex(of: UInt8(ascii: "\n")) else { return [] }
-        let whole = unread[...end]
-        unread.removeFirst(whole.count)
-        let lines = String(decoding: whole, as: UTF8.self).split(separator: "\n").map(String.init)
-        let begun = lines.last { $0.hasPrefix("begun ") }
-        lastBegun = begun.flatMap { UInt64($0.dropFirst(6)) } ?? lastBegun
-        return lines
+        defer { unread.removeSubrange(...end) }
+        return String(decoding: unread[...end], as: UTF8.self).split(separator: "\n")
     }
 
     /// Waits for the process to exit, and returns an error message if it failed.
@@ -57,15 +51,5 @@ final class WorkerProcess {
         }
     }
 
-    private var inSeed: String { lastBegun.map { " while running seed \($0)" } ?? "" }
-}
-
-extension Options {
-    /// The command line of a worker for these seeds.
-    fileprivate func workerArguments(_ seeds: Range<UInt64>) -> [String] {
-        var words = ["--worker", "\(seeds.lowerBound)..<\(seeds.upperBound)"]
-        let peers = sizes.count == 1 ? "\(sizes.lowerBound)" : "all"
-        words += ["--peers", peers, "--seconds", "\(seconds)"] + pacing
-        return words + naming(with, .with) + naming(without, .without)
-    }
+    private var inSeed: String { seed.map { " while running seed \($0)" } ?? "" }
 }

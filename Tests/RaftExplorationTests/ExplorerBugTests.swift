@@ -1,5 +1,5 @@
 @testable import Raft
-import RaftExploration
+@testable import RaftExploration
 import Testing
 
 @Suite("The explorer finds planted bugs and reports the shortest trace for each")

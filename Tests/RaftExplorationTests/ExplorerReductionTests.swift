@@ -1,3 +1,4 @@
+import Raft
 @testable import RaftExploration
 import Testing
 
@@ -28,9 +29,8 @@ struct ExplorerReductionTests {
         let automaton = relation.automaton
         func state(of peer: Int, _ term: Int, leads: Bool) throws -> Int {
             try #require(
-                automaton.owner.indices.first {
-                    automaton.owner[$0] == peer && automaton.term[$0] == term
-                        && automaton.leads[$0] == leads
+                automaton.views.firstIndex {
+                    $0.owner == peer && $0.term == term && $0.leads == leads
                 })
         }
         var cluster = relation.initial
@@ -49,18 +49,15 @@ struct ExplorerReductionTests {
 
 /// What the explorer finds within some bounds, step by step.
 private struct Exploration {
-    let stateIndex: Explorer.StateIndex
-    let minimization: Explorer.StateMinimization
-    private(set) var search: Explorer.Search
+    let stateIndex: StateIndex
+    let minimization: StateMinimization
+    private(set) var search: Search
 
     init(_ bounds: Explorer.Bounds) {
-        let generator = Explorer.SuccessorGenerator(bounds, .shipped)
-        stateIndex = Explorer.StateIndex(generator) { true }
-        minimization = Explorer.StateMinimization(stateIndex)
-        search = Explorer.Search(
-            Explorer.TransitionRelation(
-                Explorer.Automaton(stateIndex, minimization), crashes: bounds.crashes,
-                wipes: bounds.wipes))
+        let generator = SuccessorGenerator(bounds, .shipped)
+        stateIndex = StateIndex(generator) { true }
+        minimization = StateMinimization(stateIndex)
+        search = Search(TransitionRelation(Automaton(minimization), bounds))
         let outcome = search.run { _ in true }
         #expect(outcome == .exhausted)
     }
@@ -86,11 +83,11 @@ private struct PlainSearch {
         func has(_ message: Int) -> Bool { messages >> UInt128(message) & 1 == 1 }
     }
 
-    private let stateIndex: Explorer.StateIndex
+    private let stateIndex: StateIndex
     private var worlds: [World]
     private var known: Set<World>
 
-    init(_ stateIndex: Explorer.StateIndex, crashes: Int) {
+    init(_ stateIndex: StateIndex, crashes: Int) {
         self.stateIndex = stateIndex
         worlds = [World(states: [0, 1])]
         known = Set(worlds)
@@ -105,7 +102,8 @@ private struct PlainSearch {
     private func successors(of world: World) -> [World] {
         (0..<2).flatMap { peer -> [World] in
             let state = world.states[peer]
-            let actions = stateIndex.generator.actions(of: stateIndex.members[peer])
+            let actions = stateIndex.generator.actions(
+                of: stateIndex.generator.membership.members[peer])
             return stateIndex.rows[state].indices.flatMap { column -> [World] in
                 let index = column - actions.count
                 if index >= 0, !world.has(stateIndex.inboxes[peer][index]) { return [] }
@@ -121,7 +119,7 @@ private struct PlainSearch {
     }
 
     /// The reachable combinations of state classes, each with its crash count.
-    func combinations(in minimization: Explorer.StateMinimization) -> Set<[Int]> {
+    func combinations(in minimization: StateMinimization) -> Set<[Int]> {
         Set(
             worlds.map { world in
                 [

@@ -13,9 +13,9 @@ struct ExplorerTests {
 
     @Test("the table keeps states apart even if there are more than 65,536 classes")
     func manyClasses() {
-        let one = Explorer.Cluster(states: [65_536, 0, 70_000], messageClasses: 1)
-        let other = Explorer.Cluster(states: [0, 1, 70_000], messageClasses: 1)
-        var table = Explorer.StateTable(like: one)
+        let one = Cluster(states: [65_536, 0, 70_000], messageClasses: 1)
+        let other = Cluster(states: [0, 1, 70_000], messageClasses: 1)
+        var table = StateTable(like: one)
         let areNew = [table.insert(one, parent: 0), table.insert(other, parent: 0)]
         #expect(areNew == [true, true])
         #expect(table[0] == one)
@@ -49,16 +49,16 @@ struct ExplorerTests {
 
     @Test("a reply from before a peer lost its disk never has the number of a later request")
     func replyOfAnotherLife() throws {
-        let generator = Explorer.SuccessorGenerator(
+        let generator = SuccessorGenerator(
             Explorer.Bounds(peers: 2, terms: 1, wipes: 1, isProbing: true), .shipped)
         let (peer, other) = (NodeID(1), NodeID(2))
-        var state = generator.newPeer(peer)
-        let reply = Explorer.InFlightMessage(
+        var state = generator.newPeers[0]
+        let reply = InFlightMessage(
             from: other, to: peer,
             content: .probeReply(
                 Probe.Reply(term: .zero, isLeader: false, isEmpty: true, lastLog: .zero)),
             life: state.life)
-        let now = state.node.sequence(at: Explorer.TimeAbstraction.now)
+        let now = state.node.sequence(at: TimeAbstraction.now)
         #expect(generator.timeAbstraction.sequences(of: reply, to: state).contains(now))
         let lost = try #require(generator.outcomes(of: .wipe, to: state, datedAs: []).first)
         state = lost.state

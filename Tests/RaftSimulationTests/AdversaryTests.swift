@@ -31,7 +31,7 @@ struct AdversaryTests {
         var (adversary, chance) = (Adversary(), SeededGenerator(seed: 5))
         let nothing = adversary.attack(addresses, using: &chance)
         #expect(nothing == nil, "he has heard nothing")
-        for flight in heard { adversary.hear(flight) }
+        for flight in heard { adversary.heard.keep(flight) }
         let known = Dictionary(
             heard.map { ($0.bytes, ($0.sender, $0.receiver)) }, uniquingKeysWith: { one, _ in one })
         var (repeated, misdirected, changed) = (0, 0, 0)
@@ -54,17 +54,11 @@ struct AdversaryTests {
         var (adversary, chance) = (Adversary(), SeededGenerator(seed: 5))
         var astray = heard[0]
         astray.receiver = 2
-        adversary.hear(astray)
-        adversary.hear(heard[5])
+        adversary.heard.keep(astray)
+        adversary.heard.keep(heard[5])
         let forwarded = (0..<900).compactMap { _ in adversary.attack(addresses, using: &chance) }
             .filter { $0.bytes == astray.bytes && $0.sender == 0 && $0.receiver == 1 }
         #expect(!forwarded.isEmpty)
         #expect(forwarded.allSatisfy { $0.envelope == astray.envelope })
-    }
-}
-
-extension Flight {
-    fileprivate var bytes: [UInt8] {
-        if case .datagram(let datagram) = input { datagram.bytes } else { [] }
     }
 }

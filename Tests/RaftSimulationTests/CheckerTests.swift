@@ -7,7 +7,7 @@ import Testing
 struct CheckerTests {
     @Test("the eleventh heartbeat within a second is one too many")
     func heartbeats() {
-        var checker = HeartbeatChecker(peers: 2)
+        var checker = HeartbeatChecker()
         for time in 0..<10 {
             #expect(checker.note(from: 0, to: 1, at: TrueTime(microseconds: Int64(time))) == [])
         }
@@ -27,7 +27,7 @@ struct CheckerTests {
         let lease = "it has a lease although it was elected as a witness or a drained peer"
         #expect(checker.note(leader, 0, at: now) == [lease])
         #expect(checker.note(leader, 1, at: now) == [])
-        checker.noteDrained(true, 1)
+        checker.isDrained[1] = true
         #expect(checker.note(leader, 1, at: now) == [], "it was elected before that")
         var candidate = leader
         candidate.role = .candidate(
@@ -37,7 +37,7 @@ struct CheckerTests {
                 electionDeadline: .zero, transfer: nil, leaseFreeFrom: .zero, roundTrip: .zero))
         let stands = "it stands for election although it is drained or a witness"
         #expect(checker.note(candidate, 1, at: now) == [stands])
-        checker.noteDrained(false, 1)
+        checker.isDrained[1] = false
         #expect(checker.note(candidate, 1, at: now) == [])
     }
 
@@ -161,7 +161,7 @@ struct BeliefCheckerTests {
         AppendEntries(term: Term(1), leader: NodeID(2), previous: .zero, commit: .zero))
 
     private func flight(
-        from sender: Int = 1, serial: UInt64, of senderLife: Int = 0, to life: Int = 0
+        from sender: Int = 1, serial: Int, of senderLife: Int = 0, to life: Int = 0
     ) -> Flight {
         Flight(
             sender: sender, receiver: 0,
@@ -176,7 +176,7 @@ struct BeliefCheckerTests {
 
     @Test("a peer may accept only messages that another peer really sent to it")
     func said() {
-        var checker = BeliefChecker(settings(peers: 3, hasKeys: false))
+        var checker = BeliefChecker(hasKeys: false)
         #expect(checker.note(events(), of: 0, in: 0, from: flight(serial: 1)) == [])
         #expect(checker.note(events(), of: 0, in: 0, from: flight(serial: 1)) == [], "no keys")
         let forged = "it accepts a message that peer 2 did not send to it"
@@ -195,7 +195,7 @@ struct BeliefCheckerTests {
 
     @Test("with keys, a peer must not accept replays, or messages to or from a past incarnation")
     func signed() {
-        var checker = BeliefChecker(settings(peers: 3, hasKeys: true))
+        var checker = BeliefChecker(hasKeys: true)
         #expect(checker.note(events(), of: 0, in: 0, from: flight(serial: 1)) == [])
         #expect(
             checker.note(events(), of: 0, in: 0, from: flight(serial: 1))
@@ -210,10 +210,4 @@ struct BeliefCheckerTests {
         checker.noteStart(of: 0, in: 1, isStale: false)
         #expect(checker.note(events(), of: 0, in: 0, from: flight(serial: 5, of: 1)) == [])
     }
-}
-
-private func settings(peers: Int, hasKeys: Bool) -> Settings {
-    var settings = Settings(peers: peers, seed: 0)
-    settings.hasKeys = hasKeys
-    return settings
 }

@@ -22,7 +22,7 @@ struct CommandCheckerTests {
         let (cluster, leader) = try settled()
         let now = leader.clock.instant(at: cluster.now)
         let end = now + (try #require(leader.node.lease(at: now)))
-        var checker = CommandChecker(peers: 2)
+        var checker = CommandChecker()
         func start(_ until: Instant) -> GuardOrder { .start(Term(2), leaseUntil: until) }
         #expect(checker.note(start(end), of: leader.node, 0, at: now) == [])
         #expect(
@@ -40,7 +40,7 @@ struct CommandCheckerTests {
 
     @Test("two commands never run at once, and no command outlives its lease")
     func commands() {
-        var checker = CommandChecker(peers: 2)
+        var checker = CommandChecker()
         func promise(_ order: GuardOrder, of peer: Int) {
             _ = checker.note(order, of: node(term: 1), peer, at: .zero)
         }
@@ -66,7 +66,7 @@ struct CommandCheckerTests {
 
     @Test("a clean-up must run between two commands on the same peer")
     func cleanup() {
-        var checker = CommandChecker(peers: 2, hasCleanup: true)
+        var checker = CommandChecker(hasCleanup: true)
         func start() -> [String] {
             _ = checker.note(
                 .start(Term(1), leaseUntil: instant(20)), of: node(term: 1), 0, at: .zero)
@@ -86,7 +86,7 @@ struct CommandCheckerTests {
         let leader = try settled().leader.node
         let end = GuardReport.ended(Term(1), CommandEnd(.status(1), because: .itself))
         let order = GuardOrder.start(Term(1), leaseUntil: .zero)
-        var checker = CommandChecker(peers: 1)
+        var checker = CommandChecker()
         _ = checker.note(order, of: leader, 0, at: instant(0))
         let isOwn = checker.note(end, of: 0, at: instant(10))
         #expect(isOwn)
@@ -107,9 +107,9 @@ struct HealthCheckerTests {
 
     /// A checker with a running command and a running health check.
     private func running() -> HealthChecker {
-        var checker = HealthChecker(peers: 1, plan)
+        var checker = HealthChecker(plan)
         let started = [GuardInput.spawned(.command, process: 1), .spawned(.check, process: 2)]
-        for input in started { #expect(checker.note(input, [], of: 0, at: .zero) == []) }
+        for input in started { #expect(checker.note(input, [], at: .zero) == []) }
         return checker
     }
 
@@ -121,15 +121,15 @@ struct HealthCheckerTests {
     func failures() {
         var checker = running()
         let early = "its command is stopped before enough checks in a row have failed"
-        #expect(checker.note(failure, [ended], of: 0, at: instant(1)) == [early])
-        #expect(checker.note(.taskEnded(.check, .status(0)), [], of: 0, at: instant(2)) == [])
-        #expect(checker.note(failure, [], of: 0, at: instant(3)) == [], "one since it was well")
+        #expect(checker.note(failure, [ended], at: instant(1)) == [early])
+        #expect(checker.note(.taskEnded(.check, .status(0)), [], at: instant(2)) == [])
+        #expect(checker.note(failure, [], at: instant(3)) == [], "one since it was well")
         let last = checker
         #expect(
-            checker.note(failure, [], of: 0, at: instant(4))
+            checker.note(failure, [], at: instant(4))
                 == ["its check failed 2 times in a row, but its command still runs"])
         checker = last
-        #expect(checker.note(failure, [.terminateAll, ended], of: 0, at: instant(4)) == [])
+        #expect(checker.note(failure, [.terminateAll, ended], at: instant(4)) == [])
     }
 
     @Test("a check that times out must be killed, unless its guard is suspended")
@@ -137,11 +137,11 @@ struct HealthCheckerTests {
         var checker = running()
         let sound = checker
         #expect(
-            checker.note(failure, [], of: 0, at: instant(1_101))
+            checker.note(failure, [], at: instant(1_101))
                 == ["a check of its command takes 1101 ms without timing out"])
         checker = sound
-        checker.excuse(0)
-        #expect(checker.note(failure, [], of: 0, at: instant(1_101)) == [])
+        checker.excuse()
+        #expect(checker.note(failure, [], at: instant(1_101)) == [])
     }
 }
 
@@ -156,21 +156,21 @@ struct HookCheckerTests {
         _ checker: inout HookChecker, _ input: ServerInput = .tick, changeIn term: UInt64? = nil,
         telling told: UInt64? = nil, exitStatus: Int32? = nil
     ) -> [String] {
-        if let term { checker.noteChange(to: nil, in: Term(term), of: 0) }
+        if let term { checker.noteChange(to: nil, in: Term(term)) }
         var actions = ServerActions()
         actions.hook = told.map { [.run(notice($0))] } ?? []
         actions.exitStatus = exitStatus
-        return checker.note([input], actions, 0)
+        return checker.note([input], actions)
     }
 
     @Test("the first and last changes during a hook must be reported, even after a slow write")
     func order() {
-        var checker = HookChecker(peers: 1, isOn: true)
+        var checker = HookChecker(isOn: true)
         #expect(note(&checker, changeIn: 1, telling: 1) == [])
         // The disk still holds the first hook back.
         for term: UInt64 in 2...4 { #expect(note(&checker, changeIn: term) == []) }
-        #expect(checker.noteRun(of: 0, at: .zero) == [])
-        #expect(checker.noteEnd(of: 0, at: instant(1)) == [])
+        #expect(checker.noteRun(at: .zero) == [])
+        #expect(checker.noteEnd(at: instant(1)) == [])
         var wrong = checker
         #expect(
             note(&wrong, .hookEnded, telling: 4)
@@ -181,16 +181,16 @@ struct HookCheckerTests {
 
     @Test("only one hook may run at a time, and only for a limited time")
     func oneAtATime() {
-        var checker = HookChecker(peers: 1, isOn: true)
-        #expect(checker.noteRun(of: 0, at: .zero) == [])
+        var checker = HookChecker(isOn: true)
+        #expect(checker.noteRun(at: .zero) == [])
         #expect(
-            checker.noteRun(of: 0, at: .zero) == ["its hook starts while another hook is running"])
-        #expect(checker.noteEnd(of: 0, at: instant(10_201)) == ["its hook runs for 10201 ms"])
+            checker.noteRun(at: .zero) == ["its hook starts while another hook is running"])
+        #expect(checker.noteEnd(at: instant(10_201)) == ["its hook runs for 10201 ms"])
     }
 
     @Test("a change must be reported at once, and before the peer exits")
     func untold() {
-        var checker = HookChecker(peers: 1, isOn: true)
+        var checker = HookChecker(isOn: true)
         #expect(
             note(&checker, changeIn: 1) == [
                 "its hook is idle, but is not notified of a leader change"

@@ -1,11 +1,11 @@
-import RaftSimulation
+@testable import RaftSimulation
 import Testing
 
 @Suite("A cluster without faults")
 struct HealthyClusterTests {
     @Test("elects one leader, which stays", arguments: [1, 2, 3, 4, 5, 7])
     func electsOnce(peers: Int) {
-        var cluster = SimulatedCluster(peers, seed: 1)
+        var cluster = SimulatedCluster(Settings(peers: peers, seed: 1))
         cluster.run(for: .seconds(20))
         #expect(cluster.violations == [])
         #expect(cluster.statistics[.won] == 1)

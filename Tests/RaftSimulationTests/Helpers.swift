@@ -15,7 +15,7 @@ func expect(
     _ cluster: inout ScriptedCluster, withDetails: Bool = false, tells expected: String,
     sourceLocation: SourceLocation = #_sourceLocation, in path: String = #filePath
 ) {
-    let story = withDetails ? cluster.detailedStory : cluster.story
+    let story = cluster.tell(withDetails: withDetails)
     if StoryUpdate.isWanted, story != expected {
         do {
             try StoryUpdate.write(story, insteadOf: expected, in: path)
@@ -29,7 +29,7 @@ func expect(
 
 /// A healthy cluster and its leader.
 func settled(seed: UInt64 = 1) throws -> (cluster: SimulatedCluster, leader: SimulatedPeer) {
-    var cluster = SimulatedCluster(3, seed: seed)
+    var cluster = SimulatedCluster(Settings(peers: 3, seed: seed))
     cluster.settle()
     return (cluster, try #require(cluster.peers.first { $0.isLeading }))
 }

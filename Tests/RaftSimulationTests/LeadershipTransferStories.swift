@@ -1,5 +1,5 @@
 import Raft
-import RaftSimulation
+@testable import RaftSimulation
 import Testing
 
 @Suite("Stories of leadership transfers")

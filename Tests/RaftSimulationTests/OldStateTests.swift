@@ -25,7 +25,7 @@ struct OldStateTests {
             var run = settled(peers, seed: seed)
             var chance = SeededGenerator(seed: seed)
             run.proveOldFiles(&chance)
-            #expect(run.violations == [])
+            #expect(run.cluster.violations == [])
         }
     }
 
@@ -38,7 +38,7 @@ struct OldStateTests {
         var chance = SeededGenerator(seed: 1)
         run.proveOldFiles(&chance)
         #expect(
-            run.violations.first?.text
+            run.cluster.violations.first?.text
                 == "its election in term 2 begins with 2 pre-votes, its own included")
     }
 
@@ -50,7 +50,7 @@ struct OldStateTests {
             var run = settled(peers, seed: seed, isProbing: isProbing)
             var chance = SeededGenerator(seed: seed)
             run.proveRollback(&chance)
-            #expect(run.violations == [])
+            #expect(run.cluster.violations == [])
             #expect(run.cluster.peers.contains { $0.server.isRolledBack })
         }
     }
@@ -63,7 +63,7 @@ struct OldStateTests {
             var run = settled(3, seed: seed, isProbing: isProbing, hasKeys: true)
             var chance = SeededGenerator(seed: seed)
             run.proveRollback(&chance)
-            #expect(run.violations == [])
+            #expect(run.cluster.violations == [])
             #expect(run.cluster.peers.contains { $0.server.isRolledBack })
         }
     }

@@ -1,6 +1,6 @@
 import POSIX
 import Raft
-import RaftSimulation
+@testable import RaftSimulation
 import Testing
 
 @testable import RaftWire

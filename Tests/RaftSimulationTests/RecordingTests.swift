@@ -1,5 +1,5 @@
 import Raft
-import RaftSimulation
+@testable import RaftSimulation
 import Testing
 
 @Suite("Recordings")
@@ -32,9 +32,7 @@ struct RecordingTests {
         let answer = try #require(recording.datagrams.first { $0.cause == voting })
         #expect(answer.receiver == 0)
         #expect(
-            answer.content.text?.contains(
-                #""rpc":"RequestVote","reply":{"term":1,"voteGranted":true"#)
-                == true)
+            answer.content.contains(#""rpc":"RequestVote","reply":{"term":1,"voteGranted":true"#))
     }
 
     @Test("a loss on a cut link is distinguished from a random loss")
@@ -43,13 +41,11 @@ struct RecordingTests {
         scenario.next(.heartbeat, from: 1, to: 2, .isLost)
         scenario.cut(from: 1, to: 3)
         scenario.run(for: .milliseconds(80))
-        let lost = try recording(of: scenario).datagrams.filter {
-            if case .lost = $0.fate { true } else { false }
-        }
+        let lost = try recording(of: scenario).datagrams.filter { $0.arrival == nil }
         #expect(lost.first?.receiver == 1)
-        #expect(lost.first?.fate == .lost(isCut: false))
+        #expect(lost.first?.isCut == false)
         #expect(lost.count > 1)
-        #expect(lost.dropFirst().allSatisfy { $0.receiver == 2 && $0.fate == .lost(isCut: true) })
+        #expect(lost.dropFirst().allSatisfy { $0.receiver == 2 && $0.isCut })
     }
 
     @Test("a crash is recorded, and so is the host's refusal of later datagrams")
@@ -59,7 +55,8 @@ struct RecordingTests {
         scenario.run(for: .milliseconds(110))
         let recording = try recording(of: scenario)
         #expect(recording.events.contains { $0.peer == 1 && $0.cause == .world(.killed) })
-        let refusal = try #require(recording.datagrams.firstIndex { $0.content == .refusal })
+        let refusal = try #require(
+            recording.datagrams.firstIndex { $0.content == Recording.Datagram.refusal })
         let reading = try #require(recording.datagrams[refusal].reading)
         #expect(recording.events[reading].peer == 0)
         #expect(recording.events[reading].cause == .datagram(refusal))
@@ -105,14 +102,5 @@ struct RecordingTests {
         let plain = simulation.run()
         simulation.settings.recordsDatagrams = true
         #expect(simulation.run().statistics.line == plain.statistics.line)
-    }
-}
-
-extension Recording.Datagram.Content {
-    fileprivate var text: String? {
-        switch self {
-        case .message(let text): text
-        case .refusal: nil
-        }
     }
 }

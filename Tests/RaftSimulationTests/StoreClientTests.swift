@@ -1,6 +1,7 @@
 @testable import Raft
 import RaftServer
 import RaftStore
+import SafetyChecker
 import Testing
 
 @testable import RaftSimulation
@@ -10,12 +11,11 @@ struct StoreClientTests {
     private let key = SimulatedClient.keys[0]
 
     private func known(_ revision: UInt64, _ value: String) -> SimulatedClient.Known {
-        SimulatedClient.Known(revision: LogIndex(revision), value: Array(value.utf8))
+        SimulatedClient.Known(revision: LogIndex(revision), value: value)
     }
 
     private func read(at start: Int64) -> SimulatedClient.Operation {
-        SimulatedClient.Operation(
-            key: key, change: .none, expected: nil, start: TrueTime(microseconds: start))
+        SimulatedClient.Operation(key: key, start: TrueTime(microseconds: start))
     }
 
     @Test("client operations are linearizable under faults")
@@ -34,8 +34,7 @@ struct StoreClientTests {
     func staleRead() {
         var checker = StoreChecker()
         let put = SimulatedClient.Operation(
-            key: key, change: .put(Array("7".utf8)), expected: nil,
-            start: TrueTime(microseconds: 1))
+            key: key, effect: .value("7"), start: TrueTime(microseconds: 1))
         #expect(checker.note(.done(LogIndex(5)), of: put, at: TrueTime(microseconds: 2)) == [])
         let found = checker.note(.found(known(5, "7")), of: read(at: 3), at: .init(microseconds: 4))
         #expect(found == [])

@@ -1,5 +1,6 @@
 import Raft
 import RaftServer
+import SafetyChecker
 import Testing
 
 @testable import RaftSimulation
@@ -55,9 +56,9 @@ struct SwarmTests {
         var settings = Settings(peers: 5, seed: 1)
         settings.proposalsPerSecond = 50
         var run = Operator(settings)
-        run.run(for: .seconds(20))
-        #expect(run.violations == [])
-        #expect(run.cluster.checker.committedEntries > 700)
+        run.cluster.run(for: .seconds(20))
+        #expect(run.cluster.violations == [])
+        #expect(run.cluster.checker.entries.committed.count > 700)
     }
 
     @Test("a process whose disk fails stops its command in time, even if its guard is suspended")

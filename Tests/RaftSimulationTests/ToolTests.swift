@@ -1,5 +1,5 @@
 import Raft
-import RaftSimulation
+@testable import RaftSimulation
 import Testing
 
 @Suite("Tools for analyzing a run")
@@ -15,11 +15,11 @@ struct ToolTests {
 
     @Test("a median is the length that half of the spans do not exceed")
     func quantiles() {
-        var spans = Spans()
+        var spans = Counts<Int>()
         #expect(spans.quantile(0.5) == nil)
-        spans.add(3, of: 10)
-        spans.add(1, of: 20)
-        spans.add(1, of: 500)
+        spans[10] = 3
+        spans[20] = 1
+        spans[500] = 1
         #expect(spans.quantile(0.5) == 10)
         #expect(spans.quantile(0.8) == 20)
         #expect(spans.quantile(1) == 500)

@@ -1,12 +1,10 @@
-import RaftSimulation
+@testable import RaftSimulation
 import Testing
 
 @Suite("Trials measure the time without a leader")
 struct TrialTests {
-    private func study(_ trial: Trial, peers: Int, seeds: Range<UInt64> = 0..<20) -> TrialStudy {
-        var study = TrialStudy(trial, peers: peers, roundTrip: 1_000)
-        for seed in seeds { study.run(seed: seed) }
-        return study
+    private func study(_ trial: Trial, peers: Int) -> TrialStudy {
+        TrialStudy(trial, peers: peers, roundTrip: 1_000, runs: 20)
     }
 
     @Test("at low latency, a dead leader is replaced in one election", arguments: [3, 4, 5])
@@ -19,8 +17,7 @@ struct TrialTests {
     @Test(
         "slow disks do not cause split votes", arguments: [3, 7], [12_800, 25_600])
     func slowDisks(peers: Int, flush: Int64) {
-        var study = TrialStudy(.kill, peers: peers, roundTrip: 200, flush: flush)
-        for seed in UInt64(0)..<5 { study.run(seed: seed) }
+        let study = TrialStudy(.kill, peers: peers, roundTrip: 200, flush: flush, runs: 5)
         #expect(study.elections == Array(repeating: 1, count: 5))
     }
 
@@ -29,8 +26,7 @@ struct TrialTests {
         arguments: [3, 5], [0.3, 1, 2])
     func verySlowDisks(peers: Int, seconds: Double) {
         let flush = Int64(seconds * 1_000_000)
-        var study = TrialStudy(.kill, peers: peers, roundTrip: 200, flush: flush)
-        for seed in UInt64(0)..<5 { study.run(seed: seed) }
+        let study = TrialStudy(.kill, peers: peers, roundTrip: 200, flush: flush, runs: 5)
         #expect(study.failures == 0)
         #expect(study.quantile(1) < 2 * flush + 500_000)
     }
@@ -59,8 +55,7 @@ struct TrialTests {
 
     @Test("if a successor dies, peers with slow disks replace it in one more election")
     func deadSuccessor() {
-        var study = TrialStudy(.higherTerm, peers: 4, roundTrip: 1_000, flush: 1_000_000)
-        for seed in UInt64(0)..<3 { study.run(seed: seed) }
+        let study = TrialStudy(.higherTerm, peers: 4, roundTrip: 1_000, flush: 1_000_000, runs: 3)
         #expect(study.elections == [2, 2, 2])
     }
 }

@@ -19,7 +19,7 @@ extension SimulatedNetwork {
     ) -> [[TrueTime]] {
         var counts = Counts<FaultKind>()
         return (0..<count).map { _ in
-            fate(from: 0, to: 1, isReply: isReply, at: now, &counts).arrivals
+            arrivals(from: 0, to: 1, isReply: isReply, at: now, &counts)
         }
     }
 }
@@ -136,7 +136,7 @@ struct MachineTests {
 
     @Test("a reply may be sent only once its state is on disk, but a vote request at any time")
     func saved() {
-        var cluster = SimulatedCluster(3, seed: 1)
+        var cluster = SimulatedCluster(Settings(peers: 3, seed: 1))
         cluster.settle()
         var peer = cluster.peers[0]
         let reply = Message.requestVoteReply(RequestVote.Reply(term: Term(1), isGranted: false))
@@ -185,7 +185,7 @@ struct ProcessTests {
     @Test("a host refuses datagrams for a dead process, but not when it is powered off")
     func refusals() {
         for isHostUp in [true, false] {
-            var cluster = SimulatedCluster(3, seed: 1)
+            var cluster = SimulatedCluster(Settings(peers: 3, seed: 1))
             cluster.settle()
             let leader = cluster.peers.firstIndex(where: \.isLeading) ?? 0
             cluster.crash((leader + 1) % 3, isHostUp ? .process : .host)
@@ -231,7 +231,7 @@ struct ProcessTests {
         settings.priorities = [0, 0, 0]
         var run = Operator(settings)
         run.proveLiveness()
-        let text = run.violations.first?.text
+        let text = run.cluster.violations.first?.text
         #expect(text?.contains(" are healed but have no stable leader with a lease ") == true)
     }
 }

@@ -6,20 +6,16 @@ internal import RaftServer
 /// With keys, a message must also be meant for the receiver's current life. It is accepted at most
 /// once, and never after a message from a later life of the sender.
 struct BeliefChecker: Sendable {
-    private let settings: Settings
-    private var believed: Set<UInt64> = []
+    let hasKeys: Bool
+    private var believed: Set<Int> = []
 
     /// By receiver and sender, the sender's latest life from which a message was accepted.
-    private var lives: [[Int]]
+    private var lives: [Int: [Int: Int]] = [:]
 
     /// The lives in which each peer had a stale configuration.
-    private var staleLives: [Set<Int>]
+    private var staleLives: [Int: Set<Int>] = [:]
 
-    init(_ settings: Settings) {
-        self.settings = settings
-        staleLives = Array(repeating: [], count: settings.peers)
-        lives = Array(repeating: Array(repeating: 0, count: settings.peers), count: settings.peers)
-    }
+    init(hasKeys: Bool) { self.hasKeys = hasKeys }
 
     /// Checks the events that a datagram caused against the message that was sent.
     mutating func note(_ events: [Event], of index: Int, in life: Int, from flight: Flight)
@@ -36,37 +32,38 @@ struct BeliefChecker: Sendable {
                 broken.append("it accepts a message that peer \(sender) did not send to it")
                 continue
             }
-            let isStale = staleLives[index].contains(life)
-            if isStale != staleLives[flight.sender].contains(flight.senderLife) {
+            if isStale(index, in: life) != isStale(flight.sender, in: flight.senderLife) {
                 broken.append(
                     "it accepts a message from peer \(sender), whose configuration differs")
             }
-            if settings.hasKeys { broken += noteSigned(flight, of: index, in: life) }
+            if hasKeys { broken += noteSigned(flight, of: index, in: life) }
         }
         return broken
     }
 
+    private func isStale(_ index: Int, in life: Int) -> Bool {
+        staleLives[index]?.contains(life) == true
+    }
+
     private mutating func noteSigned(_ flight: Flight, of index: Int, in life: Int) -> [String] {
-        let sender = flight.sender
+        let (sender, latest) = (flight.sender, lives[index]?[flight.sender] ?? 0)
         var broken: [String] = []
-        if !believed.insert(flight.serial).inserted {
-            broken.append("it accepts a datagram twice")
-        }
+        if !believed.insert(flight.serial).inserted { broken.append("it accepts a datagram twice") }
         if flight.receiverLife != life {
             broken.append("it accepts a datagram that was sent before it restarted")
         }
-        if flight.senderLife < lives[index][sender] {
+        if flight.senderLife < latest {
             broken.append(
                 "it accepts a datagram from an earlier life of peer \(NodeID(at: sender)) after a later one"
             )
         }
-        lives[index][sender] = max(lives[index][sender], flight.senderLife)
+        lives[index, default: [:]][sender] = max(latest, flight.senderLife)
         return broken
     }
 
     /// Records the start of a peer, which has forgotten the other peers' lives.
     mutating func noteStart(of index: Int, in life: Int, isStale: Bool) {
-        if isStale { staleLives[index].insert(life) }
-        lives[index] = Array(repeating: 0, count: lives.count)
+        if isStale { staleLives[index, default: []].insert(life) }
+        lives[index] = nil
     }
 }

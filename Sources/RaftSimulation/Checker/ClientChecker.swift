@@ -62,13 +62,13 @@ struct ClientChecker: Sendable {
         var broken: [String] = []
         for command in actions.applied {
             let index = command.position.index
-            if states.updateValue(command.response, forKey: index) ?? command.response
-                != command.response
+            if let other = states.updateValue(command.response, forKey: index),
+                other != command.response
             {
                 broken.append("after entry \(index) its state differs from that of other peers")
             }
             let number = Array(command.command.prefix(4))
-            if places.updateValue(index, forKey: number) ?? index != index {
+            if let other = places.updateValue(index, forKey: number), other != index {
                 broken.append("it applies a command twice")
             }
         }
@@ -76,14 +76,14 @@ struct ClientChecker: Sendable {
     }
 
     private mutating func note(_ answer: ClientAnswer, _ machine: Ledger) -> [String] {
-        let question = questions.removeValue(forKey: answer.ticket)
+        let question = questions.removeValue(forKey: answer.ticket) ?? 0
         switch answer.outcome {
         case .applied(let position, _): known = max(known, position.index.number)
         case .readable:
-            guard machine.last >= question ?? 0 else {
+            guard machine.last >= question else {
                 return [
                     "a client reads the state after entry \(machine.last), and entry "
-                        + "\(question ?? 0) was known to be applied when it asked"
+                        + "\(question) was known to be applied when it asked"
                 ]
             }
             known = max(known, machine.last)

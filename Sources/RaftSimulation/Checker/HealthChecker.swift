@@ -1,71 +1,51 @@
 internal import Raft
 internal import RaftGuard
 
-/// Verifies that health checks stop a command exactly when the failure limit is reached.
+/// Verifies that a peer's health checks stop its command exactly when the failure limit is reached.
 ///
-/// Only consecutive failures count. Times are measured by each machine's own clock.
+/// Only consecutive failures count. Times are measured by the machine's own clock.
 struct HealthChecker: Sendable {
     private let plan: CheckPlan?
-    private var runs: [Run?]
 
-    /// Whether each peer's command has reached the failure limit.
-    private var areFailed: [Bool]
+    /// The command, while nobody has asked it to end.
+    private var run: (since: Instant, failures: UInt32)?
 
-    /// A command that nobody has asked to end.
-    private struct Run {
-        let since: Instant
-        var failures: UInt32 = 0
-        var check: Check?
-    }
+    /// The running health check; `isExcused` waives its timeout.
+    private var check: (since: Instant, isKilled: Bool, isExcused: Bool)?
 
-    /// A running health check.
-    private struct Check {
-        let since: Instant
-        var isKilled = false
-        var isExcused = false
-    }
+    /// Whether the command has reached the failure limit.
+    private var hasFailed = false
 
     /// How late a running guard is allowed to be.
     private static let patience = Duration.milliseconds(100)
 
-    init(peers: Int, _ plan: CheckPlan?) {
-        self.plan = plan
-        runs = Array(repeating: nil, count: peers)
-        areFailed = Array(repeating: false, count: peers)
-    }
+    init(_ plan: CheckPlan?) { self.plan = plan }
 
     /// Waives the running check's timeout, because the guard is paused.
-    mutating func excuse(_ index: Int) { runs[index]?.check?.isExcused = true }
+    mutating func excuse() { check?.isExcused = true }
 
     /// Checks a guard's actions against the health check results that it has seen.
-    mutating func note(
-        _ input: GuardInput, _ actions: [GuardAction], of index: Int, at now: Instant
-    ) -> [String] {
+    mutating func note(_ input: GuardInput, _ actions: [GuardAction], at now: Instant) -> [String] {
         guard let plan else { return [] }
-        var broken = take(input, of: index, at: now, plan)
-        for action in actions { broken += take(action, of: index, at: now, plan) }
-        if let failures = runs[index]?.failures, failures >= plan.failures {
+        var broken = take(input, at: now, plan)
+        for action in actions { broken += take(action, at: now, plan) }
+        if let failures = run?.failures, failures >= plan.failures {
             broken.append("its check failed \(failures) times in a row, but its command still runs")
         }
         return broken
     }
 
-    private mutating func take(
-        _ input: GuardInput, of index: Int, at now: Instant, _ plan: CheckPlan
-    ) -> [String] {
+    private mutating func take(_ input: GuardInput, at now: Instant, _ plan: CheckPlan) -> [String]
+    {
         switch input {
-        case .spawned(.command, _):
-            runs[index] = Run(since: now)
-            areFailed[index] = false
-        case .spawned(.check, _): runs[index]?.check = Check(since: now)
-        case .spawnFailed(.check, _): fail(index, at: now, plan)
+        case .spawned(.command, _): (run, check, hasFailed) = ((now, 0), nil, false)
+        case .spawned(.check, _) where run != nil: check = (now, false, false)
+        case .spawnFailed(.check, _): fail(at: now, plan)
         case .taskEnded(.check, let end, _):
-            let broken = lateness(of: index, at: now, plan)
-            let isKilled = runs[index]?.check?.isKilled == true
-            runs[index]?.check = nil
-            if isKilled { return broken }
-            if end == .status(0) { runs[index]?.failures = 0 } else { fail(index, at: now, plan) }
-            return broken
+            defer { check = nil }
+            guard check?.isKilled != true else { break }
+            if end == .status(0) { run?.failures = 0 } else { fail(at: now, plan) }
+            return lateness(at: now, plan)
         case .begun, .clockAdvanced, .order, .daemonDied, .spawned, .spawnFailed, .taskEnded,
             .descendantsGone, .killRefused, .looked:
             break
@@ -73,36 +53,33 @@ struct HealthChecker: Sendable {
         return []
     }
 
-    private mutating func take(
-        _ action: GuardAction, of index: Int, at now: Instant, _ plan: CheckPlan
-    ) -> [String] {
+    private mutating func take(_ action: GuardAction, at now: Instant, _ plan: CheckPlan)
+        -> [String]
+    {
         switch action {
         case .kill(.check):
-            defer { runs[index]?.check?.isKilled = true }
-            fail(index, at: now, plan)
-            return lateness(of: index, at: now, plan)
+            defer { check?.isKilled = true }
+            fail(at: now, plan)
+            return lateness(at: now, plan)
         case .terminateMain, .terminateAll, .killAll:
-            defer { runs[index] = nil }
-            return lateness(of: index, at: now, plan)
-        case .report(.ended(_, let end)) where end.reason == .check && !areFailed[index]:
+            defer { (run, check) = (nil, nil) }
+            return lateness(at: now, plan)
+        case .report(.ended(_, let end)) where end.reason == .check && !hasFailed:
             return ["its command is stopped before enough checks in a row have failed"]
-        case .spawn, .kill, .look, .report, .send, .closeSocket, .exit: break
+        case .spawn, .kill, .look, .report, .send, .closeSocket, .exit: return []
         }
-        return []
     }
 
-    private mutating func fail(_ index: Int, at now: Instant, _ plan: CheckPlan) {
-        guard let run = runs[index], now >= run.since + plan.grace else { return }
-        runs[index]?.failures += 1
-        areFailed[index] = run.failures + 1 >= plan.failures
+    private mutating func fail(at now: Instant, _ plan: CheckPlan) {
+        guard let (since, failures) = run, now >= since + plan.grace else { return }
+        run?.failures += 1
+        hasFailed = failures + 1 >= plan.failures
     }
 
-    private func lateness(of index: Int, at now: Instant, _ plan: CheckPlan) -> [String] {
-        guard let check = runs[index]?.check, !check.isExcused, !check.isKilled,
-            now > check.since + plan.timeout + Self.patience
+    private func lateness(at now: Instant, _ plan: CheckPlan) -> [String] {
+        guard let (since, isKilled, isExcused) = check, !isExcused, !isKilled,
+            now > since + plan.timeout + Self.patience
         else { return [] }
-        return [
-            "a check of its command takes \((now - check.since).milliseconds) ms without timing out"
-        ]
+        return ["a check of its command takes \((now - since).milliseconds) ms without timing out"]
     }
 }

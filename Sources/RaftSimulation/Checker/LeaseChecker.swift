@@ -28,25 +28,19 @@ struct LeaseChecker: Sendable {
     /// Checks one peer's lease, and returns any violations.
     mutating func note(_ index: Int, _ peers: [SimulatedPeer], at now: TrueTime) -> [String] {
         guard peers[index].node.isLeader, peers[index].isUp, peers[index].process != .leaving,
-            let left = peers[index].node.lease(at: peers[index].clock.instant(at: now))
+            let left = peers[index].lease(at: now)
         else {
             lastWithout[index] = now
             return []
         }
-        let start =
-            lastWithout[index].map { firstMoment(after: $0, until: now, of: index, peers) } ?? now
-        lastWithout[index] = nil
+        let start = lastWithout[index].take().map {
+            firstMoment(after: $0, until: now, of: peers[index])
+        }
         terms[index] = peers[index].node.durable.term
-        return note(index, from: start, until: now + longest(left))
+        return note(index, from: start ?? now, until: now + longest(left))
     }
 
-    /// Notes that a peer has a lease.
-    ///
-    /// - Parameters:
-    ///   - holder: The peer that holds the lease.
-    ///   - start: When it began, or when it was first seen.
-    ///   - end: When it ends at the latest.
-    /// - Returns: Any violations.
+    /// Checks a lease that began or was first seen at `start`, and ends at `end` at the latest.
     mutating func note(_ holder: Int, from start: TrueTime, until end: TrueTime) -> [String] {
         ends[holder] = max(ends[holder], end)
         return ends.indices.filter { $0 != holder && ends[$0] > start }.prefix(1).map { other in
@@ -73,16 +67,12 @@ struct LeaseChecker: Sendable {
 
     /// Finds the start of a lease by bisecting between a time without it and a time with it.
     private func firstMoment(
-        after without: TrueTime, until with: TrueTime, of index: Int, _ peers: [SimulatedPeer]
+        after without: TrueTime, until with: TrueTime, of peer: SimulatedPeer
     ) -> TrueTime {
         var (without, with) = (without, with)
         while with - without > 1 {
             let middle = without + (with - without) / 2
-            if peers[index].node.lease(at: peers[index].clock.instant(at: middle)) == nil {
-                without = middle
-            } else {
-                with = middle
-            }
+            if peer.lease(at: middle) == nil { without = middle } else { with = middle }
         }
         return with
     }
@@ -98,11 +88,4 @@ struct LeaseChecker: Sendable {
         noteEnd(of: index, at: max(now, toldUntil[index]))
     }
 
-    /// A leader that begins to hand over gives its lease up.
-    mutating func noteTransfer(
-        of index: Int, _ node: RaftNode, _ instant: Instant, _ now: TrueTime
-    ) {
-        guard node.isLeader, node.lease(at: instant) == nil else { return }
-        noteEnd(of: index, at: now)
-    }
 }

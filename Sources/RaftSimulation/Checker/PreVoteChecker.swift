@@ -9,36 +9,24 @@ struct PreVoteChecker: Sendable {
     private var granted: [NodeID: [NodeID: Term]] = [:]
 
     /// The last pre-vote request that each peer received.
-    private var asked: [(candidate: NodeID, term: Term)?]
+    private var asked: [NodeID: (candidate: NodeID, term: Term)] = [:]
 
-    init(peers: Int) {
-        quorum = peers / 2 + 1
-        asked = Array(repeating: nil, count: peers)
-    }
+    init(peers: Int) { quorum = peers / 2 + 1 }
 
     /// Records a pre-vote request, or checks that an election is allowed to start.
-    mutating func note(
-        _ event: Event, of index: Int, from old: RaftNode, to new: RaftNode
-    ) -> [String] {
-        switch event {
-        case .received(.requestVote(let request), let peer, _) where request.isPreVote:
-            asked[index] = (peer, request.term)
+    mutating func note(_ event: Event, from old: RaftNode, to new: RaftNode) -> [String] {
+        if case .received(.requestVote(let request), let peer, _) = event, request.isPreVote {
+            asked[new.id] = (peer, request.term)
             return []
-        case .received(.timeoutNow, _, _): return []
-        case .received, .clockAdvanced, .connectionRefused, .transferRequested, .electionCooldown,
-            .willingness, .firstRunVouched, .promisesForgotten, .persisted, .proposed,
-            .proposedTogether,
-            .snapshotTaken:
-            guard new.durable.vote == new.id, new.durable.term > old.durable.term else {
-                return []
-            }
-            return noteElection(of: new.id, in: new.durable.term, new.membership)
         }
+        if case .received(.timeoutNow, _, _) = event { return [] }
+        guard new.durable.vote == new.id, new.durable.term > old.durable.term else { return [] }
+        return noteElection(of: new.id, in: new.durable.term, new.membership)
     }
 
     /// Records that a voter grants the last pre-vote request that it received.
-    mutating func noteGrant(of voter: NodeID, _ index: Int, to candidate: NodeID) {
-        guard let asked = asked[index], asked.candidate == candidate else { return }
+    mutating func noteGrant(of voter: NodeID, to candidate: NodeID) {
+        guard let asked = asked[voter], asked.candidate == candidate else { return }
         note(voter, grants: candidate, in: asked.term)
     }
 
@@ -49,9 +37,7 @@ struct PreVoteChecker: Sendable {
     }
 
     /// Checks an election that no leader asked for, and returns any violations.
-    func noteElection(
-        of candidate: NodeID, in term: Term, _ membership: Membership
-    ) -> [String] {
+    func noteElection(of candidate: NodeID, in term: Term, _ membership: Membership) -> [String] {
         let voters = membership.members.count { voter in
             voter == candidate || (granted[candidate]?[voter]).map { $0 >= term } ?? false
         }

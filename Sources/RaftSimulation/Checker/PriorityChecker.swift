@@ -10,17 +10,16 @@ struct PriorityChecker: Sendable {
     private let priorities: [Int]
 
     /// The latest leadership of each peer, and since when it has lasted by that peer's clock.
-    private var leaderships: [(term: Term, since: Instant, isReluctant: Bool)?]
+    private var leaderships: [Int: (term: Term, since: Instant, isReluctant: Bool)] = [:]
 
     /// Whether each peer is drained: read from its disk at start, then updated by each request.
-    private var isDrained: [Bool]
+    var isDrained: [Bool]
 
     /// The minimum time that a leader observes a peer before yielding to it.
     private static let patience = Duration.seconds(30)
 
     init(_ priorities: [Int]) {
         self.priorities = priorities
-        leaderships = priorities.map { _ in nil }
         isDrained = priorities.map { _ in false }
     }
 
@@ -29,9 +28,6 @@ struct PriorityChecker: Sendable {
         record.event == "givesWay"
             && record.fields.contains { $0.name == "reason" && $0.value == .text("priority") }
     }
-
-    /// A peer is drained from now on, or may lead again.
-    mutating func noteDrained(_ isDrained: Bool, _ index: Int) { self.isDrained[index] = isDrained }
 
     /// Notes who leads.
     mutating func note(_ node: RaftNode, _ index: Int, at now: Instant) -> [String] {
@@ -61,9 +57,7 @@ struct PriorityChecker: Sendable {
         guard isHigher else { return ["it yields to a peer whose priority is not higher"] }
         guard let since = leaderships[index]?.since,
             now >= since + Self.patience || priorities[index] == 0
-        else {
-            return ["it yields to a peer before it has led for long enough"]
-        }
+        else { return ["it yields to a peer before it has led for long enough"] }
         return []
     }
 }

@@ -5,22 +5,21 @@ internal import RaftStore
 internal import SafetyChecker
 
 /// Remembers the whole history, across crashes, and checks Raft's promises (§5.2, Figure 3).
-package struct SimulationChecker: Sendable {
-    /// The violations, in order.
-    package internal(set) var violations: [Violation] = []
-
+///
+/// Each check returns its violations, as the checks of its parts do.
+struct SimulationChecker: Sendable {
     var elections = ElectionChecker()
     var preVotes: PreVoteChecker
     var entries = EntryChecker()
     var clients = ClientChecker()
     var store = StoreChecker()
-    var heartbeats: HeartbeatChecker
+    var heartbeats = HeartbeatChecker()
     var leases: LeaseChecker
     var commands: CommandChecker
     var beliefs: BeliefChecker
-    var health: HealthChecker
     var priorities: PriorityChecker
-    var hooks: HookChecker
+    var health: [HealthChecker]
+    var hooks: [HookChecker]
 
     /// Each peer's node after the last step of its server.
     var nodes: [Int: RaftNode] = [:]
@@ -31,33 +30,21 @@ package struct SimulationChecker: Sendable {
         self.settings = settings
         let peers = settings.peers
         preVotes = PreVoteChecker(peers: peers)
-        heartbeats = HeartbeatChecker(peers: peers)
         leases = LeaseChecker(peers: peers)
-        commands = CommandChecker(
-            peers: peers, hasCleanup: settings.command?.plan.hasCleanup == true)
-        beliefs = BeliefChecker(settings)
-        health = HealthChecker(peers: peers, settings.command?.plan.check)
+        commands = CommandChecker(hasCleanup: settings.command?.plan.hasCleanup == true)
+        beliefs = BeliefChecker(hasKeys: settings.hasKeys)
+        health = Array(repeating: HealthChecker(settings.command?.plan.check), count: peers)
         priorities = PriorityChecker((0..<peers).map { settings.priority(of: $0) })
-        hooks = HookChecker(peers: peers, isOn: settings.mix[.hook] > 0)
-    }
-
-    /// How many entries are known to be committed.
-    var committedEntries: Int { entries.committed.count }
-
-    /// Records violations of one peer, or of the whole cluster.
-    mutating func report(_ broken: [String], by peer: Int? = nil, at now: TrueTime) {
-        violations += broken.map { Violation(time: now, peer: peer, text: $0) }
+        hooks = Array(repeating: HookChecker(isOn: settings.mix[.hook] > 0), count: peers)
     }
 
     /// Compares a peer's answers with the clients' history.
-    mutating func noteClients(
-        _ actions: ServerActions, of index: Int, _ machine: (any StateMachine)?, at now: TrueTime
-    ) {
+    mutating func noteClients(_ actions: ServerActions, _ machine: (any StateMachine)?) -> [String]
+    {
         switch machine {
-        case let ledger as Ledger: report(clients.note(actions, by: ledger), by: index, at: now)
-        case let store as Store:
-            report(self.store.note(actions.applied, by: store), by: index, at: now)
-        case _: report(["it has lost its state machine"], by: index, at: now)
+        case let ledger as Ledger: clients.note(actions, by: ledger)
+        case let store as Store: self.store.note(actions.applied, by: store)
+        case _: ["it has lost its state machine"]
         }
     }
 }
@@ -65,13 +52,13 @@ package struct SimulationChecker: Sendable {
 /// A promise that was broken.
 package struct Violation: Hashable, Sendable, CustomStringConvertible {
     /// When that was noticed.
-    package let time: TrueTime
+    let time: TrueTime
 
     /// The peer that broke it; `nil` for the whole cluster.
-    package let peer: Int?
+    let peer: Int?
 
     /// The promise, and what happened instead.
-    package let text: String
+    let text: String
 
     /// One line: when, who and what.
     package var description: String {
@@ -81,27 +68,15 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
 
 /// Checks that no peer sends another one more than ten heartbeats a second.
 struct HeartbeatChecker: Sendable {
-    private static let limit = 10
-    private static let span: Int64 = 1_000_000
-
-    private let peers: Int
-    private var times: [TrueTime]
-    private var next: [Int]
-
-    init(peers: Int) {
-        self.peers = peers
-        let longAgo = TrueTime(microseconds: -Self.span)
-        times = Array(repeating: longAgo, count: peers * peers * Self.limit)
-        next = Array(repeating: 0, count: peers * peers)
-    }
+    /// By sender and receiver, the times of the last ten heartbeats.
+    private var times: [SIMD2<Int>: [TrueTime]] = [:]
 
     mutating func note(from sender: Int, to receiver: Int, at now: TrueTime) -> [String] {
-        let link = sender * peers + receiver
-        let index = link * Self.limit + next[link]
-        let tenth = times[index]
-        times[index] = now
-        next[link] = (next[link] + 1) % Self.limit
-        guard now - tenth < Self.span else { return [] }
+        let link = SIMD2(sender, receiver)
+        times[link, default: []].append(now)
+        guard times[link]?.count == 11, let tenth = times[link]?.removeFirst(),
+            now - tenth < 1_000_000
+        else { return [] }
         return ["it sends peer \(NodeID(at: receiver)) more than ten heartbeats within a second"]
     }
 }

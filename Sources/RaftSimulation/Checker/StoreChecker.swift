@@ -20,9 +20,7 @@ struct StoreChecker: Sendable {
     private var histories: [StoreKey: [KeyOperation]] = [:]
 
     /// The rejected changes, kept because the conflicting value might only become known later.
-    private var conflicts:
-        [(operation: SimulatedClient.Operation, found: LogIndex, end: TrueTime)] =
-            []
+    private var conflicts: [(SimulatedClient.Operation, found: LogIndex, end: Int64)] = []
 
     /// What each change wrote, as far as clients know.
     private var values: [LogIndex: String] = [:]
@@ -31,25 +29,25 @@ struct StoreChecker: Sendable {
     private var contents: [LogIndex: [StoreKey: Store.Entry]] = [:]
 
     /// Records the outcome that a client saw.
-    ///
-    /// - Returns: Any violations.
     mutating func note(
         _ outcome: Outcome, of operation: SimulatedClient.Operation, at now: TrueTime
     ) -> [String] {
         let (start, end) = (operation.start.microseconds, now.microseconds)
+        let condition =
+            operation.expected.map { KeyOperation.Condition.value($0.value) } ?? .anything
+        let written: String? = if case .value(let value) = operation.effect { value } else { nil }
         switch outcome {
         case .found(let known):
-            let value = known.value.map { String(decoding: $0, as: UTF8.self) }
-            histories[operation.key, default: []].append(.read(value, from: start, to: end))
-            return note(value, at: known.revision)
+            histories[operation.key, default: []].append(.read(known.value, from: start, to: end))
+            return note(known.value, at: known.revision)
         case .done(let revision):
             histories[operation.key, default: []].append(
-                .write(operation.written, if: operation.condition, from: start, to: end))
-            return revision.map { note(operation.written, at: $0) } ?? []
-        case .conflict(let found): conflicts.append((operation, found, now))
-        case .unknown where operation.change != .none:
+                .write(written, if: condition, from: start, to: end))
+            return revision.map { note(written, at: $0) } ?? []
+        case .conflict(let found): conflicts.append((operation, found, end))
+        case .unknown where operation.effect != .none:
             histories[operation.key, default: []].append(
-                .write(operation.written, if: operation.condition, from: start, to: nil))
+                .write(written, if: condition, from: start, to: nil))
         case .unknown, .refused: break
         }
         return []
@@ -84,11 +82,11 @@ struct StoreChecker: Sendable {
     func contradictions() -> [String] {
         var histories = histories
         for (operation, found, end) in conflicts {
-            let span = (operation.start.microseconds, end.microseconds)
+            let start = operation.start.microseconds
             histories[operation.key, default: []].append(
                 found == .zero || values[found] != nil
-                    ? .read(values[found], from: span.0, to: span.1)
-                    : .conflict(with: operation.expectedValue, from: span.0, to: span.1))
+                    ? .read(values[found], from: start, to: end)
+                    : .conflict(with: operation.expected?.value, from: start, to: end))
         }
         return histories.sorted { $0.key < $1.key }.compactMap { key, history in
             Linearizability.contradiction(in: history).map { part in
@@ -96,19 +94,5 @@ struct StoreChecker: Sendable {
                     + part.map { "\n    \($0)" }.joined()
             }
         }
-    }
-}
-
-extension SimulatedClient.Operation {
-    fileprivate var written: String? {
-        if case .put(let value) = change { String(decoding: value, as: UTF8.self) } else { nil }
-    }
-
-    fileprivate var expectedValue: String? {
-        expected?.value.map { String(decoding: $0, as: UTF8.self) }
-    }
-
-    fileprivate var condition: KeyOperation.Condition {
-        expected == nil ? .anything : .value(expectedValue)
     }
 }

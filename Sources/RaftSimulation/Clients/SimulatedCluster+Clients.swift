@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftStore
+internal import SafetyChecker
 internal import StoreHTTP
 
 // The store's clients, which keep running whatever happens to the cluster.
@@ -12,10 +13,10 @@ extension SimulatedCluster {
 
     /// Schedules the next operation, occasionally after a stall of several seconds.
     private mutating func planOperation(of client: Int) {
-        let isFrozen = chance.clients.below(64) == 0
+        let isFrozen = chance.clients.oneIn(64)
         let pause = chance.clients.longTailed(
             from: isFrozen ? 500_000 : settings.clientPause, doublings: 4)
-        queue.plan({ $0.beginOperation(of: client) }, at: now + pause)
+        plan(after: pause) { $0.beginOperation(of: client) }
     }
 
     /// Starts the next operation, unless the cluster is healed.
@@ -43,11 +44,11 @@ extension SimulatedCluster {
     }
 
     /// The leadership of a peer that believes that it leads.
-    private mutating func randomLeadership() -> SimulatedClient.Home? {
+    private mutating func randomLeadership() -> Leadership? {
         let homes = peers.indices.compactMap { index in
-            peers[index].storeService.map { SimulatedClient.Home(peer: index, term: $0.term) }
+            peers[index].storeService.map { Leadership(peer: index, term: $0.term) }
         }
-        return homes.isEmpty ? nil : homes[chance.clients.below(homes.count)]
+        return homes.isEmpty ? nil : chance.clients.pick(homes)
     }
 
     /// Completes a client's operation with this outcome, which can be `unknown`.
@@ -55,11 +56,10 @@ extension SimulatedCluster {
         guard let operation = clients[client].operation else { return }
         (clients[client].operation, clients[client].connection) = (nil, nil)
         clients[client].exchange = nil
-        switch (outcome, operation.change) {
-        case (.found(let known), _): clients[client].note(known, of: operation.key)
-        case (.done(let revision?), .put(let value)):
-            clients[client].note(
-                SimulatedClient.Known(revision: revision, value: value), of: operation.key)
+        switch (outcome, operation.effect) {
+        case (.found(let known), _): clients[client].known[operation.key] = known
+        case (.done(let revision?), .value(let value?)):
+            clients[client].known[operation.key] = .init(revision: revision, value: value)
         case (.unknown, _): statistics[.unansweredOperations] += 1
         default: break
         }

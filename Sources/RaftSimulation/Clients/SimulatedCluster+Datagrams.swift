@@ -3,6 +3,7 @@ internal import RaftClient
 internal import RaftServer
 internal import RaftStore
 internal import RaftWire
+internal import SafetyChecker
 
 // Store access through `raftctl`, which tries peers until it finds the leader.
 extension SimulatedCluster {
@@ -15,7 +16,7 @@ extension SimulatedCluster {
     /// Begins to ask the peers, perhaps the wrong one first.
     mutating func converse(_ client: Int, in term: Term?) {
         guard let operation = clients[client].operation else { return }
-        let believed = chance.clients.below(4) == 0 ? chance.clients.below(peers.count) : nil
+        let believed = chance.clients.oneIn(4) ? chance.clients.below(peers.count) : nil
         clients[client].requests = SignedRequests(
             to: peers.map(\.node.id), of: Wire.cluster,
             settings.hasKeys ? keyFiles.ring(of: 0) : nil, using: &chance.clients)
@@ -30,7 +31,8 @@ extension SimulatedCluster {
     private mutating func advanceExchange(of client: Int) {
         let requests = clients[client].exchange?.requests(at: Instant(now)) ?? []
         for request in requests {
-            let plain = Wire.bytes(of: request)
+            let plain = Wire.bytes(
+                of: .query(request.query, sequence: request.sequence), maximumBytes: request.bytes)
             let signed = clients[client].requests?.sign(plain, to: request.peerIndex) ?? plain
             send(signed, from: client, to: request.peerIndex)
         }
@@ -42,7 +44,7 @@ extension SimulatedCluster {
         let time = max(now + 1, TrueTime(microseconds: Int64(exchange.deadline.microseconds)))
         guard time < clients[client].wakeTime else { return }
         clients[client].wakeTime = time
-        queue.plan({ $0.wake(client: client) }, at: time)
+        plan(at: time) { $0.wake(client: client) }
     }
 
     private mutating func wake(client: Int) {
@@ -54,9 +56,7 @@ extension SimulatedCluster {
     private mutating func outcome(of end: StoreExchange.End) -> StoreChecker.Outcome {
         switch end {
         case .answer(.value(let entry)):
-            return .found(
-                entry.map { SimulatedClient.Known(revision: $0.revision, value: $0.value) }
-                    ?? .missing)
+            return .found(entry.map { .init($0.value, at: $0.revision) } ?? .missing)
         case .answer(.outcome(.done(let revision))): return .done(revision)
         case .answer(.outcome(.conflict(_, let revision))): return .conflict(revision)
         case .answer(.outcome(.fenced)):
@@ -66,7 +66,7 @@ extension SimulatedCluster {
         case .answer(.outcome(.forgotten)): return .unknown
         case .noAnswer(let isUndecided): return isUndecided ? .unknown : .refused
         case .answer(.position), .answer(.unchanged), .answer(.keys), .answer(.notUnderstood):
-            report(["raftctl gets the answer to a different question: \(end)"])
+            report("raftctl gets the answer to a different question: \(end)")
             return .unknown
         }
     }
@@ -86,9 +86,7 @@ extension SimulatedCluster {
     }
 
     private mutating func send(_ bytes: [UInt8], from client: Int, to index: Int) {
-        for time in arrivals() {
-            queue.plan({ $0.deliver(bytes, from: client, to: index) }, at: time)
-        }
+        for time in arrivals() { plan(at: time) { $0.deliver(bytes, from: client, to: index) } }
     }
 
     /// Delivers a request: later if the peer is paused, and refused if its process is down.
@@ -100,7 +98,7 @@ extension SimulatedCluster {
             peers[index].loop.add(.datagram(ArrivedDatagram(bytes, from: source)))
             alert(index)
         case .paused, .leaving:
-            plan(inLifeOf: index, at: now + 5_000) { $0.deliver(bytes, from: client, to: index) }
+            plan(inLifeOf: index, after: 5_000) { $0.deliver(bytes, from: client, to: index) }
         case .down(let isHostUp):
             guard isHostUp else { return }
             clients[client].exchange?.handle(.unreachable(.refused, index), at: Instant(now))
@@ -108,16 +106,13 @@ extension SimulatedCluster {
         }
     }
 
-    /// Routes a reply to a store client.
-    ///
-    /// - Returns: Whether the datagram is addressed to a store client.
+    /// Routes a reply to a store client, and returns whether it is addressed to one.
     mutating func reply(_ datagram: OutgoingDatagram, from index: Int) -> Bool {
         let client = Int(datagram.destination.port) - Self.firstPort
-        guard datagram.destination.isLoopback, clients.indices.contains(client) else {
-            return false
-        }
+        guard datagram.destination.isLoopback, clients.indices.contains(client)
+        else { return false }
         for time in arrivals() {
-            queue.plan({ $0.receive(datagram.bytes, at: client, from: index) }, at: time)
+            plan(at: time) { $0.receive(datagram.bytes, at: client, from: index) }
         }
         return true
     }
@@ -144,10 +139,11 @@ extension SimulatedClient.Operation {
     /// The operation as a `raftctl` request.
     fileprivate func goal(in term: Term?) -> StoreExchange.Goal {
         let conditions = expected.map { [StoreCondition(key, .revision($0.revision))] } ?? []
-        return switch change {
+        return switch effect {
         case .none: .answer(.value(key, unless: nil))
-        case .put(let value): .change(in: term, if: conditions, [.put(key, value: value)])
-        case .delete: .change(in: term, if: conditions, [.delete(key)])
+        case .value(let value?):
+            .change(in: term, if: conditions, [.put(key, value: Array(value.utf8))])
+        case .value(nil): .change(in: term, if: conditions, [.delete(key)])
         }
     }
 }

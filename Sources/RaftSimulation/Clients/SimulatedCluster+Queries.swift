@@ -10,7 +10,7 @@ extension SimulatedCluster {
     mutating func ask(
         _ query: Query, at index: Int, from client: SocketAddress = SimulatedAddresses.local
     ) {
-        let plain = Wire.bytes(of: query)
+        let plain = Wire.bytes(of: .query(query, sequence: 1))
         guard settings.hasKeys, client == SimulatedAddresses.local else {
             return take(.datagram(ArrivedDatagram(plain, from: client)), at: index)
         }
@@ -21,9 +21,7 @@ extension SimulatedCluster {
             using: &chance.processes)
         lastReply = []
         take(.datagram(ArrivedDatagram(session.sign(roomy), from: client)), at: index)
-        guard session.receive(lastReply) == .challenged, peers[index].process == .running else {
-            return
-        }
+        guard session.receive(lastReply) == .challenged, peers[index].isRunning else { return }
         take(.datagram(ArrivedDatagram(session.sign(roomy), from: client)), at: index)
     }
 
@@ -31,7 +29,7 @@ extension SimulatedCluster {
     mutating func vouch(for index: Int) {
         let strength = settings.mix[.vouch]
         guard strength > 0, chance.faults.below(FaultMix.greatestStrength) < strength,
-            peers[index].process == .running
+            peers[index].isRunning
         else { return }
         statistics.faults[.vouch] += 1
         ask(.vouch, at: index)
@@ -39,24 +37,29 @@ extension SimulatedCluster {
 
     /// Proposes this many new commands in one step.
     mutating func propose(_ count: Int = 1, at index: Int) {
-        guard peers[index].process == .running else { return }
+        guard peers[index].isRunning else { return }
         statistics[.proposals] += count
         for _ in 0..<count {
-            numbers.proposals += 1
-            let command = numbers.proposalPrefix + randomPadding()
+            let command = newProposal() + randomPadding()
             peers[index].loop.add(.command(command, ticket: ticket))
         }
         takeTurn(at: index)
     }
 
+    /// Numbers a proposal, and returns the prefix by which the checker identifies its command.
+    mutating func newProposal() -> [UInt8] {
+        proposals += 1
+        return (0..<4).map { UInt8(truncatingIfNeeded: proposals >> ($0 * 8)) }
+    }
+
     /// The last proposal's ticket, distinct from the tickets of store clients.
-    var ticket: UInt64 { numbers.proposals | 1 << 62 }
+    var ticket: UInt64 { proposals | 1 << 62 }
 
     /// Returns padding for a command: usually none, sometimes of random or maximum length.
     private mutating func randomPadding() -> [UInt8] {
         let longest = settings.longestCommand - 4
-        guard longest > 0, chance.faults.below(4) == 0 else { return [] }
-        let count = chance.faults.below(2) == 0 ? longest : chance.faults.below(longest + 1)
+        guard longest > 0, chance.faults.oneIn(4) else { return [] }
+        let count = chance.faults.oneIn(2) ? longest : chance.faults.below(longest + 1)
         return Array(repeating: 0x61, count: count)
     }
 }

@@ -2,24 +2,23 @@ internal import HTTP
 internal import Raft
 internal import RaftServer
 internal import RaftStore
+internal import SafetyChecker
 internal import StoreHTTP
 
 // Store access for the service: HTTP on a socket tied to one leadership, as in the daemon.
 extension SimulatedCluster {
-    /// Sends an operation to the socket of a leadership.
-    ///
-    /// - Returns: Whether the socket still exists.
-    mutating func connect(_ client: Int, to home: SimulatedClient.Home) -> Bool {
+    /// Sends an operation to the socket of a leadership, and returns whether the socket still exists.
+    mutating func connect(_ client: Int, to home: Leadership) -> Bool {
         guard peers[home.peer].storeService?.term == home.term,
             let operation = clients[client].operation
         else { return false }
-        numbers.connections += 1
-        let connection = numbers.connections
+        serial += 1
+        let connection = serial
         clients[client].connection = connection
         // Now and then a client does not wait for the answer.
-        if chance.clients.below(32) == 0 {
+        if chance.clients.oneIn(32) {
             let pause = chance.clients.longTailed(from: 50, doublings: 14)
-            queue.plan({ $0.hangUp(client, connection) }, at: now + pause)
+            plan(after: pause) { $0.hangUp(client, connection) }
         }
         deliver(operation.request, on: connection, of: client, to: home)
         return true
@@ -27,14 +26,14 @@ extension SimulatedCluster {
 
     /// Delivers a request; a paused peer reads it later, even if the client has gone by then.
     private mutating func deliver(
-        _ request: [UInt8], on connection: Int, of client: Int, to home: SimulatedClient.Home
+        _ request: [UInt8], on connection: Int, of client: Int, to home: Leadership
     ) {
         let index = home.peer
         guard peers[index].storeService?.term == home.term else {
             return hangUp(client, connection)
         }
-        guard peers[index].process == .running else {
-            return plan(inLifeOf: index, at: now + 5_000) {
+        guard peers[index].isRunning else {
+            return plan(inLifeOf: index, after: 5_000) {
                 $0.deliver(request, on: connection, of: client, to: home)
             }
         }
@@ -46,7 +45,7 @@ extension SimulatedCluster {
         alert(index)
         sendResponses(at: index)
         // Time out requests that are still unanswered by then.
-        plan(inLifeOf: index, at: now + 10_200_000) { cluster in
+        plan(inLifeOf: index, after: 10_200_000) { cluster in
             let time = cluster.span(index)
             cluster.peers[index].storeService?.advance(to: time)
             cluster.sendResponses(at: index)
@@ -92,8 +91,7 @@ extension SimulatedCluster {
                 let operation = clients[client].operation
             else { continue }
             guard let outcome = operation.outcome(of: response) else {
-                report(
-                    ["a client of the socket gets a reply that it does not understand"], by: index)
+                report("a client of the socket gets a reply that it does not understand", by: index)
                 continue
             }
             end(outcome, of: client)
@@ -113,11 +111,11 @@ extension SimulatedCluster {
 extension SimulatedClient.Operation {
     /// The request as `curl` would send it.
     fileprivate var request: [UInt8] {
-        let (method, content): (String, [UInt8]) =
-            switch change {
-            case .none: ("GET", [])
-            case .put(let value): ("PUT", value)
-            case .delete: ("DELETE", [])
+        let (method, content): (String, String) =
+            switch effect {
+            case .none: ("GET", "")
+            case .value(let value?): ("PUT", value)
+            case .value(nil): ("DELETE", "")
             }
         var lines = ["\(method) /store/\(key) HTTP/1.1", "Host: raft"]
         if let expected {
@@ -125,8 +123,8 @@ extension SimulatedClient.Operation {
                 expected.revision == .zero
                     ? "If-None-Match: *" : "If-Match: \"\(expected.revision)\"")
         }
-        if !content.isEmpty { lines.append("Content-Length: \(content.count)") }
-        return Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8) + content
+        if !content.isEmpty { lines.append("Content-Length: \(content.utf8.count)") }
+        return Array((lines.joined(separator: "\r\n") + "\r\n\r\n" + content).utf8)
     }
 
     /// Parses the response to this operation; `nil` if it is not recognized.
@@ -137,10 +135,7 @@ extension SimulatedClient.Operation {
         let tag = lines.first { $0.hasPrefix("ETag: ") }?.split(separator: "\"").last
         let revision = tag.flatMap { UInt64($0) }.map { LogIndex($0) }
         return switch lines[0].split(separator: " ")[1] {
-        case "200":
-            .found(
-                SimulatedClient.Known(
-                    revision: revision ?? .zero, value: Array(response[(end + 4)...])))
+        case "200": .found(.init(response[(end + 4)...], at: revision ?? .zero))
         case "204": .done(revision)
         case "404": .found(.missing)
         case "412": .conflict(revision ?? .zero)

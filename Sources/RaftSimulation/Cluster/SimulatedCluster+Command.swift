@@ -3,62 +3,51 @@ internal import RaftGuard
 
 // The command: a process that the guard starts and ends.
 extension SimulatedCluster {
-    mutating func spawn(
-        _ task: GuardTask, in term: Term, at index: Int
-    ) -> GuardInput {
+    mutating func spawn(_ task: GuardTask, in term: Term, at index: Int) -> GuardInput {
         switch task {
-        case .command: return startCommand(in: term, at: index)
-        case .check: return startCheck(at: index)
-        case .cleanup: return startCleanup(at: index)
+        case .command: startCommand(in: term, at: index)
+        case .check: startCheck(at: index)
+        case .cleanup: startCleanup(at: index)
         }
     }
 
     private mutating func startCommand(in term: Term, at index: Int) -> GuardInput {
-        if isFaulty, chance.processes.below(16) == 0 { return .spawnFailed(.command, errno: 2) }
-        numbers.commands += 1
+        if isFaulty, chance.processes.oneIn(16) { return .spawnFailed(.command, errno: 2) }
+        commands += 1
         statistics[.commands] += 1
-        trace.add(.commandStarted(term), by: index, at: now)
-        checker.noteCommandStart(of: index, in: term, peers, at: now)
+        record(.commandStarted(term), at: index)
+        report(checker.noteCommandStart(of: peers[index], in: term, at: clock(index)), by: index)
         peers[index].command = newCommand(of: index)
-        if isFaulty, settings.mix[.commandEnd] > 0, chance.processes.below(4) == 0 {
+        if suffers(.commandEnd), chance.processes.oneIn(4) {
             planCommandEnd(
                 of: index, after: chance.processes.longTailed(from: 1_000, doublings: 11))
         }
-        return .spawned(.command, process: UInt32(numbers.commands))
+        return .spawned(.command, process: UInt32(commands))
     }
 
     private mutating func newCommand(of index: Int) -> SimulatedCommand {
         var command = SimulatedCommand(
-            run: numbers.commands, guardian: peers[index].guardian?.life ?? 0,
+            run: commands, guardian: peers[index].guardian?.life ?? 0,
             peerLife: peers[index].guardian?.peerLife ?? 0, terminationDelay: 1_000, death: 200)
-        if isFaulty, settings.mix[.check] > 0, guardPlan.check != nil {
+        if suffers(.check), guardPlan.check != nil {
             command.failingChecks = chance.processes.below(2) * chance.processes.below(9)
         }
-        guard isFaulty, settings.mix[.commandEnd] > 0 else { return command }
+        guard suffers(.commandEnd) else { return command }
         command.terminationDelay = chance.processes.longTailed(from: 50, doublings: 13)
-        if chance.processes.below(4) == 0 { command.terminationDelay = nil }
-        command.rest = newRest(beside: command.terminationDelay)
+        if chance.processes.oneIn(4) { command.terminationDelay = nil }
+        // Two out of three main processes have a child that they do not wait for.
+        let delay = commands % 3 == 1 ? (command.terminationDelay ?? 1_000) * 3 : nil
+        if commands % 3 > 0 { command.rest = SimulatedCommand.Rest(terminationDelay: delay) }
         command.death = chance.processes.number(in: 10...1_000)
-        if chance.processes.below(8) == 0 {
+        if chance.processes.oneIn(8) {
             command.death = chance.processes.longTailed(from: 5_000, doublings: 13)
         }
         return command
     }
 
-    /// Gives two out of three main processes a child that they do not wait for.
-    ///
-    /// This draws no random number, so histories without such exits are unaffected.
-    private func newRest(beside terminationDelay: Int64?) -> SimulatedCommand.Rest? {
-        switch numbers.commands % 3 {
-        case 0: nil
-        case 1: SimulatedCommand.Rest(terminationDelay: (terminationDelay ?? 1_000) * 3)
-        default: SimulatedCommand.Rest(terminationDelay: nil)
-        }
-    }
-
     private mutating func planCommandEnd(of index: Int, after span: Int64, isKilled: Bool = false) {
         guard let run = peers[index].command?.run else { return }
-        queue.plan({ $0.endCommand(index, run, isKilled: isKilled) }, at: now + span)
+        plan(after: span) { $0.endCommand(index, run, isKilled: isKilled) }
     }
 
     /// Sends the stop signal to the main process and, unless `isMainAlone`, to its descendants.
@@ -66,10 +55,10 @@ extension SimulatedCluster {
         guard let command = peers[index].command else { return }
         if let delay = command.terminationDelay, !command.isMainGone {
             peers[index].command?.end = .signal(15)
-            queue.plan({ $0.endMain(index, command.run) }, at: now + delay)
+            plan(after: delay) { $0.endMain(index, command.run) }
         }
         if let delay = command.rest?.terminationDelay, !isMainAlone {
-            queue.plan({ $0.endRest(index, command.run) }, at: now + delay)
+            plan(after: delay) { $0.endRest(index, command.run) }
         }
     }
 
@@ -85,7 +74,7 @@ extension SimulatedCluster {
         peers[index].command?.wasKilled = true
         guard !command.isMainGone else { return }
         peers[index].command?.end = .signal(9)
-        queue.plan({ $0.endMain(index, command.run) }, at: now + command.death)
+        plan(after: command.death) { $0.endMain(index, command.run) }
     }
 
     /// Kills a command; it is gone a moment later, or much later.
@@ -93,7 +82,7 @@ extension SimulatedCluster {
         killShell(of: index)
         guard let command = peers[index].command else { return tellIfAllGone(index) }
         if !command.isMainGone { peers[index].command?.end = .signal(9) }
-        if command.cannotBeKilled { checker.noteCommandEnd(of: index, peers, at: now) }
+        if command.cannotBeKilled { noteCommandEnd(of: index) }
         planCommandEnd(of: index, after: command.death, isKilled: true)
     }
 
@@ -101,9 +90,8 @@ extension SimulatedCluster {
     ///
     /// Once the cluster is healed, no command exits by itself.
     mutating func endCommand(_ index: Int, _ run: Int, isKilled: Bool) {
-        guard let command = peers[index].command, command.run == run, isKilled || isFaulty else {
-            return
-        }
+        guard let command = peers[index].command, command.run == run, isKilled || isFaulty
+        else { return }
         if !isKilled { statistics.faults[.commandEnd] += 1 }
         if isKilled { peers[index].command?.rest = nil }
         endMain(index, run)
@@ -112,14 +100,11 @@ extension SimulatedCluster {
 
     /// Ends the main process and notifies the guard; descendants can keep running.
     private mutating func endMain(_ index: Int, _ run: Int) {
-        guard let command = peers[index].command, command.run == run, !command.isMainGone else {
-            return
-        }
+        guard let command = peers[index].command, command.run == run, !command.isMainGone
+        else { return }
         peers[index].command?.isMainGone = true
-        write(
-            .taskEnded(
-                .command, command.end,
-                leavingOthers: command.end == .status(0) && command.rest != nil), toGuardOf: index)
+        let isLeavingOthers = command.end == .status(0) && command.rest != nil
+        write(.taskEnded(.command, command.end, leavingOthers: isLeavingOthers), toGuardOf: index)
         if command.rest == nil { finishCommand(of: index) }
     }
 
@@ -139,16 +124,20 @@ extension SimulatedCluster {
     mutating func removeCommand(of index: Int) {
         guard peers[index].command != nil else { return }
         peers[index].command = nil
-        trace.add(.commandEnded, by: index, at: now)
-        checker.noteCommandEnd(of: index, peers, at: now)
+        record(.commandEnded, at: index)
+        noteCommandEnd(of: index)
     }
 
     /// Excuses a command that cannot be stopped because neither its guard nor its peer is running.
     mutating func excuseCommand(of index: Int) {
         let peer = peers[index]
-        guard peer.command != nil, peer.process != .running, peer.process != .leaving,
+        guard peer.command != nil, !peer.isRunning, peer.process != .leaving,
             peer.guardian?.isStopped != false
         else { return }
-        checker.noteCommandEnd(of: index, peers, at: now)
+        noteCommandEnd(of: index)
+    }
+
+    private mutating func noteCommandEnd(of index: Int) {
+        report(checker.commands.noteEnd(of: index, at: clock(index)), by: index)
     }
 }

@@ -18,27 +18,14 @@ extension SimulatedCluster {
         peers[index].disk = SimulatedDisk()
         checker.elections.noteWipe(of: peers[index].node.id)
         checker.entries.noteWipe(of: peers[index].node.id, upTo: highestTerm)
-        trace.add(.wiped, by: index, at: now)
-    }
-
-    /// The peers listed in a peer's configuration.
-    func configuredPeers(of stale: StaleConfiguration?) -> [ServerSettings.Peer] {
-        let all = network.addresses.configured(settings)
-        guard case .peers(let indices)? = stale else { return all }
-        return indices.map { all[$0] }
-    }
-
-    /// The timing in a peer's configuration.
-    func configuredTiming(of index: Int, _ stale: StaleConfiguration?) -> Timing {
-        guard case .timing(let timing)? = stale else { return settings.timing(of: index) }
-        return timing
+        record(.wiped, at: index)
     }
 
     /// Reloads a peer's files at the operator's request, with a random result.
     mutating func readFiles(_ index: Int) {
         take(configurationAsRead(), at: index)
-        guard settings.hasKeys, peers[index].process == .running else { return }
-        guard chance.processes.below(8) > 0 else { return take(.keysRefused("no keys"), at: index) }
+        guard settings.hasKeys, peers[index].isRunning else { return }
+        if chance.processes.oneIn(8) { return take(.keysRefused("no keys"), at: index) }
         keyFiles.read(by: index)
         take(.keysRead(keyFiles.ring(of: index)), at: index)
     }
@@ -48,8 +35,8 @@ extension SimulatedCluster {
         case 0: return .configurationRefused("not JSON")
         case 1: return .configurationRead(ConfigurationChange(restartKeys: ["peers", "preempt"]))
         case 2:
-            let level = LogLevel.allCases[chance.processes.below(LogLevel.allCases.count)]
-            return .configurationRead(ConfigurationChange(logLevel: level))
+            return .configurationRead(
+                ConfigurationChange(logLevel: chance.processes.pick(LogLevel.allCases)))
         case _: return .configurationRead(ConfigurationChange())
         }
     }
@@ -61,9 +48,7 @@ enum StaleConfiguration: Hashable, Sendable {
     case peers([Int])
     /// It has another heartbeat, or another election timeout.
     case timing(Timing)
-}
 
-extension StaleConfiguration {
     var summary: String {
         switch self {
         case .peers(let indices): "a cluster.json of \(indices.count) peers"

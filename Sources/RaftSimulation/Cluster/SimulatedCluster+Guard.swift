@@ -15,9 +15,9 @@ extension SimulatedCluster {
     /// Starts the guard of a peer.
     mutating func startGuard(of index: Int, cleaningUpAfter term: Term? = nil) {
         guard settings.hasGuards else { return }
-        numbers.guards += 1
+        serial += 1
         peers[index].guardian = SimulatedGuard(
-            guardPlan, life: numbers.guards, of: peers[index].incarnation)
+            subject: Guard(guardPlan), life: serial, peerLife: peers[index].life)
         write(.begun(cleaningUpAfter: term), toGuardOf: index, after: 1_000)
     }
 
@@ -25,22 +25,21 @@ extension SimulatedCluster {
     mutating func write(_ input: GuardInput, toGuardOf index: Int, after span: Int64 = 0) {
         let delay = span + channelDelay()
         guard let life = peers[index].guardian?.life,
-            let time = peers[index].guardian?.inbox.write(input, at: now + delay)
+            let time = peers[index].guardian?.inbox.append(input, at: now + delay)
         else { return }
-        queue.plan({ $0.wakeGuard(index, life) }, at: time)
+        plan(at: time) { $0.wakeGuard(index, life) }
     }
 
-    private mutating func say(
-        _ event: GuardSupervisor.Input, to index: Int, after span: Int64 = 0
-    ) {
-        let time = peers[index].door.events.write(event, at: now + span + channelDelay())
-        plan(inLifeOf: index, at: time) { $0.readGuardEvents(index) }
+    /// Puts something into the inbox of a guard's peer, if that is up.
+    private mutating func say(_ event: GuardSupervisor.Input, to index: Int) {
+        guard peers[index].isUp else { return }
+        let time = peers[index].guardEvents.append(event, at: now + channelDelay())
+        plan(inLifeOf: index, after: time - now) { $0.readGuardEvents(index) }
     }
 
     /// A guard reads what has come in, and looks at the clock.
     private mutating func wakeGuard(_ index: Int, _ life: Int) {
-        guard isAwake(index, life) else { return }
-        while isAwake(index, life), let input = peers[index].guardian?.inbox.next(at: now) {
+        while isAwake(index, life), let (_, input) = peers[index].guardian?.inbox.next(by: now) {
             // A process started in the meantime is also a descendant.
             if input == .descendantsGone, hasDescendants(index) { continue }
             handle(input, byGuardOf: index)
@@ -58,7 +57,7 @@ extension SimulatedCluster {
         let time = max(now + 1, peers[index].clock.time(of: deadline))
         guard time != guardian.wakeTime else { return }
         peers[index].guardian?.wakeTime = time
-        queue.plan({ $0.wakeGuard(index, life) }, at: time)
+        plan(at: time) { $0.wakeGuard(index, life) }
     }
 
     private func isAwake(_ index: Int, _ life: Int) -> Bool {
@@ -72,7 +71,7 @@ extension SimulatedCluster {
             let instant = clock(index)
             let input = inputs.removeFirst()
             let actions = peers[index].guardian?.subject.handle(input, at: instant) ?? []
-            report(checker.health.note(input, actions, of: index, at: instant), by: index)
+            report(checker.health[index].note(input, actions, at: instant), by: index)
             for action in actions { inputs += perform(action, byGuardOf: index) }
         }
     }
@@ -86,7 +85,7 @@ extension SimulatedCluster {
         case .killAll: killWhatIsFound(of: index)
         case .kill(let task):
             if peers[index].guardian?.shell?.task == task { killShell(of: index) }
-        case .report(let report): if peers[index].isUp { say(.report(report), to: index) }
+        case .report(let report): say(.report(report), to: index)
         case .send(let bytes, let address): sendWill(bytes, to: address, from: index)
         case .closeSocket: peers[index].guardian?.holdsSocket = false
         case .exit: noteGuardEnd(of: index)
@@ -97,26 +96,20 @@ extension SimulatedCluster {
     private mutating func sendWill(_ bytes: [UInt8], to address: [UInt8], from index: Int) {
         guard let receiver = network.addresses.peer(at: address),
             let guardian = peers[index].guardian
-        else {
-            return
-        }
+        else { return }
         let envelope = Wire.envelope(in: bytes)
         if case .timeoutNow(let order)? = envelope?.message {
             statistics[.wills] += 1
-            trace.add(.willSent(to: peers[receiver].node.id), by: index, at: now)
-            checker.noteWill(order, of: index, peers, at: now)
+            record(.willSent(to: peers[receiver].node.id), at: index)
+            report(checker.noteWill(order, of: peers[index], at: now), by: index)
         }
-        launch(
-            Flight(
-                sender: index, receiver: receiver,
-                input: .datagram(ArrivedDatagram(bytes, from: network.addresses[index])),
-                envelope: envelope), ofLife: guardian.peerLife)
+        launch(bytes, envelope, from: index, to: receiver, inLife: guardian.peerLife)
     }
 
     /// Handles a guard's exit: notifies its peer, or starts a peer that was waiting for the exit.
     private mutating func noteGuardEnd(of index: Int) {
         peers[index].guardian = nil
-        if peers[index].isUp { say(.guardLost, to: index) }
+        say(.guardLost, to: index)
         if peers[index].awaitsGuard { start(index) }
     }
 
@@ -132,10 +125,10 @@ extension SimulatedCluster {
         guard let life = peers[index].guardian?.life, peers[index].guardian?.isStopped == false
         else { return false }
         peers[index].guardian?.isStopped = true
-        trace.add(.told(.guardFault, "'s guard is stopped"), by: index, at: now)
-        checker.health.excuse(index)
+        record(.told(.guardFault, "'s guard is stopped"), at: index)
+        checker.health[index].excuse()
         excuseCommand(of: index)
-        queue.plan({ $0.resumeGuard(index, life) }, at: now + span)
+        plan(after: span) { $0.resumeGuard(index, life) }
         return true
     }
 

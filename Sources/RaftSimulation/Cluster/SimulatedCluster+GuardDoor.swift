@@ -15,8 +15,8 @@ extension SimulatedCluster {
 
     /// Reads the guard's reports and the notice of its exit.
     mutating func readGuardEvents(_ index: Int) {
-        while peers[index].process == .running || peers[index].process == .leaving,
-            let event = peers[index].door.events.next(at: now)
+        while peers[index].isRunning || peers[index].process == .leaving,
+            let (_, event) = peers[index].guardEvents.next(by: now)
         {
             supervise(event, at: index)
         }
@@ -31,9 +31,11 @@ extension SimulatedCluster {
             let input = inputs.removeFirst()
             if case .report(let report) = input { news.append(.guardReport(report)) }
             let instant = clock(index)
-            for action in peers[index].door.supervisor.handle(input, at: instant) {
+            for action in peers[index].supervisor.handle(input, at: instant) {
                 switch action {
-                case .start(let term): inputs += tryToStartGuard(of: index, after: term)
+                case .start where isFaulty && chance.processes.oneIn(16):
+                    inputs.append(.cannotStart("no process left"))
+                case .start(let term): startGuard(of: index, cleaningUpAfter: term)
                 case .tell(let order): write(.order(order), toGuardOf: index)
                 case .killCommand: tryToKillCommand(of: index)
                 case .killGuard: endGuard(of: index)
@@ -43,33 +45,23 @@ extension SimulatedCluster {
                 }
             }
         }
-        if let deadline = peers[index].door.supervisor.deadline {
-            plan(wakeOf: index, at: deadline)
-        }
+        if let deadline = peers[index].supervisor.deadline { plan(wakeOf: index, at: deadline) }
         tell(news, to: index)
     }
 
     /// Passes the news to the server, unless the process is exiting.
     private mutating func tell(_ news: [ServerInput], to index: Int) {
-        for input in news where peers[index].process == .running {
+        for input in news where peers[index].isRunning {
             if case .guardReport(let report) = input { expectConsequence(of: report, at: index) }
             take(input, at: index)
         }
-        if peers[index].door.supervisor.hasLeft { finishLeaving(index) }
-    }
-
-    private mutating func tryToStartGuard(
-        of index: Int, after term: Term?
-    ) -> [GuardSupervisor.Input] {
-        if isFaulty, chance.processes.below(16) == 0 { return [.cannotStart("no process left")] }
-        startGuard(of: index, cleaningUpAfter: term)
-        return []
+        if peers[index].supervisor.hasLeft { restart(index) }
     }
 
     /// Removes a dead or stalled guard; the peer's process inherits its children.
     private mutating func endGuard(of index: Int) {
         peers[index].guardian = nil
-        peers[index].door.events = SimulatedChannel()
+        peers[index].guardEvents = EventQueue()
         killCommand(of: index)
     }
 
@@ -80,7 +72,7 @@ extension SimulatedCluster {
             statistics[.sickCommands] += 1
         }
         guard settings.command?.exitPolicy == .exit else { return }
-        expectExit(of: index, after: Self.hookTime(settings), peers[index].hindrances)
+        expectExit(of: index, after: hookTime, peers[index].hindrances)
     }
 
     /// Kills the command; the first attempt misses a command that is forking at that instant.
@@ -97,13 +89,8 @@ extension SimulatedCluster {
     /// Begins the process's exit: tells the guard to quit, and waits for it with a timeout.
     mutating func leave(_ index: Int) {
         peers[index].process = .leaving
-        guard settings.hasGuards else { return finishLeaving(index) }
+        guard settings.hasGuards else { return restart(index) }
         supervise(.leave(leaseUntil: peers[index].server.commandUntil), at: index)
     }
 
-    /// The process ends; a service manager starts it again.
-    mutating func finishLeaving(_ index: Int) {
-        crash(index, .process)
-        planRestart(of: index)
-    }
 }

@@ -12,17 +12,17 @@ extension SimulatedCluster {
 
     /// Kills a hook; one that is blocked on a disk exits much later.
     private mutating func killHook(of index: Int) {
-        guard isFaulty, settings.mix[.hook] > 0, chance.processes.below(8) == 0 else {
+        guard suffers(.hook), chance.processes.oneIn(8) else {
             return planHookEnd(of: index, after: chance.processes.number(in: 10...1_000))
         }
-        checker.hooks.excuse(index)
+        checker.hooks[index].excuse()
         planHookEnd(of: index, after: chance.processes.longTailed(from: 5_000, doublings: 13))
     }
 
     private mutating func startHook(at index: Int) {
-        report(checker.hooks.noteRun(of: index, at: clock(index)), by: index)
-        numbers.commands += 1
-        peers[index].hook = numbers.commands
+        report(checker.hooks[index].noteRun(at: clock(index)), by: index)
+        commands += 1
+        peers[index].hook = commands
         let share = isFaulty ? settings.mix[.hook] : 0
         guard chance.processes.below(2 * FaultMix.greatestStrength) < share else {
             return planHookEnd(
@@ -30,33 +30,31 @@ extension SimulatedCluster {
         }
         statistics.faults[.hook] += 1
         switch chance.processes.below(3) {
-        case 0: failHook(of: index)
+        case 0: finishHook(of: index, with: .hookFailed("no such file"))
         case 1:
             planHookEnd(of: index, after: chance.processes.longTailed(from: 10_000, doublings: 10))
         case _: break
         }
     }
 
-    private mutating func failHook(of index: Int) {
-        peers[index].hook = nil
-        report(checker.hooks.noteEnd(of: index, at: clock(index)), by: index)
-        take(.hookFailed("no such file"), at: index)
-    }
-
     private mutating func planHookEnd(of index: Int, after span: Int64) {
         guard let run = peers[index].hook else { return }
-        plan(inLifeOf: index, at: now + span) { $0.endHook(index, run) }
+        plan(inLifeOf: index, after: span) { $0.endHook(index, run) }
     }
 
     /// Ends a hook's process; a paused peer notices later.
     private mutating func endHook(_ index: Int, _ run: Int) {
         guard peers[index].hook == run else { return }
-        guard peers[index].process == .running else {
-            checker.hooks.excuse(index)
+        guard peers[index].isRunning else {
+            checker.hooks[index].excuse()
             return planHookEnd(of: index, after: 1_000)
         }
+        finishHook(of: index, with: .hookEnded)
+    }
+
+    private mutating func finishHook(of index: Int, with input: ServerInput) {
         peers[index].hook = nil
-        report(checker.hooks.noteEnd(of: index, at: clock(index)), by: index)
-        take(.hookEnded, at: index)
+        report(checker.hooks[index].noteEnd(at: clock(index)), by: index)
+        take(input, at: index)
     }
 }

@@ -11,38 +11,30 @@ extension SimulatedCluster {
             if !reply(datagram, from: index) { noteReply(datagram.bytes, from: index) }
             return
         }
-        if let envelope = datagram.envelope, min(index, receiver) < settings.oldPeers {
+        guard var envelope = datagram.envelope else {
+            // With keys, a message is resent if the receiver did not recognize the sender.
+            let resent = settings.hasKeys ? Wire.envelope(in: datagram.bytes) : nil
+            return launch(datagram.bytes, resent, from: index, to: receiver)
+        }
+        var bytes = datagram.bytes
+        if min(index, receiver) < settings.oldPeers {
             // An old follower is silent until its write completes, and an old leader retries with
             // its next heartbeat. The current node that stands in for them would answer each "not
             // yet" at once, in an endless loop.
-            if envelope.message.awaitsDisk, index < settings.oldPeers || chance.faults.below(2) == 0
-            {
+            if envelope.message.awaitsDisk, index < settings.oldPeers || chance.faults.oneIn(2) {
                 return
             }
-            return launch(envelope.ofEarlierVersion, from: index, to: receiver)
+            envelope = Envelope(
+                to: envelope.to, sequence: envelope.sequence,
+                message: envelope.message.ofEarlierVersion)
+            bytes = Wire.bytes(
+                of: envelope, from: NodeID(at: index), configuration: peers[index].server.digest)
+        } else if !settings.timings.isEmpty {
+            // Peers with different timings reject each other. Scripts need such peers, so their
+            // messages are encoded in the old format, which omits the timing.
+            bytes = Wire.bytes(of: envelope, from: NodeID(at: index))
         }
-        let bytes = bytes(of: datagram, from: index)
-        launch(
-            Flight(
-                sender: index, receiver: receiver,
-                input: .datagram(ArrivedDatagram(bytes, from: network.addresses[index])),
-                envelope: datagram.envelope ?? repeated(bytes)))
-    }
-
-    /// Sends a message as a peer of an earlier version writes or reads it.
-    private mutating func launch(_ envelope: Envelope, from index: Int, to receiver: Int) {
-        let bytes = Wire.bytes(
-            of: envelope, from: NodeID(at: index), configuration: peers[index].server.digest)
-        launch(
-            Flight(
-                sender: index, receiver: receiver,
-                input: .datagram(ArrivedDatagram(bytes, from: network.addresses[index])),
-                envelope: envelope))
-    }
-
-    /// The message in a datagram that is resent because the receiver did not recognize the sender.
-    private func repeated(_ bytes: [UInt8]) -> Envelope? {
-        settings.hasKeys ? Wire.envelope(in: bytes) : nil
+        launch(bytes, envelope, from: index, to: receiver)
     }
 
     /// Records a reply to a client, which may rely on any lease in it.
@@ -52,73 +44,43 @@ extension SimulatedCluster {
         checker.leases.noteTold(lease, of: index, at: now)
     }
 
-    /// The bytes that the network delivers for a datagram.
-    ///
-    /// Peers with different timings reject each other. Scripts need such peers, so their messages
-    /// are encoded in the old format, which omits the timing.
-    private func bytes(of datagram: OutgoingDatagram, from index: Int) -> [UInt8] {
-        guard !settings.timings.isEmpty, let envelope = datagram.envelope else {
-            return datagram.bytes
-        }
-        return Wire.bytes(of: envelope, from: peers[index].node.id)
-    }
-
     /// Sends a datagram from the sender's current life or from an earlier one.
-    mutating func launch(_ flight: Flight, ofLife life: Int? = nil) {
-        var flight = flight
-        numbers.datagrams += 1
-        flight.serial = numbers.datagrams
-        flight.senderLife = life ?? peers[flight.sender].incarnation
-        flight.receiverLife = peers[flight.addressee].incarnation
-        if isFaulty, settings.hasKeys, settings.mix[.adversary] > 0 {
-            network.adversary.hear(flight)
-        }
-        let isReply = flight.envelope?.message.isReplyAboutVotes == true
-        if isFaulty, isReply, settings.mix[.staleReply] > 0 { network.archive.keep(flight) }
-        let fate = network.fate(
-            from: flight.sender, to: flight.receiver, isReply: isReply, at: now,
-            &statistics.faults)
-        if settings.recordsDatagrams || !network.rules.isEmpty {
-            return launchWatched(flight, fate)
-        }
-        switch fate {
-        case .lost: statistics[.lost] += 1
-        case .arrives(let time): plan(flight, at: time)
-        case .arrivesTwice(let first, let second):
-            plan(flight, at: first)
-            plan(flight, at: second)
-        }
-    }
-
-    /// Sends a datagram that is recorded or subject to a script's rules.
-    private mutating func launchWatched(
-        _ flight: Flight, _ fate: SimulatedNetwork.Fate
+    mutating func launch(
+        _ bytes: [UInt8], _ envelope: Envelope?, from sender: Int, to receiver: Int,
+        inLife life: Int? = nil
     ) {
-        let (sender, receiver) = (flight.sender, flight.receiver)
-        let times = flight.envelope.map {
-            applyRules(to: $0.message, from: sender, to: receiver, fate.arrivals)
-        }
-        if times?.isEmpty != false {
+        serial += 1
+        var flight = Flight(
+            sender: sender, receiver: receiver,
+            input: .datagram(ArrivedDatagram(bytes, from: network.addresses[sender])),
+            envelope: envelope, serial: serial, senderLife: life ?? peers[sender].life)
+        flight.receiverLife = peers[flight.addressee].life
+        if suffers(.adversary), settings.hasKeys { network.adversary.heard.keep(flight) }
+        let isReply = envelope?.message.isReplyAboutVotes == true
+        if suffers(.staleReply), isReply { network.replies[receiver].keep(flight) }
+        var times = network.arrivals(
+            from: sender, to: receiver, isReply: isReply, at: now, &statistics.faults)
+        times = network.applyRules(to: flight, times)
+        if times.isEmpty || envelope == nil && settings.recordsDatagrams {
             statistics[.lost] += 1
             let isCut = !network[sender, receiver].isOpen(at: now)
-            _ = trace.recorder?.noteSent(flight, at: now, .lost(isCut: isCut))
+            _ = trace.recorder?.noteSent(
+                bytes, from: sender, to: receiver, at: now, arrival: nil, isCut: isCut)
         }
-        for time in times ?? fate.arrivals {
-            var flight = flight
-            flight.datagram = trace.recorder?.noteSent(flight, at: now, .arrives(time))
+        for time in times {
+            flight.datagram = trace.recorder?.noteSent(
+                bytes, from: sender, to: receiver, at: now, arrival: time)
             plan(flight, at: time)
         }
     }
 
-    mutating func plan(_ flight: Flight, at time: TrueTime) {
-        queue.plan({ $0.reach(flight) }, at: time)
-    }
+    mutating func plan(_ flight: Flight, at time: TrueTime) { plan(at: time) { $0.reach(flight) } }
 
     /// Queues a datagram at its host, which processes datagrams one at a time.
     private mutating func reach(_ flight: Flight) {
         guard settings.datagramCost > 0 else { return arrive(flight) }
         occupy(flight.receiver)
-        queue.plan({ $0.arrive(flight) }, at: peers[flight.receiver].busyUntil)
+        plan(at: peers[flight.receiver].busyUntil) { $0.arrive(flight) }
     }
 
     /// A host is busy with one more datagram.
@@ -128,12 +90,12 @@ extension SimulatedCluster {
 
     /// Sometimes delivers replies meant for an earlier life of a peer that has just started.
     mutating func deliverStaleReplies(to receiver: Int) {
-        guard isFaulty, settings.mix[.staleReply] > 0, chance.faults.below(2) == 0 else { return }
-        for flight in network.archive.replies(for: receiver, first: chance.faults.below(2) == 0)
-        where chance.faults.below(3) > 0 {
+        guard suffers(.staleReply), chance.faults.oneIn(2) else { return }
+        let archive = network.replies[receiver]
+        for flight in chance.faults.oneIn(2) ? archive.first : archive.latestInOrder
+        where !chance.faults.oneIn(3) {
             statistics.faults[.staleReply] += 1
-            let delay = chance.faults.longTailed(from: 100, doublings: 12)
-            plan(flight, at: now + delay)
+            plan(flight, at: now + chance.faults.longTailed(from: 100, doublings: 12))
         }
     }
 
@@ -152,23 +114,22 @@ extension SimulatedCluster {
     /// Sends a refusal from a host on which no process listens; the refusal can be lost.
     private mutating func refuse(_ flight: Flight) {
         guard case .datagram = flight.input, flight.sender >= 0 else { return }
-        let fate = network.fate(
-            from: flight.receiver, to: flight.sender, isReply: false, at: now,
-            &statistics.faults)
-        guard case .arrives(let time) = fate else { return }
+        let (host, sender) = (flight.receiver, flight.sender)
+        let times = network.arrivals(
+            from: host, to: sender, isReply: false, at: now, &statistics.faults)
+        guard times.count == 1 else { return }
         statistics[.refusals] += 1
-        let datagram = trace.recorder?.noteRefusal(of: flight.datagram, until: time, at: now)
-        plan(
-            Flight(
-                sender: flight.receiver, receiver: flight.sender,
-                input: .refused(by: network.addresses[flight.receiver]), datagram: datagram),
-            at: time)
+        var refusal = Flight(
+            sender: host, receiver: sender, input: .refused(by: network.addresses[host]))
+        refusal.datagram = trace.recorder?.noteRefusal(
+            of: flight.datagram, until: times[0], at: now)
+        plan(refusal, at: times[0])
     }
 
     /// Starts resolving a peer's name.
     mutating func startLookup(of other: Int, at index: Int) {
         let span = chance.processes.longTailed(from: 100, doublings: isFaulty ? 12 : 1)
-        plan(inLifeOf: index, at: now + span) { $0.finishLookup(of: other, at: index) }
+        plan(inLifeOf: index, after: span) { $0.finishLookup(of: other, at: index) }
     }
 
     /// Whether a peer's host is down, in which case its name does not resolve.
@@ -176,9 +137,9 @@ extension SimulatedCluster {
 
     /// Completes or fails a name lookup; a paused process has to retry.
     private mutating func finishLookup(of other: Int, at index: Int) {
-        guard peers[index].process == .running else { return startLookup(of: other, at: index) }
+        guard peers[index].isRunning else { return startLookup(of: other, at: index) }
         let id = peers[other].node.id
-        if isHostGone(other) || isFaulty && chance.processes.below(8) == 0 {
+        if isHostGone(other) || isFaulty && chance.processes.oneIn(8) {
             take(.lookupFailed(id, "no such host"), at: index)
         } else {
             take(.resolved(id, [network.addresses[other]]), at: index)
@@ -186,14 +147,8 @@ extension SimulatedCluster {
     }
 }
 
-extension Envelope {
-    /// The same message without the fields that peers of commit 0c2e84b do not know.
-    fileprivate var ofEarlierVersion: Envelope {
-        Envelope(to: to, sequence: sequence, message: message.ofEarlierVersion)
-    }
-}
-
 extension Message {
+    /// The same message without the fields that peers of commit 0c2e84b do not know.
     fileprivate var ofEarlierVersion: Message {
         switch self {
         case .appendEntries(let request):
@@ -219,11 +174,8 @@ extension Message {
 
     /// Whether it says that the follower has the entries, but not yet on its disk.
     fileprivate var awaitsDisk: Bool {
-        if case .appendEntriesReply(let reply) = self {
-            !reply.isSuccess && reply.match != nil
-        } else {
-            false
-        }
+        guard case .appendEntriesReply(let reply) = self else { return false }
+        return !reply.isSuccess && reply.match != nil
     }
 
     /// Whether it answers a request on which votes depend.

@@ -21,7 +21,7 @@ extension SimulatedCluster {
         let time = peers[index].clock.time(of: instant)
         guard time < peers[index].wakeTime else { return }
         peers[index].wakeTime = max(time, now)
-        queue.plan({ $0.wake(index) }, at: max(time, now))
+        plan(at: max(time, now)) { $0.wake(index) }
     }
 
     /// Handles a scheduled wake-up; the deadline might have moved in the meantime.
@@ -44,45 +44,42 @@ extension SimulatedCluster {
     mutating func alert(_ index: Int) {
         guard isFaulty, settings.wakeDelay > 0 else { return takeTurn(at: index) }
         let delay = chance.processes.number(in: 0...settings.wakeDelay)
-        plan(inLifeOf: index, at: now + delay) { $0.takeTurn(at: index) }
+        plan(inLifeOf: index, after: delay) { $0.takeTurn(at: index) }
     }
 
     /// Stops a running process; its clock runs on, its inbox fills.
     mutating func pause(_ index: Int, for span: Int64) {
-        guard peers[index].process == .running else { return }
+        guard peers[index].isRunning else { return }
         peers[index].process = .paused
         peers[index].hindrances += 1
-        trace.add(.paused, by: index, at: now)
+        record(.paused, at: index)
         excuseCommand(of: index)
-        checker.hooks.excuse(index)
-        plan(inLifeOf: index, at: now + span) { $0.resume(index) }
+        checker.hooks[index].excuse()
+        plan(inLifeOf: index, after: span) { $0.resume(index) }
     }
 
     mutating func resume(_ index: Int) {
         guard peers[index].process == .paused else { return }
         peers[index].process = .running
-        trace.add(.resumed, by: index, at: now)
+        record(.resumed, at: index)
         readGuardEvents(index)
-        if peers[index].process == .running { lookAtClock(index) }
+        if peers[index].isRunning { lookAtClock(index) }
     }
 
     /// Ends a process; unflushed writes might or might not reach the disk.
     mutating func crash(_ index: Int, _ end: End) {
         guard peers[index].isUp else { return }
         if peers[index].node.isLeader { statistics.noteVacancy(at: now) }
-        if let change = peers[index].written {
-            let extent = randomExtent()
-            peers[index].disk.write(change, extent)
-        }
-        checker.noteDeath(of: index, peers)
+        if let change = peers[index].written { peers[index].disk.write(change, randomExtent()) }
+        checker.noteDeath(of: peers[index])
         (peers[index].inbox, peers[index].reading, peers[index].isInTurn) = ([], [], false)
         (peers[index].written, peers[index].writeOutcome) = (nil, nil)
         peers[index].hook = nil
         peers[index].crashPoint = nil
         closeSocket(of: index)
-        peers[index].incarnation += 1
+        peers[index].life += 1
         peers[index].process = .down(isHostUp: end == .process)
-        trace.add(end == .process ? .killed : .lostPower, by: index, at: now)
+        record(end == .process ? .killed : .lostPower, at: index)
         switch end {
         case .process:
             write(.daemonDied, toGuardOf: index)
@@ -93,26 +90,27 @@ extension SimulatedCluster {
         }
     }
 
+    /// Ends a process; a service manager starts it again.
+    mutating func restart(_ index: Int, after end: End = .process) {
+        crash(index, end)
+        planRestart(of: index)
+    }
+
     /// Simulates a disk error: the process reports it, and exits once its command has ended.
     mutating func failDisk(of index: Int) {
-        trace.add(.diskFailed, by: index, at: now)
+        record(.diskFailed, at: index)
         leave(index)
     }
 
-    mutating func planRestart(of index: Int) {
-        planRestart(of: index, after: chance.faults.longTailed(from: 2_000, doublings: 10))
-    }
-
-    /// Schedules the restart of a dead process in this many microseconds.
-    mutating func planRestart(of index: Int, after pause: Int64) {
-        plan(inLifeOf: index, at: now + pause) { $0.start(index) }
+    /// Schedules the start of a dead process in this many microseconds, or after a random pause.
+    mutating func planRestart(of index: Int, after pause: Int64? = nil) {
+        let pause = pause ?? chance.faults.longTailed(from: 2_000, doublings: 10)
+        plan(inLifeOf: index, after: pause) { $0.start(index) }
     }
 
     /// Resets the clock of a host that lost power.
     private mutating func boot(_ index: Int) {
-        guard settings.hasSkewedClocks, peers[index].process == .down(isHostUp: false) else {
-            return
-        }
+        guard settings.hasSkewedClocks, isHostGone(index) else { return }
         peers[index].clock = SimulatedClock(
             reading: readingAtBoot(of: peers[index].clock), at: now,
             partsPerMillion: randomDrift())
@@ -144,8 +142,8 @@ extension SimulatedCluster {
             newServer(at: index, peer.clock, peer.disk, peer.staleConfiguration))
         peers[index].process = .running
         peers[index].wakeTime = .never
-        checker.noteStart(of: index, peers, at: now)
-        trace.add(.started(isEmpty: peer.disk.state.isEmpty), by: index, at: now)
+        report(checker.noteStart(of: peers[index], at: now), by: index)
+        record(.started(isEmpty: peer.disk.state.isEmpty), at: index)
         begin(index)
         if !peer.hasStarted { vouch(for: index) }
         deliverStaleReplies(to: index)
@@ -153,16 +151,15 @@ extension SimulatedCluster {
 
     /// The first steps of a process that has just started.
     mutating func begin(_ index: Int) {
-        peers[index].door = SimulatedGuardDoor(guardPlan, at: clock(index))
+        peers[index].supervisor = GuardSupervisor(guardPlan, at: clock(index))
+        peers[index].guardEvents = EventQueue()
         startGuard(of: index)
         take(.started(Startup(at: network.addresses[index])), at: index)
-        if peers[index].process == .running { lookAtClock(index) }
+        if peers[index].isRunning { lookAtClock(index) }
     }
 
     /// The longest that hooks can take: one running and two pending, each until it is killed.
-    static func hookTime(_ settings: Settings) -> Int64 {
-        settings.mix[.hook] > 0 ? 33_000_000 : 0
-    }
+    var hookTime: Int64 { settings.mix[.hook] > 0 ? 33_000_000 : 0 }
 
     /// Reports a violation if the peer does not exit in time.
     ///
@@ -173,13 +170,11 @@ extension SimulatedCluster {
     /// The peer is excused if its count of hindrances has grown beyond `hindrances`.
     mutating func expectExit(of index: Int, after span: Int64, _ hindrances: Int) {
         let cleanup = guardPlan.hasCleanup ? GuardPlan.longestCleanup.microseconds : 0
-        let patience =
-            settings.timing.electionTimeout.upperBound.microseconds * 2 + cleanup + 3_000_000
-        plan(inLifeOf: index, at: now + span + patience) { cluster in
-            guard cluster.peers[index].hindrances == hindrances,
-                cluster.peers[index].process == .running
+        let patience = settings.longestTimeout * 2 + cleanup + 3_000_000
+        plan(inLifeOf: index, after: span + patience) { cluster in
+            guard cluster.peers[index].hindrances == hindrances, cluster.peers[index].isRunning
             else { return }
-            cluster.report(["peer \(NodeID(at: index)) does not stop when asked to"])
+            cluster.report("peer \(NodeID(at: index)) does not stop when asked to")
         }
     }
 }

@@ -6,14 +6,16 @@ extension SimulatedCluster {
     private enum ShellFault: CaseIterable { case failure, hanging, slowness, noStart }
 
     mutating func startCheck(at index: Int) -> GuardInput {
-        let fault = nextCheckFault(at: index)
+        let share = isFaulty ? peers[index].command?.failingChecks ?? 0 : 0
+        let fault = randomFault(if: share > 0 && chance.processes.below(8) < share)
+        if fault != nil { statistics.faults[.check] += 1 }
         let span = chance.processes.longTailed(from: 200, doublings: fault == .slowness ? 14 : 4)
         return start(.check, fault, at: index, taking: span)
     }
 
     mutating func startCleanup(at index: Int) -> GuardInput {
         checker.commands.noteCleanup(of: index)
-        let fault = nextCleanupFault()
+        let fault = randomFault(if: suffers(.commandEnd) && chance.processes.oneIn(8))
         let span = chance.processes.longTailed(
             from: fault == .slowness ? 20_000 : 500, doublings: 7)
         return start(.cleanup, fault, at: index, taking: span)
@@ -22,42 +24,29 @@ extension SimulatedCluster {
     private mutating func start(
         _ task: GuardTask, _ fault: ShellFault?, at index: Int, taking span: Int64
     ) -> GuardInput {
-        numbers.commands += 1
+        commands += 1
         if fault == .noStart { return .spawnFailed(task, errno: 11) }
         peers[index].guardian?.shell = SimulatedShell(
-            task: task, run: numbers.commands, end: .status(fault == .failure ? 1 : 0))
+            task: task, run: commands, end: .status(fault == .failure ? 1 : 0))
         if fault != .hanging { planShellEnd(of: index, after: span) }
-        return .spawned(task, process: UInt32(numbers.commands))
+        return .spawned(task, process: UInt32(commands))
     }
 
-    private mutating func nextCheckFault(at index: Int) -> ShellFault? {
-        let failingChecks = peers[index].command?.failingChecks ?? 0
-        guard isFaulty, failingChecks > 0, chance.processes.below(8) < failingChecks else {
-            return nil
-        }
-        statistics.faults[.check] += 1
-        return ShellFault.allCases[chance.processes.below(ShellFault.allCases.count)]
-    }
-
-    private mutating func nextCleanupFault() -> ShellFault? {
-        guard isFaulty, settings.mix[.commandEnd] > 0, chance.processes.below(8) == 0 else {
-            return nil
-        }
-        return ShellFault.allCases[chance.processes.below(ShellFault.allCases.count)]
+    private mutating func randomFault(if isStruck: Bool) -> ShellFault? {
+        isStruck ? chance.processes.pick(ShellFault.allCases) : nil
     }
 
     private mutating func planShellEnd(of index: Int, after span: Int64) {
         guard let run = peers[index].guardian?.shell?.run else { return }
-        queue.plan({ $0.endShell(index, run) }, at: now + span)
+        plan(after: span) { $0.endShell(index, run) }
     }
 
     /// Kills a check or clean-up; if blocked on a disk, it exits much later despite further kills.
     mutating func killShell(of index: Int) {
         guard let shell = peers[index].guardian?.shell, shell.end != .signal(9) else { return }
         peers[index].guardian?.shell?.end = .signal(9)
-        let isHeld = isFaulty && settings.mix[.check] > 0 && chance.processes.below(8) == 0
         let span =
-            isHeld
+            suffers(.check) && chance.processes.oneIn(8)
             ? chance.processes.longTailed(from: 5_000, doublings: 12)
             : chance.processes.number(in: 10...1_000)
         planShellEnd(of: index, after: span)

@@ -11,7 +11,7 @@ extension SimulatedCluster {
 
     /// Runs the daemon's loop until a process has nothing left to do, or fails.
     mutating func takeTurn(at index: Int) {
-        let life = peers[index].incarnation
+        let life = peers[index].life
         guard !peers[index].isInTurn, isGoing(index, in: life) else { return }
         peers[index].isInTurn = true
         repeat {
@@ -40,7 +40,7 @@ extension SimulatedCluster {
 
     private mutating func nextEffect(at index: Int) -> EventLoop.Effect? {
         if look(at: index, { $0.node.isLeader }), !checker.leases.isRunning(for: index, at: now) {
-            checker.noteLease(of: index, peers, at: now)
+            report(checker.noteLease(of: index, peers, at: now), by: index)
         }
         var stepChance = chance.steps
         let effect = peers[index].loop.next(at: clock(index), using: &stepChance)
@@ -66,46 +66,45 @@ extension SimulatedCluster {
                 to: steps.last?.new ?? output.steps.first { $0.input > place }?.old
                     ?? peers[index].node, peers[index].clock, at: now)
             for step in steps {
-                note(step.output.observations, at: index)
-                checker.note(step, of: index, at: clock(index), now)
+                for observation in step.output.observations {
+                    statistics.note(observation, at: now)
+                    trace.add(observation, by: index, at: now)
+                }
+                report(checker.note(step, of: index, at: clock(index), now), by: index)
             }
             if input.isAboutFiles, inputs.count == 1 {
-                checker.noteReload(of: index, steps, output.log, at: now)
+                report(checker.noteReload(steps, output.log), by: index)
             }
             guard let flight else { continue }
             let events = steps.filter { inputs.count == 1 || $0.input == place }.map(\.event)
-            let life = peers[index].incarnation
+            let life = peers[index].life
             report(checker.beliefs.note(events, of: index, in: life, from: flight), by: index)
         }
-        checker.noteNode(of: index, after: output.steps, peers, at: now)
-        report(checker.hooks.note(inputs, output.release { _ in }, index), by: index)
-        checker.noteLog(output.log, of: index, peers, at: now)
+        report(checker.note(inputs, output, of: index, peers, at: clock(index)), by: index)
         statistics.faults[.priority] += output.log.count(where: PriorityChecker.isGivingWay)
         if !sendAll(output.requests, from: index) { tearStep(of: index) }
     }
 
+    /// Begins a write: a slow disk delays it, and a crash or failure can leave it partial.
     private mutating func beginWrite(of change: DurableChange, at index: Int) {
-        peers[index].written = change
-        switch fate(of: change, at: index) {
-        case .done(after: 0): endWrite(of: change, at: index, after: 0)
-        case .done(let span):
-            if change.state != nil {
-                peers[index].hindrances += 1
-                excuseCommand(of: index)
-                checker.hooks.excuse(index)
-            }
-            plan(inLifeOf: index, at: now + span) {
-                $0.endWrite(of: change, at: index, after: span)
-                $0.alert(index)
-            }
-        case .failed:
-            peers[index].written = nil
-            peers[index].disk.write(change, randomExtent())
-            failDisk(of: index)
-        case .crashed(let extent):
-            peers[index].written = nil
+        if case .writing(let extent)? = peers[index].crashPoint {
             peers[index].disk.write(change, extent)
-            tearStep(of: index)
+            return tearStep(of: index)
+        }
+        guard let span = peers[index].nextFlush.take() ?? flushTime(of: change, at: index) else {
+            peers[index].disk.write(change, randomExtent())
+            return failDisk(of: index)
+        }
+        guard span > 0 else { return endWrite(of: change, at: index, after: 0) }
+        peers[index].written = change
+        if change.state != nil {
+            peers[index].hindrances += 1
+            excuseCommand(of: index)
+            checker.hooks[index].excuse()
+        }
+        plan(inLifeOf: index, after: span) {
+            $0.endWrite(of: change, at: index, after: span)
+            $0.alert(index)
         }
     }
 
@@ -119,43 +118,35 @@ extension SimulatedCluster {
     }
 
     private func isGoing(_ index: Int, in life: Int) -> Bool {
-        peers[index].incarnation == life && peers[index].process == .running
+        peers[index].life == life && peers[index].isRunning
     }
 
     /// The process dies between two effects of a step.
     private mutating func tearStep(of index: Int) {
         statistics.faults[.tornStep] += 1
-        crash(index, .process)
-        planRestart(of: index)
+        restart(index)
     }
 
-    /// Picks a write's outcome: a slow disk delays it, and a crash or failure can leave it partial.
-    private mutating func fate(of change: DurableChange, at index: Int) -> WriteFate {
-        if case .writing(let extent)? = peers[index].crashPoint { return .crashed(extent) }
-        if let span = peers[index].nextFlush {
-            peers[index].nextFlush = nil
-            return .done(after: span)
-        }
+    /// How many microseconds a write takes; `nil` if it fails.
+    private mutating func flushTime(of change: DurableChange, at index: Int) -> Int64? {
         let flush = settings.flush + (change.state == nil ? 0 : settings.voteFlush)
-        if happensToDisk(.failingDisk, inTenThousand: 8) { return .failed }
+        if happensToDisk(.failingDisk, inTenThousand: 8) { return nil }
         if happensToDisk(.fullDisk, inTenThousand: 2) {
             peers[index].fullUntil = now + chance.disks.longTailed(from: 1_000, doublings: 14)
         }
-        guard happensToDisk(.slowDisk, inTenThousand: 100) else { return .done(after: flush) }
-        return .done(after: flush + chance.disks.longTailed(from: 500, doublings: 12))
+        guard happensToDisk(.slowDisk, inTenThousand: 100) else { return flush }
+        return flush + chance.disks.longTailed(from: 500, doublings: 12)
     }
 
     private mutating func happensToDisk(_ kind: FaultKind, inTenThousand share: Int) -> Bool {
-        let strength = isFaulty ? settings.mix[kind] : 0
-        guard strength > 0, chance.disks.happens(inTenThousand: strength * share)
+        guard isFaulty, chance.disks.happens(inTenThousand: settings.mix[kind] * share)
         else { return false }
         statistics.faults[kind] += 1
         return true
     }
 
     mutating func randomExtent() -> SimulatedDisk.Extent {
-        let extents = SimulatedDisk.Extent.allCases
-        return extents[chance.disks.below(extents.count)]
+        chance.disks.pick(SimulatedDisk.Extent.allCases)
     }
 
     private mutating func save(_ change: DurableChange, at index: Int) {
@@ -173,10 +164,10 @@ extension SimulatedCluster {
     private mutating func perform(_ actions: ServerActions, at index: Int) {
         if let isDrained = actions.isDrained { peers[index].disk.isDrained = isDrained }
         if let memory = actions.memory { peers[index].disk.memory = memory }
-        checker.noteSaved(index, peers, at: now)
+        report(checker.noteSaved(index, peers, at: now), by: index)
         if settings.hasStateMachine || !clients.isEmpty {
             let machine = look(at: index) { $0.server.machine }
-            checker.noteClients(actions, of: index, machine, at: now)
+            report(checker.noteClients(actions, machine), by: index)
         }
         give(actions.guardOrders, at: index)
         sendAll(actions.datagrams, from: index)
@@ -189,15 +180,13 @@ extension SimulatedCluster {
         }
     }
 
-    /// Sends the datagrams in order.
-    ///
-    /// - Returns: whether the process lived to send them all.
+    /// Sends the datagrams in order, and returns whether the process lived to send them all.
     @discardableResult
     private mutating func sendAll(_ datagrams: [OutgoingDatagram], from index: Int) -> Bool {
         for (sent, datagram) in datagrams.enumerated() {
             if peers[index].crashPoint == .sending(sent) { return false }
             if let envelope = datagram.envelope {
-                checker.noteMessage(envelope, from: index, peers, at: now)
+                report(checker.noteMessage(envelope, from: index, peers, at: now), by: index)
             }
             send(datagram, from: index)
         }
@@ -209,14 +198,13 @@ extension SimulatedCluster {
         for other in actions.lookups { startLookup(of: other.index, at: index) }
         if actions.exitStatus != nil { leave(index) }
         for action in actions.hook { perform(action, at: index) }
-        if actions.readsFiles, peers[index].process == .running { readFiles(index) }
+        if actions.readsFiles, peers[index].isRunning { readFiles(index) }
         for job in actions.jobs { start(job, at: index) }
     }
 
     /// Simulates the thread beside the loop; a paused process gets the result later.
     private mutating func start(_ job: ServerJob, at index: Int) {
-        let time = now + chance.disks.longTailed(from: 10, doublings: 14)
-        plan(inLifeOf: index, at: time) { cluster in
+        plan(inLifeOf: index, after: chance.disks.longTailed(from: 10, doublings: 14)) { cluster in
             if case .snapshot = job { cluster.statistics[.snapshots] += 1 }
             cluster.take(job.run(), at: index)
         }
@@ -230,22 +218,13 @@ extension SimulatedCluster {
         planRestart(of: index, after: chance.faults.longTailed(from: 500, doublings: 10))
     }
 
-    private mutating func note(_ observations: [Observation], at index: Int) {
-        for observation in observations {
-            statistics.note(observation, at: now)
-            trace.add(observation, by: index, at: now)
-        }
-    }
 }
 
 extension Envelope {
     /// Whether it grants a real vote, not a pre-vote.
     fileprivate var grantsVote: Bool {
-        if case .requestVoteReply(let reply) = message {
-            reply.isGranted && !reply.isPreVote
-        } else {
-            false
-        }
+        guard case .requestVoteReply(let reply) = message else { return false }
+        return reply.isGranted && !reply.isPreVote
     }
 }
 

@@ -1,4 +1,4 @@
-package import Raft
+internal import Raft
 internal import RaftGuard
 internal import RaftServer
 internal import RaftStore
@@ -9,15 +9,15 @@ internal import RaftStore
 /// disks, clocks and processes are simulated. An ``Operator`` or a ``ScriptedCluster`` drives the
 /// cluster. After every step, the ``SimulationChecker`` checks the whole history for violations.
 package struct SimulatedCluster: Sendable {
-    package let settings: Settings
+    let settings: Settings
 
-    package internal(set) var now = TrueTime.zero
+    var now = TrueTime.zero
 
     /// The scheduled actions.
-    var queue = EventQueue<Action>()
+    private var queue = EventQueue<Action>()
 
     /// The machines, in the order of their peers' ids.
-    package internal(set) var peers: [SimulatedPeer] = []
+    var peers: [SimulatedPeer] = []
 
     var network: SimulatedNetwork
 
@@ -30,16 +30,18 @@ package struct SimulatedCluster: Sendable {
     /// The last reply to a client other than a store client.
     var lastReply: [UInt8] = []
 
-    /// The random generators, and the counters for serial numbers.
-    var chance: Chances, numbers = Numbers()
+    var chance: Chances
+
+    /// The last serial numbers: of guards, connections and datagrams; of child processes; of proposals.
+    var serial = 0, commands = 0, proposals: UInt64 = 0
 
     /// Whether disks, processes and the network still fail by themselves.
     var isFaulty = true
 
-    /// The operator's scheduled task, once it is due.
-    var errand: Errand?
+    var checker: SimulationChecker
 
-    package internal(set) var checker: SimulationChecker
+    /// The violations found; the first one ends the run.
+    package private(set) var violations: [Violation] = []
 
     /// The events so far, or the most recent ones.
     package internal(set) var trace: Trace
@@ -55,17 +57,6 @@ package struct SimulatedCluster: Sendable {
         var starts, steps: SeededGenerator
 
         var faults, disks, processes, clients: SeededGenerator
-    }
-
-    /// Counters for serial numbers.
-    struct Numbers: Hashable {
-        var guards = 0, commands = 0, connections = 0
-        var datagrams: UInt64 = 0, proposals: UInt64 = 0
-
-        /// The last proposal's number, as the prefix by which the checker identifies its command.
-        var proposalPrefix: [UInt8] {
-            (0..<4).map { UInt8(truncatingIfNeeded: proposals >> ($0 * 8)) }
-        }
     }
 
     /// A cluster whose peers all start now, with empty disks.
@@ -89,18 +80,14 @@ package struct SimulatedCluster: Sendable {
         startClients()
     }
 
-    package init(_ peers: Int, seed: UInt64) {
-        self.init(Settings(peers: peers, seed: seed))
-    }
-
     private mutating func addPeer(at index: Int) {
         let clock = newClock()
         let server = newServer(at: index, clock, SimulatedDisk(), nil)
-        peers.append(SimulatedPeer(server: server, clock: clock))
+        peers.append(SimulatedPeer(loop: EventLoop(server), clock: clock))
         guard settings.startsLate else { return }
         peers[index].process = .down(isHostUp: true)
         peers[index].hasStarted = false
-        guard chance.faults.below(4) == 0 else { return planRestart(of: index) }
+        guard chance.faults.oneIn(4) else { return planRestart(of: index) }
         planRestart(of: index, after: chance.faults.longTailed(from: 1_000_000, doublings: 5))
     }
 
@@ -108,9 +95,14 @@ package struct SimulatedCluster: Sendable {
     mutating func newServer(
         at index: Int, _ clock: SimulatedClock, _ disk: SimulatedDisk, _ stale: StaleConfiguration?
     ) -> RaftServer {
+        var (members, timing) = (network.addresses.configured(settings), settings.timing(of: index))
+        switch stale {
+        case .peers(let indices): members = indices.map { members[$0] }
+        case .timing(let other): timing = other
+        case nil: break
+        }
         var server = ServerSettings(
-            cluster: Wire.cluster, id: NodeID(at: index), peers: configuredPeers(of: stale),
-            timing: configuredTiming(of: index, stale),
+            cluster: Wire.cluster, id: NodeID(at: index), peers: members, timing: timing,
             isPreempting: settings.mix[.priority] > 0 && settings.isPreempting,
             isDrained: disk.isDrained,
             keys: settings.hasKeys ? KeySettings(keyFiles.ring(of: index)) : nil,
@@ -139,8 +131,8 @@ package struct SimulatedCluster: Sendable {
     /// A random clock drift, which is at the permitted limit half of the time.
     mutating func randomDrift() -> Int64 {
         let drift = SimulatedClock.greatestDrift
-        guard chance.faults.below(2) == 0 else { return chance.faults.number(in: -drift...drift) }
-        return chance.faults.below(2) == 0 ? drift : -drift
+        guard chance.faults.oneIn(2) else { return chance.faults.number(in: -drift...drift) }
+        return chance.faults.oneIn(2) ? drift : -drift
     }
 
     /// The reading of a peer's own clock.
@@ -151,67 +143,91 @@ package struct SimulatedCluster: Sendable {
         body(&peers[index])
     }
 
+    /// Whether this kind of fault still happens.
+    func suffers(_ kind: FaultKind) -> Bool { isFaulty && settings.mix[kind] > 0 }
+
+    /// Records what the world does to a peer, or to the network.
+    mutating func record(_ event: WorldEvent, at peer: Int? = nil) {
+        trace.add(event, by: peer, at: now)
+    }
+
     /// Records violations by a peer, or by the whole cluster.
     mutating func report(_ broken: [String], by peer: Int? = nil) {
-        checker.report(broken, by: peer, at: now)
+        for text in broken { violations.append(Violation(time: now, peer: peer, text: text)) }
     }
 
-    /// The violations found; the first one ends the run.
-    package var violations: [Violation] { checker.violations }
+    mutating func report(_ broken: String, by peer: Int? = nil) { report([broken], by: peer) }
+}
 
-    /// Runs for this span of true time, or until a violation.
-    package mutating func run(for span: Duration) { run(until: now + span.microseconds) }
+// MARK: Time
 
-    mutating func run(until end: TrueTime) {
-        while violations.isEmpty, let next = queue.nextTime, next <= end { advance() }
-        if violations.isEmpty { now = max(now, end) }
+extension SimulatedCluster {
+    mutating func plan(at time: TrueTime, _ action: @escaping Action) {
+        queue.plan(action, at: time)
     }
 
-    /// Counts what is known only at the end.
-    mutating func finishStatistics() {
-        statistics.runs = 1
-        statistics[.simulatedMilliseconds] = Int(now.microseconds / 1_000)
-        statistics[.committed] = checker.committedEntries
-        statistics[.applied] = checker.clients.appliedCommands
+    mutating func plan(after span: Int64, _ action: @escaping Action) {
+        plan(at: now + span, action)
     }
 
     /// Schedules an action that is dropped if the peer's process dies first.
-    mutating func plan(inLifeOf index: Int, at time: TrueTime, _ action: @escaping Action) {
-        let life = peers[index].incarnation
-        queue.plan({ if $0.peers[index].incarnation == life { action(&$0) } }, at: time)
+    mutating func plan(inLifeOf index: Int, after span: Int64, _ action: @escaping Action) {
+        let life = peers[index].life
+        plan(after: span) { if $0.peers[index].life == life { action(&$0) } }
     }
 
-    /// Runs the next scheduled action.
-    mutating func advance() {
-        guard let (time, action) = queue.next() else { return }
+    /// Runs the next scheduled action, and returns whether one was due by this time.
+    @discardableResult
+    mutating func advance(by end: TrueTime = .never) -> Bool {
+        guard let (time, action) = queue.next(by: end) else { return false }
         now = max(now, time)
         action(&self)
+        return true
+    }
+
+    /// Runs for this span of true time, or until a violation.
+    package mutating func run(for span: Duration) {
+        let end = now + span.microseconds
+        while violations.isEmpty, advance(by: end) {}
+        if violations.isEmpty { now = max(now, end) }
+    }
+
+    /// Runs until a condition holds, and returns `false` after a violation or `limit` microseconds.
+    @discardableResult
+    mutating func run(within limit: Int64, until isDone: (SimulatedCluster) -> Bool) -> Bool {
+        let end = now + limit
+        while violations.isEmpty, now < end {
+            if isDone(self) { return true }
+            advance()
+        }
+        return false
     }
 }
 
-/// The leader that peers agree on.
-package struct AgreedLeader: Hashable, Sendable {
-    package let leader: NodeID
-
-    package let term: Term
+/// A peer, by its index, and the term that it leads.
+struct Leadership: Hashable, Sendable {
+    let peer: Int
+    let term: Term
 }
 
 extension SimulatedCluster {
+    /// The first running peer that believes that it leads.
+    var leader: Int? { peers.firstIndex(where: \.isLeading) }
+
     /// The leader that all peers agree on, if they do.
-    package var agreedLeader: AgreedLeader? { agreedLeader(among: Array(peers.indices)) }
+    var agreedLeader: Leadership? { agreedLeader(among: Array(peers.indices)) }
 
     /// The leader that these peers agree on; `nil` if they disagree or it is not one of them.
-    func agreedLeader(among indices: [Int]) -> AgreedLeader? {
+    func agreedLeader(among indices: [Int]) -> Leadership? {
         guard let first = indices.first, let leader = peers[first].node.leader,
-            indices.contains(leader.index),
-            peers[leader.index].isLeading
+            indices.contains(leader.index), peers[leader.index].isLeading
         else { return nil }
         let term = peers[first].node.durable.term
         let isShared = indices.allSatisfy { index in
-            peers[index].isWorking && peers[index].node.leader == leader
+            peers[index].isRunning && peers[index].node.leader == leader
                 && peers[index].node.durable.term == term
         }
-        return isShared ? AgreedLeader(leader: leader, term: term) : nil
+        return isShared ? Leadership(peer: leader.index, term: term) : nil
     }
 
     var highestTerm: Term { peers.map(\.node.durable.term).max() ?? .zero }

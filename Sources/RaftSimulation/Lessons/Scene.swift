@@ -10,17 +10,18 @@ struct Scene {
     var event: Recording.Event { recording.events[place] }
 
     /// The peer that the event happens to, by its id; `nil` if it happens to the network.
-    var peer: Int? { event.peer.map { Int(recording.peers[$0].number) } }
+    var peer: Int? { event.peer.map { $0 + 1 } }
 
-    /// The scene and all earlier ones, the newest first.
-    var history: some Sequence<Scene> {
-        (0...place).reversed().lazy.map { Scene(recording: recording, place: $0) }
+    /// The peers, by their ids.
+    var peers: ClosedRange<Int> { 1...recording.peers.count }
+
+    /// The newest event up to this scene that happens to a peer, or to the network, and matches.
+    func last(of peer: Int?, where matches: (Recording.Event) -> Bool) -> Recording.Event? {
+        recording.events[...place].last { $0.peer.map { $0 + 1 } == peer && matches($0) }
     }
 
     /// A peer's state; `nil` before its first event.
-    func state(of peer: Int) -> Recording.State? {
-        history.first { $0.peer == peer && $0.event.state != nil }?.event.state
-    }
+    func state(of peer: Int) -> Recording.State? { last(of: peer) { $0.state != nil }?.state }
 }
 
 /// A kind of moment that a step may be about.
@@ -32,15 +33,11 @@ struct Moment: Sendable {
 
     /// A peer reports something of this kind.
     static func says(_ peer: Int, _ kind: Observation.Kind) -> Moment {
-        Moment { scene in
-            scene.peer == peer && scene.event.observations.contains { $0.kind == kind }
-        }
+        Moment { $0.peer == peer && $0.event.says(kind) }
     }
 
     /// Any peer reports something of this kind.
-    static func anySays(_ kind: Observation.Kind) -> Moment {
-        Moment { scene in scene.event.observations.contains { $0.kind == kind } }
-    }
+    static func anySays(_ kind: Observation.Kind) -> Moment { Moment { $0.event.says(kind) } }
 
     /// The world does this to a peer, or to the network.
     static func world(_ kind: Recording.Cause.Kind, to peer: Int? = nil) -> Moment {
@@ -49,4 +46,8 @@ struct Moment: Sendable {
 
     /// The fact holds for the first time since the last step.
     static func once(_ fact: Fact) -> Moment { Moment { fact.check($0) != nil } }
+}
+
+extension Recording.Event {
+    func says(_ kind: Observation.Kind) -> Bool { observations.contains { $0.kind == kind } }
 }

@@ -6,70 +6,42 @@ internal import RaftServer
 ///
 /// It replays datagrams, intact or altered, at any later time, to any peer and as any sender.
 struct Adversary: Sendable {
-    /// How many of the first datagrams, and how many of the latest, are kept.
-    private static let capacity = 48
-
-    private var first: [Flight] = []
-    private var latest: [Flight] = []
-    private var next = 0
+    var heard = Archive(capacity: 48)
 
     private enum Attack: CaseIterable {
         case replay, redirection, reflection, impersonation
         case bitFlip, recombination, truncation, removalOfSignature, composition
     }
 
-    /// Captures a datagram.
-    mutating func hear(_ flight: Flight) {
-        guard first.count >= Self.capacity else { return first.append(flight) }
-        if latest.count < Self.capacity {
-            latest.append(flight)
-        } else {
-            latest[next] = flight
-            next = (next + 1) % Self.capacity
-        }
-    }
-
     /// Builds an attack datagram, which counts as genuine only if a peer sent those exact bytes to
     /// this receiver.
-    func attack(
-        _ addresses: SimulatedAddresses, using chance: inout SeededGenerator
-    ) -> Flight? {
-        guard let flight = pick(&chance), let other = pick(&chance) else { return nil }
-        guard case .datagram(let heard) = flight.input, case .datagram(let second) = other.input
+    func attack(_ addresses: SimulatedAddresses, using chance: inout SeededGenerator) -> Flight? {
+        let size = Authenticator.signatureBytes + 1
+        guard let flight = pick(&chance), let other = pick(&chance), flight.bytes.count > size,
+            other.bytes.count > size
         else { return nil }
-        let (bytes, size) = (heard.bytes, Authenticator.signatureBytes + 1)
-        guard bytes.count > size, second.bytes.count > size else { return nil }
-        switch Attack.allCases[chance.below(Attack.allCases.count)] {
+        var (bytes, sender, receiver) = (flight.bytes, flight.sender, flight.receiver)
+        switch chance.pick(Attack.allCases) {
         case .replay: return flight
-        case .redirection:
-            return forged(flight, bytes, from: flight.sender, to: other.receiver, addresses)
-        case .reflection:
-            return forged(flight, bytes, from: flight.receiver, to: flight.sender, addresses)
-        case .impersonation:
-            return forged(flight, bytes, from: other.sender, to: flight.receiver, addresses)
-        case .bitFlip:
-            var bytes = bytes
-            bytes[chance.below(bytes.count)] ^= 1 << UInt8(chance.below(8))
-            return forged(flight, bytes, addresses)
-        case .recombination:
-            let bytes = bytes.dropLast(size) + second.bytes.suffix(size)
-            return forged(flight, Array(bytes), addresses)
-        case .truncation:
-            return forged(flight, Array(bytes.prefix(chance.below(bytes.count))), addresses)
-        case .removalOfSignature:
-            return forged(flight, bytes.dropLast(size) + [UInt8(ascii: "}")], addresses)
+        case .redirection: receiver = other.receiver
+        case .reflection: swap(&sender, &receiver)
+        case .impersonation: sender = other.sender
+        case .bitFlip: bytes[chance.below(bytes.count)] ^= 1 << UInt8(chance.below(8))
+        case .recombination: bytes = Array(bytes.dropLast(size) + other.bytes.suffix(size))
+        case .truncation: bytes = Array(bytes.prefix(chance.below(bytes.count)))
+        case .removalOfSignature: bytes = bytes.dropLast(size) + [UInt8(ascii: "}")]
         case .composition:
-            let plain = composed(flight, &chance)
-            let signed = plain.dropLast() + second.bytes.suffix(size)
-            return forged(flight, chance.below(2) == 0 ? plain : Array(signed), addresses)
+            bytes = composed(flight, &chance)
+            if !chance.oneIn(2) { bytes = Array(bytes.dropLast() + other.bytes.suffix(size)) }
         }
+        return forged(bytes, from: sender, to: receiver, addresses)
     }
 
     /// Invents a message from a datagram's sender, in the highest possible term or the captured
     /// one.
     private func composed(_ flight: Flight, _ chance: inout SeededGenerator) -> [UInt8] {
         let sender = NodeID(at: flight.sender)
-        let term = chance.below(2) == 0 ? Term.last : flight.envelope?.message.term ?? .zero
+        let term = chance.oneIn(2) ? Term.last : flight.envelope?.message.term ?? .zero
         let messages: [Message] = [
             .appendEntries(
                 AppendEntries(term: term, leader: sender, previous: .zero, commit: .zero)),
@@ -81,13 +53,13 @@ struct Adversary: Sendable {
         ]
         let envelope = Envelope(
             to: NodeID(at: flight.receiver), sequence: flight.envelope?.sequence ?? 0,
-            message: messages[chance.below(messages.count)])
+            message: chance.pick(messages))
         return Wire.bytes(of: envelope, from: sender)
     }
 
     private func pick(_ chance: inout SeededGenerator) -> Flight? {
-        let heard = chance.below(2) == 0 || latest.isEmpty ? first : latest
-        return heard.isEmpty ? nil : heard[chance.below(heard.count)]
+        let flights = chance.oneIn(2) || heard.latest.isEmpty ? heard.first : heard.latest
+        return flights.isEmpty ? nil : chance.pick(flights)
     }
 
     /// Returns a forged datagram, or the original if the same bytes were really sent.
@@ -96,15 +68,11 @@ struct Adversary: Sendable {
     /// also yields an original. So does forwarding a datagram that went to its addressee's former
     /// address.
     private func forged(
-        _ flight: Flight, _ bytes: [UInt8], from sender: Int? = nil, to receiver: Int? = nil,
-        _ addresses: SimulatedAddresses
+        _ bytes: [UInt8], from sender: Int, to receiver: Int, _ addresses: SimulatedAddresses
     ) -> Flight {
-        let (sender, receiver) = (sender ?? flight.sender, receiver ?? flight.receiver)
-        let input = ServerInput.datagram(
-            ArrivedDatagram(bytes, from: addresses[sender]))
-        let original = (first + latest).first { heard in
-            guard case .datagram(let datagram) = heard.input else { return false }
-            return heard.sender == sender && heard.addressee == receiver && datagram.bytes == bytes
+        let input = ServerInput.datagram(ArrivedDatagram(bytes, from: addresses[sender]))
+        let original = (heard.first + heard.latest).first {
+            $0.sender == sender && $0.addressee == receiver && $0.bytes == bytes
         }
         guard var original else { return Flight(sender: sender, receiver: receiver, input: input) }
         (original.receiver, original.input) = (receiver, input)
@@ -112,28 +80,19 @@ struct Adversary: Sendable {
     }
 }
 
-/// The first and the latest replies about votes, kept for redelivery after their receiver restarts.
-struct ReplyArchive: Sendable {
-    private static let capacity = 8
+/// The first and the latest datagrams of a run, `capacity` of each.
+struct Archive: Sendable {
+    let capacity: Int
 
-    private var first: [[Flight]]
-    private var latest: [[Flight]]
+    /// `latest` is a ring, whose oldest datagram is at `next`.
+    private(set) var first: [Flight] = [], latest: [Flight] = [], next = 0
 
-    init(peers: Int) {
-        first = Array(repeating: [], count: peers)
-        latest = first
-    }
+    var latestInOrder: [Flight] { Array(latest[next...] + latest[..<next]) }
 
-    /// Keeps a copy of a reply that is on its way.
     mutating func keep(_ flight: Flight) {
-        let receiver = flight.receiver
-        guard first[receiver].count >= Self.capacity else { return first[receiver].append(flight) }
-        if latest[receiver].count >= Self.capacity { latest[receiver].removeFirst() }
-        latest[receiver].append(flight)
-    }
-
-    /// The replies that were kept for a peer: the first that it got, or the latest.
-    func replies(for receiver: Int, first wantsFirst: Bool) -> [Flight] {
-        wantsFirst ? first[receiver] : latest[receiver]
+        guard first.count >= capacity else { return first.append(flight) }
+        guard latest.count >= capacity else { return latest.append(flight) }
+        latest[next] = flight
+        next = (next + 1) % capacity
     }
 }

@@ -3,9 +3,6 @@ internal import RaftServer
 
 /// The addresses of the peers and their clients.
 struct SimulatedAddresses: Sendable {
-    private static let network: UInt32 = 0x0A00_0000
-    private static let port: UInt16 = 7_001
-
     /// The peers' addresses now, by their indices.
     private(set) var endpoints: [SocketAddress]
 
@@ -23,7 +20,7 @@ struct SimulatedAddresses: Sendable {
     }
 
     private static func endpoint(_ host: UInt32) -> SocketAddress {
-        SocketAddress(.ipv4(network | host), port: port)
+        SocketAddress(.ipv4(0x0A00_0000 | host), port: 7_001)
     }
 
     subscript(index: Int) -> SocketAddress { endpoints[index] }
@@ -32,9 +29,7 @@ struct SimulatedAddresses: Sendable {
     func peer(at endpoint: SocketAddress) -> Int? { endpoints.firstIndex(of: endpoint) }
 
     /// The peer whose address has this text form, if any.
-    func peer(at text: [UInt8]) -> Int? {
-        endpoints.firstIndex { Array("\($0)".utf8) == text }
-    }
+    func peer(at text: [UInt8]) -> Int? { endpoints.firstIndex { Array("\($0)".utf8) == text } }
 
     /// The peer list in every peer's configuration.
     func configured(_ settings: Settings) -> [ServerSettings.Peer] {

@@ -16,38 +16,20 @@ struct SimulatedNetwork: Sendable {
 
     var addresses: SimulatedAddresses
 
-    /// The sources of replayed datagrams.
-    var archive: ReplyArchive, adversary = Adversary()
+    var adversary = Adversary()
+
+    /// By receiver, the replies about votes, kept for redelivery after it restarts.
+    var replies: [Archive]
 
     /// A script's rules for individual datagrams.
     var rules: [PacketRule] = []
 
-    enum Fate: Hashable {
-        case lost
-        case arrives(TrueTime)
-        case arrivesTwice(TrueTime, TrueTime)
-
-        /// The arrival time of each copy.
-        var arrivals: [TrueTime] {
-            switch self {
-            case .lost: []
-            case .arrives(let time): [time]
-            case .arrivesTwice(let first, let second): [first, second]
-            }
-        }
-    }
-
-    /// A network between this many peers.
-    ///
-    /// - Parameters:
-    ///   - settings: How many peers there are, how far apart, and what goes wrong.
-    ///   - chance: The network's random generator.
     init(_ settings: Settings, chance: SeededGenerator) {
         size = settings.peers
         mix = settings.mix
         self.chance = chance
         addresses = SimulatedAddresses(peers: settings.peers, areNames: settings.usesNames)
-        archive = ReplyArchive(peers: settings.peers)
+        replies = Array(repeating: Archive(capacity: 8), count: size)
         core = Array(0..<settings.peers)
         links = Array(repeating: Link(latency: settings.latency), count: size * size)
         if settings.hasNeighbours { bringNearer(settings.latency) }
@@ -90,45 +72,39 @@ struct SimulatedNetwork: Sendable {
     /// Mends every link that is not severed: it loses nothing, and keeps the order of its datagrams.
     mutating func heal() {
         isFaulty = false
-        for link in links.indices { links[link].heal() }
+        links = links.map { Link(latency: $0.latency, isSevered: $0.isSevered) }
     }
 
-    /// Decides the fate of a datagram sent now, and counts the faults.
+    /// When a datagram that is sent now arrives: never, once or twice.
     ///
-    /// - Parameters:
-    ///   - sender: The sender's index.
-    ///   - receiver: The receiver's index.
-    ///   - isReply: Whether it is a reply about a vote, which can be redelivered much later.
-    ///   - now: When it is sent.
-    ///   - counts: The fault counters to update.
-    /// - Returns: When it arrives, if it does.
-    mutating func fate(
+    /// `isReply` marks a reply about a vote, which can be redelivered much later.
+    mutating func arrivals(
         from sender: Int, to receiver: Int, isReply: Bool, at now: TrueTime,
         _ counts: inout Counts<FaultKind>
-    ) -> Fate {
-        let link = links[sender * size + receiver]
-        guard link.isOpen(at: now) else { return .lost }
+    ) -> [TrueTime] {
+        let link = self[sender, receiver]
+        guard link.isOpen(at: now) else { return [] }
         var arrival = max(now, link.cloggedUntil) + chance.number(in: link.latency)
         guard isFaulty else {
-            return .arrives(links[sender * size + receiver].arrivalInOrder(arrival))
+            arrival = max(arrival, link.lastArrival)
+            self[sender, receiver].lastArrival = arrival
+            return [arrival]
         }
-        if happens(.loss, &counts) { return .lost }
+        if happens(.loss, &counts) { return [] }
         if happens(.delay, &counts) {
             arrival = arrival + chance.longTailed(from: 1_000, doublings: 10)
         }
         if isReply, happens(.staleReply, &counts) {
-            return .arrivesTwice(
-                arrival, arrival + chance.number(in: 0...(5_000 << Int64(chance.below(12)))))
+            return [arrival, arrival + chance.number(in: 0...(5_000 << Int64(chance.below(12))))]
         }
         if happens(.reordering, &counts) { arrival = arrival + chance.number(in: 0...20_000) }
-        guard happens(.duplication, &counts) else { return .arrives(arrival) }
-        return .arrivesTwice(arrival, arrival + chance.longTailed(from: 10, doublings: 17))
+        guard happens(.duplication, &counts) else { return [arrival] }
+        return [arrival, arrival + chance.longTailed(from: 10, doublings: 17)]
     }
 
     /// Decides whether a fault hits a datagram: one in three at the greatest strength.
     private mutating func happens(_ kind: FaultKind, _ counts: inout Counts<FaultKind>) -> Bool {
-        let strength = mix[kind]
-        guard strength > 0, chance.happens(inTenThousand: strength * 52) else { return false }
+        guard chance.happens(inTenThousand: mix[kind] * 52) else { return false }
         counts[kind] += 1
         return true
     }
@@ -154,24 +130,8 @@ struct Link: Hashable, Sendable {
     /// For how long it stays up, and then down, while it flaps, in microseconds.
     var flapSpan: Int64 = 1
 
-    /// The arrival time of the last datagram sent since the link was healed.
-    private var lastArrival = TrueTime.zero
-
-    /// A link on which nothing is wrong.
-    init(latency: ClosedRange<Int64>) { self.latency = latency }
-
-    /// Clears all temporary faults.
-    mutating func heal() {
-        let isSevered = isSevered
-        self = Link(latency: latency)
-        self.isSevered = isSevered
-    }
-
-    /// Delays an arrival so that the datagram does not overtake earlier ones.
-    mutating func arrivalInOrder(_ arrival: TrueTime) -> TrueTime {
-        lastArrival = max(lastArrival, arrival)
-        return lastArrival
-    }
+    /// The arrival time of the last datagram since the link was healed; no later one overtakes it.
+    var lastArrival = TrueTime.zero
 
     /// Whether a datagram sent now gets through.
     func isOpen(at now: TrueTime) -> Bool {
@@ -195,7 +155,7 @@ struct Flight: Sendable {
     var envelope: Envelope?
 
     /// The datagram's serial number, shared by all its copies.
-    var serial: UInt64 = 0
+    var serial = 0
 
     /// The lives of the sender and the addressee when it was sent.
     var senderLife = 0, receiverLife = 0
@@ -205,4 +165,7 @@ struct Flight: Sendable {
 
     /// The index of the peer that it is meant for, whose address another peer may have taken.
     var addressee: Int { envelope?.to.index ?? receiver }
+
+    /// Empty for a refusal.
+    var bytes: [UInt8] { if case .datagram(let datagram) = input { datagram.bytes } else { [] } }
 }

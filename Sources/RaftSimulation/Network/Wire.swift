@@ -1,9 +1,8 @@
 internal import Raft
-internal import RaftClient
 internal import RaftWire
 
 /// Encodes and decodes datagrams for everything in the simulation except the peers.
-struct Wire: Sendable {
+enum Wire {
     /// The name of every simulated cluster.
     static let cluster = "simulation"
 
@@ -25,31 +24,13 @@ struct Wire: Sendable {
 
     /// Encodes a message as an older peer does; the oldest version sends no configuration digest.
     static func bytes(
-        of envelope: Envelope, from sender: NodeID, configuration: ConfigurationDigest? = nil
+        of envelope: Envelope, from sender: NodeID, configuration: ConfigurationDigest? = nil,
+        in cluster: String = cluster
     ) -> [UInt8] {
-        bytes(
-            of: .peer(
-                from: sender, to: envelope.to, sequence: envelope.sequence, envelope.message,
-                configuration: configuration))
-    }
-
-    /// Encodes a message from another cluster whose name has this cluster's name as a prefix.
-    static func foreignBytes(of envelope: Envelope, from sender: NodeID) -> [UInt8] {
-        bytes(
-            of: .peer(
-                from: sender, to: envelope.to, sequence: envelope.sequence, envelope.message),
-            DatagramCodec(cluster: cluster + "2"))
-    }
-
-    /// The bytes of a client's query.
-    static func bytes(of query: Query) -> [UInt8] {
-        bytes(of: .query(query, sequence: 1))
-    }
-
-    /// The bytes of a request of `raftctl`.
-    static func bytes(of request: PeerQuery.Request) -> [UInt8] {
-        bytes(
-            of: .query(request.query, sequence: request.sequence), maximumBytes: request.bytes)
+        let datagram = Datagram.peer(
+            from: sender, to: envelope.to, sequence: envelope.sequence, envelope.message,
+            configuration: configuration)
+        return bytes(of: datagram, DatagramCodec(cluster: cluster))
     }
 
     /// Decodes a reply to a client, with the sequence number of its request.
@@ -60,7 +41,7 @@ struct Wire: Sendable {
         return (reply, sequence)
     }
 
-    private static func bytes(
+    static func bytes(
         of datagram: Datagram, _ codec: DatagramCodec = codec, maximumBytes: Int = .max
     ) -> [UInt8] {
         do {

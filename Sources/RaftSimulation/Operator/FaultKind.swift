@@ -96,26 +96,24 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
 }
 
 /// Which faults a run has, and how many of each.
-package struct FaultMix: Hashable, Sendable {
+package struct FaultMix: Hashable, Sendable, CustomStringConvertible {
     /// How much of each kind: 0 is none, 64 is as bad as it gets.
     private var strengths = Counts<FaultKind>()
 
     /// No faults.
-    package static let none = FaultMix()
+    static let none = FaultMix()
 
     /// Every strength is from 0 to this.
-    package static let greatestStrength = 64
-
-    private init() {}
+    static let greatestStrength = 64
 
     /// A mix of its own for each seed: about half of the kinds, at strengths that differ widely.
     ///
     /// Runs that have everything at once all look alike; bugs hide behind the faults that are not
     /// there (Groce et al., "Swarm Testing", 2012).
-    init(using chance: inout SeededGenerator) {
+    mutating func draw(using chance: inout SeededGenerator) {
         for kind in FaultKind.allCases {
             let strength = 1 << chance.below(7)
-            strengths[kind] = chance.below(2) == 0 ? 0 : strength
+            strengths[kind] = chance.oneIn(2) ? 0 : strength
         }
     }
 
@@ -129,10 +127,8 @@ package struct FaultMix: Hashable, Sendable {
     }
 
     /// The enabled kinds.
-    package var kinds: [FaultKind] { FaultKind.allCases.filter { self[$0] > 0 } }
-}
+    var kinds: [FaultKind] { FaultKind.allCases.filter { self[$0] > 0 } }
 
-extension FaultMix: CustomStringConvertible {
     /// For example `loss 4, crash 16`.
     package var description: String {
         kinds.isEmpty ? "no faults" : kinds.map { "\($0) \(self[$0])" }.joined(separator: ", ")

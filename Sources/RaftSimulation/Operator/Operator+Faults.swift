@@ -1,172 +1,120 @@
 internal import Raft
 internal import RaftServer
 internal import RaftWire
-internal import SafetyChecker
 
 extension Operator {
-    /// Plans the first fault of each kind that strikes by itself, and the first proposal.
-    mutating func planFaults() {
-        for kind in cluster.settings.mix.kinds where kind.strikes { planNext(kind) }
-        if cluster.settings.proposalsPerSecond > 0, cluster.settings.storeClients == 0 {
-            planProposal()
-        }
-    }
-
     /// Schedules the next fault: on average `pace` per second at the greatest strength.
-    private mutating func planNext(_ kind: FaultKind) {
-        let mean =
-            1_000_000 * FaultMix.greatestStrength / cluster.settings.mix[kind]
-            / cluster.settings.pace
-        plan(.fault(kind), after: Int64(1 + cluster.chance.faults.below(2 * mean)))
+    mutating func planNext(_ kind: FaultKind) {
+        let mean = 1_000_000 * FaultMix.greatestStrength / settings.mix[kind] / settings.pace
+        cluster.plan(after: Int64(1 + chance.below(2 * mean)), Self.errand { $0.strike(kind) })
     }
 
     /// A fault strikes, unless the cluster is being healed.
-    mutating func strike(_ kind: FaultKind) {
+    private mutating func strike(_ kind: FaultKind) {
         guard cluster.isFaulty else { return }
-        if cause(kind) { cluster.statistics.faults[kind] += 1 }
+        if cause(kind, randomVictim()) { cluster.statistics.faults[kind] += 1 }
         planNext(kind)
     }
 
     /// Injects a fault, and returns whether it hit anything.
-    private mutating func cause(_ kind: FaultKind) -> Bool {
-        let victim = randomVictim()
+    private mutating func cause(_ kind: FaultKind, _ victim: Int) -> Bool {
+        let (isUp, isRunning) = (peers[victim].isUp, peers[victim].isRunning)
         switch kind {
         case .cut, .oneWayCut, .clog, .flapping: return strikeLink(kind, victim)
-        case .partition: return strikePartition()
-        case .drift: return strikeClock(victim)
-        case .pause: return strikePause(victim)
-        case .crash: return strikeCrash(victim)
-        case .tornStep: return armCrash(victim)
-        case .wipe: return strikeDisk(victim)
-        case .forgottenVote: return armWipe(victim)
-        case .forgedRefusal: return forgeRefusal(victim)
-        case .transfer: return askForTransfer(victim)
-        case .cooldown: return askForCooldown(victim)
-        case .guardCrash: return strikeGuard(victim)
-        case .guardPause: return cluster.stopGuard(of: victim, for: randomSpan())
-        case .signal: return askToStop(victim)
-        case .move: return move(victim)
-        case .query: return query(victim)
-        case .stranger: return strangerWrites(to: victim)
-        case .adversary: return strikeWithAdversary()
-        case .reload: return askToReadFiles(victim)
-        case .drain: return drain(victim)
-        case .staleConfiguration: return bringStaleConfiguration(to: victim)
-        case .loss, .delay, .duplication, .reordering, .staleReply, .slowDisk, .failingDisk,
-            .fullDisk,
-            .commandEnd, .check, .priority, .hook, .vouch:
+        case .partition where peers.count > 1: strikePartition()
+        case .drift: strikeClock(victim)
+        case .pause where isRunning: cluster.pause(victim, for: randomSpan())
+        case .crash where isUp: cluster.restart(victim, after: chance.oneIn(3) ? .host : .process)
+        case .tornStep where isUp, .forgottenVote where isUp:
+            // The fault is counted when the process gets to that point.
+            cluster.peers[victim].crashPoint =
+                kind == .tornStep ? randomCrashPoint() : .forgettingVote
             return false
+        case .wipe where cluster.mayReplaceDisk(of: victim): strikeDisk(victim)
+        case .forgedRefusal: return forgeRefusal(victim)
+        case .transfer: return askForTransfer()
+        case .cooldown where isRunning:
+            let span = Duration.microseconds(chance.longTailed(from: 10_000, doublings: 6))
+            cluster.take(.event(.electionCooldown(for: span)), at: victim)
+        case .guardCrash where peers[victim].guardian != nil: strikeGuard(victim)
+        case .guardPause: return cluster.stopGuard(of: victim, for: randomSpan())
+        case .signal where isRunning: askToStop(victim)
+        case .move where settings.usesNames && peers.count > 1: move(victim)
+        case .query where isRunning: query(victim)
+        case .stranger where isRunning: strangerWrites(to: victim)
+        case .adversary where settings.hasKeys: strikeWithAdversary()
+        case .reload where isRunning: askToReadFiles(victim)
+        case .drain where isRunning: cluster.ask(chance.oneIn(2) ? .drain : .undrain, at: victim)
+        case .staleConfiguration: return bringStaleConfiguration(to: victim)
+        case .partition, .pause, .crash, .tornStep, .forgottenVote, .wipe, .cooldown, .guardCrash,
+            .signal, .move, .query, .stranger, .adversary, .reload, .drain:
+            return false
+        case .loss, .delay, .duplication, .reordering, .staleReply, .slowDisk, .failingDisk,
+            .fullDisk, .commandEnd, .check, .priority, .hook, .vouch:
+            preconditionFailure("\(kind) does not strike by itself")
         }
+        return true
     }
 
     /// Picks the leader one time in three, and otherwise any peer.
     mutating func randomVictim() -> Int {
-        let victim = cluster.chance.faults.below(cluster.peers.count)
-        guard cluster.chance.faults.below(3) == 0 else { return victim }
-        return cluster.peers.firstIndex(where: \.isLeading) ?? victim
+        let victim = chance.below(peers.count)
+        return chance.oneIn(3) ? cluster.leader ?? victim : victim
     }
 
     /// From ten milliseconds to ten seconds, mostly short.
-    private mutating func randomSpan() -> Int64 {
-        cluster.chance.faults.longTailed(from: 10_000, doublings: 9)
+    mutating func randomSpan() -> Int64 { chance.longTailed(from: 10_000, doublings: 9) }
+
+    private mutating func randomCrashPoint() -> CrashPoint {
+        chance.oneIn(2) ? .writing(cluster.randomExtent()) : .sending(chance.below(peers.count))
     }
 
-    private mutating func strikeClock(_ victim: Int) -> Bool {
-        cluster.checker.noteLease(of: victim, cluster.peers, at: cluster.now)
-        cluster.peers[victim].clock.drift(to: cluster.randomDrift(), at: cluster.now)
-        if cluster.peers[victim].process == .running { cluster.planWake(of: victim) }
-        return true
+    private mutating func strikeClock(_ victim: Int) {
+        cluster.report(cluster.checker.noteLease(of: victim, peers, at: now), by: victim)
+        cluster.peers[victim].clock.drift(to: cluster.randomDrift(), at: now)
+        if peers[victim].isRunning { cluster.planWake(of: victim) }
     }
 
-    private mutating func strikePause(_ victim: Int) -> Bool {
-        guard cluster.peers[victim].process == .running else { return false }
-        cluster.pause(victim, for: randomSpan())
-        return true
-    }
-
-    private mutating func strikeCrash(_ victim: Int) -> Bool {
-        guard cluster.peers[victim].isUp else { return false }
-        cluster.crash(victim, cluster.chance.faults.below(3) == 0 ? .host : .process)
-        cluster.planRestart(of: victim)
-        return true
-    }
-
-    /// Makes the process die in its next step; the fault is counted then.
-    private mutating func armCrash(_ victim: Int) -> Bool {
-        guard cluster.peers[victim].isUp else { return false }
-        cluster.peers[victim].crashPoint =
-            cluster.chance.faults.below(2) == 0
-            ? .writing(cluster.randomExtent())
-            : .sending(cluster.chance.faults.below(cluster.peers.count))
-        return false
-    }
-
-    private mutating func strikeDisk(_ victim: Int) -> Bool {
-        guard cluster.mayReplaceDisk(of: victim) else { return false }
-        if cluster.peers[victim].isUp { cluster.crash(victim, .host) }
+    private mutating func strikeDisk(_ victim: Int) {
+        cluster.crash(victim, .host)
         cluster.replaceDisk(of: victim)
         cluster.planRestart(of: victim)
-        return true
     }
 
-    /// Arranges to replace the disk after the peer next grants a vote; the fault is counted then.
-    private mutating func armWipe(_ victim: Int) -> Bool {
-        guard cluster.peers[victim].isUp else { return false }
-        cluster.peers[victim].crashPoint = .forgettingVote
-        return false
-    }
-
+    /// Tells one peer, or every peer, that another peer's process is gone.
     private mutating func forgeRefusal(_ victim: Int) -> Bool {
         let other = randomVictim()
-        guard cluster.chance.faults.below(4) == 0 else { return forgeRefusal(victim, by: other) }
         var isForged = false
-        for victim in cluster.peers.indices where forgeRefusal(victim, by: other) {
+        for victim in chance.oneIn(4) ? Array(peers.indices) : [victim]
+        where peers[victim].isRunning && victim != other {
+            cluster.record(.forgedRefusal(by: NodeID(at: other)), at: victim)
+            cluster.take(.refused(by: cluster.network.addresses[other]), at: victim)
             isForged = true
         }
         return isForged
     }
 
-    private mutating func forgeRefusal(_ victim: Int, by other: Int) -> Bool {
-        guard cluster.peers[victim].process == .running, other != victim else { return false }
-        cluster.trace.add(
-            .forgedRefusal(by: cluster.peers[other].node.id), by: victim, at: cluster.now)
-        cluster.take(.refused(by: cluster.network.addresses[other]), at: victim)
-        return true
-    }
+    // MARK: Commands
 
-    private mutating func askForCooldown(_ victim: Int) -> Bool {
-        guard cluster.peers[victim].process == .running else { return false }
-        let span = cluster.chance.faults.longTailed(from: 10_000, doublings: 6)
-        cluster.take(.event(.electionCooldown(for: .microseconds(span))), at: victim)
-        return true
-    }
-}
-
-// MARK: Commands
-
-extension Operator {
-    private mutating func planProposal() {
-        let mean = 1_000_000 / cluster.settings.proposalsPerSecond
-        plan(.proposal, after: Int64(1 + cluster.chance.faults.below(2 * mean)))
+    mutating func planProposal() {
+        let mean = 1_000_000 / settings.proposalsPerSecond
+        cluster.plan(after: Int64(1 + chance.below(2 * mean)), Self.errand { $0.propose() })
     }
 
     /// A client proposes a command to a peer that believes it leads, or wants to read there.
-    mutating func propose() {
+    private mutating func propose() {
         guard cluster.isFaulty else { return }
         planProposal()
-        let first = cluster.chance.faults.below(cluster.peers.count)
-        for offset in cluster.peers.indices {
-            let index = (first + offset) % cluster.peers.count
-            guard cluster.peers[index].isLeading else { continue }
-            guard cluster.chance.faults.below(4) > 0 else { return read(at: index) }
-            let burst = cluster.settings.longestBurst
-            return cluster.propose(
-                burst > 1 ? 1 + cluster.chance.faults.below(burst) : 1, at: index)
-        }
+        let first = chance.below(peers.count)
+        let order = peers.indices.map { (first + $0) % peers.count }
+        guard let index = order.first(where: { peers[$0].isLeading }) else { return }
+        if chance.oneIn(4) { return read(at: index) }
+        let burst = settings.longestBurst
+        cluster.propose(burst > 1 ? 1 + chance.below(burst) : 1, at: index)
     }
 
     private mutating func read(at index: Int) {
-        cluster.numbers.proposals += 1
+        cluster.proposals += 1
         cluster.statistics[.reads] += 1
         cluster.checker.clients.noteQuestion(cluster.ticket)
         cluster.take(.read(ticket: cluster.ticket), at: index)

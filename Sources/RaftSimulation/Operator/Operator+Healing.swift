@@ -2,84 +2,91 @@ internal import Raft
 internal import RaftServer
 
 extension Operator {
-    /// The fate of the peers that are not healed.
-    fileprivate enum Outside {
-        case dead
+    /// The fate of the peers that are not healed, in the words of the trace.
+    private enum Outside: String {
+        case dead = "are dead"
         /// They can send but not receive; their messages must not disrupt the others.
-        case deaf
+        case deaf = "hear nothing"
         /// They can receive but not send.
-        case mute
+        case mute = "are heard by nobody"
         /// They run, behind links that stay severed.
-        case severed
+        case severed = "have severed links"
+    }
+
+    /// How long a leader must keep its lease, in microseconds.
+    ///
+    /// Within the bound, datagrams sent before the healing may still depose a leader.
+    private static let tenure: Int64 = 3_000_000
+
+    /// Within this many microseconds there is a leader: ten times the longest election timeout, or
+    /// 5 s, whichever is longer.
+    ///
+    /// Some settings add time. With host names, a peer that moved is found only by the next lookup.
+    /// With the `resign` policy, every peer might have just resigned. With the `exit` policy, a
+    /// peer that is needed might be exiting and waiting for a hook that hangs.
+    private var bound: Int64 {
+        let elections = max(5_000_000, settings.longestTimeout * 10)
+        let names: Int64 = settings.usesNames ? 6_000_000 : 0
+        let policy = settings.command?.exitPolicy
+        let isWaiting = policy == .resign || policy == .exit && settings.mix[.hook] > 0
+        return elections + names + (isWaiting ? 11_000_000 : 0) + 4 * settings.voteFlush
     }
 
     /// Heals a majority, and checks that it gets a leader with a lease in time and keeps both.
     ///
     /// No leader is guaranteed if the timing does not fit the distance.
     mutating func proveLiveness() {
-        guard violations.isEmpty else { return }
+        guard isSound else { return }
         cluster.isFaulty = false
         cluster.network.heal()
         let (healed, outside) = chooseHealed()
-        for index in cluster.peers.indices where !healed.contains(index) { exclude(index, outside) }
+        for index in peers.indices where !healed.contains(index) { exclude(index, outside) }
         for index in healed { heal(index) }
-        let (start, bound) = (cluster.now, Liveness.bound(cluster.settings))
-        guard cluster.settings.isTimingFit else { return run(until: cluster.now + bound) }
-        let since = awaitLeader(within: bound) { cluster in
+        guard settings.isTimingFit else { return cluster.run(for: .microseconds(bound)) }
+        let wait = awaitLeader(among: healed) { cluster in
             outside == .severed ? cluster.anyLeader : cluster.agreedLeader(among: healed)
         }
-        guard let since else { return noteNoLeader(healed, bound) }
-        cluster.statistics.recoveries.add(microseconds: since - start)
+        if let wait { cluster.statistics.recoveries[Int(wait / 1_000)] += 1 }
     }
 
     /// Heals all peers: they agree on a leader as before, and every one may vote again.
     mutating func healEverybody() {
-        guard violations.isEmpty, cluster.settings.isTimingFit else { return }
+        guard isSound, settings.isTimingFit else { return }
         cluster.network.joinSevered()
         cluster.network.heal()
-        cluster.trace.add(.told(.healing, "is healed"), by: nil, at: cluster.now)
-        for index in cluster.peers.indices { heal(index) }
-        let bound = Liveness.bound(cluster.settings)
-        let since = awaitLeader(within: bound) { cluster in
+        cluster.record(.told(.healing, "is healed"))
+        for index in peers.indices { heal(index) }
+        _ = awaitLeader(among: Array(peers.indices)) { cluster in
             let mayVote = cluster.peers.allSatisfy {
                 $0.node.mayVote && $0.node.durable.votingRights != nil
             }
             return mayVote ? cluster.agreedLeader : nil
         }
-        if since == nil { noteNoLeader(Array(cluster.peers.indices), bound) }
     }
 
-    /// Waits for a stable leader with a lease, and returns when that began; `nil` on timeout.
+    /// Waits for a stable leader with a lease, and returns how long it took to come.
     private mutating func awaitLeader(
-        within bound: Int64, _ leader: (SimulatedCluster) -> AgreedLeader?
-    ) -> TrueTime? {
-        let start = cluster.now
-        var (current, since) = (nil as AgreedLeader?, cluster.now)
-        while violations.isEmpty, current == nil || cluster.now - since < Liveness.tenure {
-            guard current != nil && since - start <= bound || cluster.now - start <= bound else {
+        among healed: [Int], _ leader: (SimulatedCluster) -> Leadership?
+    ) -> Int64? {
+        let (start, bound) = (now, bound)
+        var (current, since) = (nil as Leadership?, now)
+        while isSound, current == nil || now - since < Self.tenure {
+            guard current != nil && since - start <= bound || now - start <= bound else {
+                cluster.report(
+                    "\(list(healed)) are healed but have no stable leader with a lease within "
+                        + "\(bound / 1_000) ms")
                 return nil
             }
-            advance()
-            let next = leader(cluster).flatMap { hasLease($0) ? $0 : nil }
-            if next != current { (current, since) = (next, cluster.now) }
+            cluster.advance()
+            let next = leader(cluster).flatMap { hasLease($0.peer) ? $0 : nil }
+            if next != current { (current, since) = (next, now) }
         }
-        return since
+        return since - start
     }
 
     /// Whether a leader has a lease; always `true` if the peers have different timings.
-    private func hasLease(_ agreement: AgreedLeader) -> Bool {
-        guard cluster.settings.timings.isEmpty else { return true }
-        let leader = cluster.peers[agreement.leader.index]
-        return leader.node.lease(at: leader.clock.instant(at: cluster.now)) != nil
-    }
-
-    private mutating func noteNoLeader(_ healed: [Int], _ bound: Int64) {
-        guard violations.isEmpty else { return }
-        cluster.report(
-            [
-                "\(list(healed)) are healed but have no stable leader with a lease within "
-                    + "\(bound / 1_000) ms"
-            ])
+    private func hasLease(_ leader: Int) -> Bool {
+        !settings.timings.isEmpty || peers[leader].lease(at: now) != nil
     }
 
     private func list(_ indices: [Int]) -> String {
@@ -92,58 +99,44 @@ extension Operator {
     /// must hear from all others.
     private mutating func chooseHealed() -> ([Int], Outside) {
         let isNew = cluster.statistics[.elections] == 0
-        let able = cluster.peers.indices.filter { isNew || cluster.peers[$0].disk.canElect }
-        if cluster.settings.severedShare > 0, cluster.network.core.allSatisfy(able.contains) {
-            cluster.trace.add(
-                .told(
-                    .healing,
-                    "is healed, but for links that are severed; \(list(cluster.network.core)) hear each other"
-                ),
-                by: nil, at: cluster.now)
-            return (cluster.network.core, .severed)
+        let able = peers.indices.filter { isNew || peers[$0].disk.canElect }
+        let core = cluster.network.core
+        if settings.severedShare > 0, core.allSatisfy(able.contains) {
+            let words = "is healed, but for links that are severed; \(list(core)) hear each other"
+            cluster.record(.told(.healing, words))
+            return (core, .severed)
         }
         cluster.network.joinSevered()
-        let healed =
-            able.count > cluster.peers.count / 2
-            ? chooseMajority(of: able) : Array(cluster.peers.indices)
-        let outside = [Outside.dead, .deaf, .mute][cluster.chance.faults.below(3)]
-        cluster.trace.add(
-            .told(
-                .healing,
-                healed.count == cluster.peers.count
-                    ? "is healed" : "is healed for \(list(healed)); the others \(outside.summary)"),
-            by: nil, at: cluster.now)
+        let healed = able.count >= quorum ? chooseMajority(of: able) : Array(peers.indices)
+        let outside = chance.pick([Outside.dead, .deaf, .mute])
+        let rest =
+            healed.count < peers.count ? " for \(list(healed)); the others \(outside.rawValue)" : ""
+        cluster.record(.told(.healing, "is healed" + rest))
         return (healed, outside)
     }
 
     private mutating func chooseMajority(of able: [Int]) -> [Int] {
-        let quorum = cluster.peers.count / 2 + 1
-        let count = quorum + cluster.chance.faults.below(able.count - quorum + 1)
-        return able.shuffled(using: &cluster.chance.faults).prefix(count).sorted()
+        let count = quorum + chance.below(able.count - quorum + 1)
+        return able.shuffled(using: &chance).prefix(count).sorted()
     }
 
     /// Returns a peer to normal, restarting it if it is stopping, drained or misconfigured.
     private mutating func heal(_ index: Int) {
         cluster.peers[index].crashPoint = nil
-        let hasOwnFile = cluster.peers[index].staleConfiguration != nil
-        if hasOwnFile || cluster.peers[index].server.isLeaving
-            || cluster.peers[index].node.isDrained
-        {
+        let hasOwnFile = peers[index].staleConfiguration != nil
+        if hasOwnFile || peers[index].server.isLeaving || peers[index].node.isDrained {
             cluster.crash(index, .process)
         }
         cluster.peers[index].staleConfiguration = nil
         cluster.peers[index].disk.isDrained = false
-        cluster.checker.priorities.noteDrained(false, index)
+        cluster.checker.priorities.isDrained[index] = false
         calmCommand(of: index)
-        if let life = cluster.peers[index].guardian?.life { cluster.resumeGuard(index, life) }
-        switch cluster.peers[index].process {
+        if let life = peers[index].guardian?.life { cluster.resumeGuard(index, life) }
+        switch peers[index].process {
         case .running: break
         case .paused: cluster.resume(index)
-        case .leaving:
+        case .leaving, .down:
             cluster.crash(index, .process)
-            cluster.killGuard(of: index)
-            cluster.start(index)
-        case .down:
             cluster.killGuard(of: index)
             cluster.start(index)
         }
@@ -152,7 +145,7 @@ extension Operator {
     /// Makes a command respond to signals from now on.
     private mutating func calmCommand(of index: Int) {
         cluster.releaseShell(of: index)
-        guard let command = cluster.peers[index].command else { return }
+        guard let command = peers[index].command else { return }
         if command.cannotBeKilled { cluster.endCommand(index, command.run, isKilled: true) }
         cluster.peers[index].command?.terminationDelay = 1_000
         cluster.peers[index].command?.rest?.terminationDelay = 1_000
@@ -163,12 +156,11 @@ extension Operator {
         switch outside {
         case .dead:
             cluster.crash(index, .process)
-            cluster.peers[index].incarnation += 1
+            cluster.peers[index].life += 1
             cluster.peers[index].awaitsGuard = false
         case .deaf, .mute:
-            for other in cluster.peers.indices where other != index {
-                let isDeaf = outside == .deaf
-                let (sender, receiver) = isDeaf ? (other, index) : (index, other)
+            for other in peers.indices where other != index {
+                let (sender, receiver) = outside == .deaf ? (other, index) : (index, other)
                 cluster.network[sender, receiver].cutUntil = .never
             }
         case .severed: heal(index)
@@ -176,45 +168,11 @@ extension Operator {
     }
 }
 
-/// The liveness requirements for a healed cluster.
-private enum Liveness {
-    /// How long a leader must keep its lease, in microseconds.
-    ///
-    /// Within the bound, datagrams sent before the healing may still depose a leader.
-    static let tenure: Int64 = 3_000_000
-
-    /// Within this many microseconds there is a leader: ten times the longest election timeout, or
-    /// 5 s, whichever is longer.
-    ///
-    /// Some settings add time. With host names, a peer that moved is found only by the next lookup.
-    /// With the `resign` policy, every peer might have just resigned. With the `exit` policy, a
-    /// peer that is needed might be exiting and waiting for a hook that hangs.
-    static func bound(_ settings: Settings) -> Int64 {
-        let elections = max(
-            5_000_000, settings.timing.electionTimeout.upperBound.microseconds * 10)
-        let names: Int64 = settings.usesNames ? 6_000_000 : 0
-        let resignations: Int64 = settings.command?.exitPolicy == .resign ? 11_000_000 : 0
-        let exits = settings.command?.exitPolicy == .exit && settings.mix[.hook] > 0
-        return elections + names + resignations + (exits ? 11_000_000 : 0) + 4 * settings.voteFlush
-    }
-}
-
-extension Operator.Outside {
-    fileprivate var summary: String {
-        switch self {
-        case .dead: "are dead"
-        case .deaf: "hear nothing"
-        case .mute: "are heard by nobody"
-        case .severed: "have severed links"
-        }
-    }
-}
-
 extension SimulatedCluster {
     /// The peer with the highest term among those that believe they lead.
-    fileprivate var anyLeader: AgreedLeader? {
+    fileprivate var anyLeader: Leadership? {
         peers.indices.filter { peers[$0].isLeading }
-            .map { AgreedLeader(leader: NodeID(at: $0), term: peers[$0].node.durable.term) }
+            .map { Leadership(peer: $0, term: peers[$0].node.durable.term) }
             .max { $0.term < $1.term }
     }
 }

@@ -11,61 +11,52 @@ extension Operator {
     ///
     /// A follower keeps entries beyond the leader's last until a new entry conflicts with them.
     mutating func levelLogs() -> Bool {
-        if let leader = cluster.peers.firstIndex(where: \.isLeading) { cluster.propose(at: leader) }
-        let end = cluster.now + Self.leveling
-        while violations.isEmpty, cluster.now < end {
-            if let agreement = cluster.agreedLeader {
-                let last = cluster.peers[agreement.leader.index].node.log.last
-                if cluster.peers.allSatisfy({ $0.disk.log.last == last && $0.disk.canElect }) {
-                    return true
-                }
-            }
-            advance()
+        if let leader = cluster.leader { cluster.propose(at: leader) }
+        let isLevel = cluster.run(within: Self.leveling) { cluster in
+            guard let leader = cluster.agreedLeader?.peer else { return false }
+            let last = cluster.peers[leader].node.log.last
+            return cluster.peers.allSatisfy { $0.disk.log.last == last && $0.disk.canElect }
         }
-        if violations.isEmpty, cluster.settings.oldPeers == 0 {
-            cluster.report(["the logs do not converge within \(Self.leveling / 1_000) ms"])
+        if !isLevel, isSound, settings.oldPeers == 0 {
+            cluster.report("the logs do not converge within \(Self.leveling / 1_000) ms")
         }
-        return false
+        return isLevel
     }
 
     /// Checks that a leader promptly commits a command that it accepts.
     mutating func proveCommit() {
-        guard violations.isEmpty, let leader = cluster.peers.firstIndex(where: \.isLeading) else {
-            return
-        }
-        cluster.numbers.proposals += 1
-        let length = min(max(4, cluster.settings.longestCommand), 4_000)
-        let prefix = cluster.numbers.proposalPrefix
-        let command = prefix + Array(repeating: 0, count: length - prefix.count)
-        let before = cluster.peers[leader].node.log.last.index
-        let life = cluster.peers[leader].incarnation
+        guard isSound, let leader = cluster.leader else { return }
+        let length = min(max(4, settings.longestCommand), 4_000)
+        let command = cluster.newProposal() + Array(repeating: 0, count: length - 4)
+        let before = peers[leader].node.log.last.index
+        let life = peers[leader].life
         cluster.take(.command(command, ticket: cluster.ticket), at: leader)
-        run(for: cluster.settings.timing.electionTimeout.upperBound * 2)
+        cluster.run(for: settings.timing.electionTimeout.upperBound * 2)
         // A restarted process does not know the commit index yet, and a leader that is handing off
         // accepts no commands.
-        guard violations.isEmpty, cluster.peers[leader].incarnation == life,
-            cluster.peers[leader].node.log.last.index > before,
-            cluster.peers[leader].node.commitIndex <= before
+        guard isSound, peers[leader].life == life,
+            peers[leader].node.log.last.index > before,
+            peers[leader].node.commitIndex <= before
         else { return }
         cluster.report(
-            ["as leader, it accepted a command of \(length) bytes but does not commit it"],
-            by: leader)
+            "as leader, it accepted a command of \(length) bytes but does not commit it", by: leader
+        )
     }
 
     /// Reads each key once more in the healed cluster, then checks the history of all operations.
     mutating func proveStore() {
-        guard violations.isEmpty, !cluster.clients.isEmpty else { return }
-        if cluster.settings.isTimingFit, cluster.agreedLeader != nil {
-            for key in SimulatedClient.keys where violations.isEmpty { readInPeace(key) }
+        guard isSound, !cluster.clients.isEmpty else { return }
+        if settings.isTimingFit, cluster.agreedLeader != nil {
+            for key in SimulatedClient.keys where isSound { readInPeace(key) }
         }
         for client in cluster.clients.indices { cluster.end(.unknown, of: client) }
-        if violations.isEmpty { cluster.report(cluster.checker.store.contradictions()) }
+        if isSound { cluster.report(cluster.checker.store.contradictions()) }
     }
 
     private mutating func readInPeace(_ key: StoreKey) {
         let reader = cluster.clients.count
         cluster.clients.append(SimulatedClient(isService: false))
-        cluster.begin(SimulatedClient.Operation(key: key, change: .none, expected: nil), of: reader)
-        while violations.isEmpty, cluster.clients[reader].operation != nil { advance() }
+        cluster.begin(SimulatedClient.Operation(key: key), of: reader)
+        while isSound, cluster.clients[reader].operation != nil { cluster.advance() }
     }
 }

@@ -10,7 +10,7 @@ extension Operator {
 
     /// Runs one of the two checks, if the seed selects one.
     mutating func proveMemory() {
-        var chance = SeededGenerator(seed: cluster.settings.seed ^ 0x4D45_4D4F_0000_0000)
+        var chance = SeededGenerator(seed: settings.seed ^ 0x4D45_4D4F_0000_0000)
         switch chance.below(8) {
         case 0: proveOldFiles(&chance)
         case 1: proveRollback(&chance)
@@ -22,24 +22,18 @@ extension Operator {
     /// that file's peers restart with it.
     mutating func proveOldFiles(_ chance: inout SeededGenerator) {
         healEverybody()
-        guard violations.isEmpty, cluster.settings.isTimingFit, cluster.peers.count > 4 else {
-            return
-        }
-        let old = Array(cluster.peers.indices.shuffled(using: &chance).dropLast(2))
+        guard isSound, settings.isTimingFit, peers.count > 4 else { return }
+        let old = Array(peers.indices.shuffled(using: &chance).dropLast(2))
         let returning = old.prefix(old.count / 2 + 1)
         for index in returning {
-            cluster.crash(index, .process)
-            cluster.peers[index].staleConfiguration = .peers(old.sorted())
-            cluster.trace.add(
-                .told(.configuration, "comes back with an old file"), by: index, at: cluster.now)
-            cluster.planRestart(of: index)
+            replaceConfiguration(of: index, by: .peers(old.sorted()), called: "an old file")
         }
-        let end = cluster.now + Self.patience
-        while violations.isEmpty, cluster.now < end {
-            advance()
-            for index in returning where cluster.peers[index].isLeading {
+        let end = now + Self.patience
+        while isSound, now < end {
+            cluster.advance()
+            for index in returning where peers[index].isLeading {
                 cluster.report(
-                    ["it leads with the configuration from before the cluster grew"], by: index)
+                    "it leads with the configuration from before the cluster grew", by: index)
             }
         }
         healEverybody()
@@ -50,26 +44,25 @@ extension Operator {
     /// The follower must notice, and votes again once all other peers have answered.
     mutating func proveRollback(_ chance: inout SeededGenerator) {
         healEverybody()
-        guard violations.isEmpty, cluster.settings.isTimingFit, let before = cluster.agreedLeader
-        else { return }
-        let followers = cluster.peers.indices.filter { cluster.peers[$0].node.id != before.leader }
+        guard isSound, settings.isTimingFit, let before = cluster.agreedLeader else { return }
+        let followers = peers.indices.filter { $0 != before.peer }
         guard followers.count > 1 else { return }
-        let victim = followers[chance.below(followers.count)]
-        let snapshot = cluster.peers[victim].disk
-        let successor = followers.first { $0 != victim }.map { cluster.peers[$0].node.id }
-        cluster.ask(.transfer(to: successor), at: before.leader.index)
-        run(for: .microseconds(Self.patience))
-        guard violations.isEmpty, let after = cluster.agreedLeader, after.term > before.term,
-            after.leader != cluster.peers[victim].node.id, cluster.mayReplaceDisk(of: victim)
+        let victim = chance.pick(followers)
+        let snapshot = peers[victim].disk
+        let successor = followers.first { $0 != victim }.map { NodeID(at: $0) }
+        cluster.ask(.transfer(to: successor), at: before.peer)
+        cluster.run(for: .microseconds(Self.patience))
+        guard isSound, let after = cluster.agreedLeader, after.term > before.term,
+            after.peer != victim, cluster.mayReplaceDisk(of: victim)
         else { return }
         cluster.crash(victim, .host)
         cluster.replaceDisk(of: victim)
         cluster.peers[victim].disk = snapshot
         cluster.start(victim)
-        run(for: .microseconds(Self.patience))
-        if violations.isEmpty, !cluster.peers[victim].server.isRolledBack {
+        cluster.run(for: .microseconds(Self.patience))
+        if isSound, !peers[victim].server.isRolledBack {
             cluster.report(
-                ["it does not notice that its disk went back to an earlier term"], by: victim)
+                "it does not notice that its disk went back to an earlier term", by: victim)
         }
         healEverybody()
     }

@@ -7,183 +7,134 @@ internal import RaftWire
 // Actions of operators, clients and strangers.
 extension Operator {
     /// Lets the adversary send a burst of datagrams.
-    mutating func strikeWithAdversary() -> Bool {
-        guard cluster.settings.hasKeys else { return false }
-        for _ in 0..<(1 << cluster.chance.faults.below(6)) {
-            guard
-                let flight = cluster.network.adversary.attack(
-                    cluster.network.addresses, using: &cluster.chance.faults)
-            else { continue }
-            cluster.plan(
-                flight, at: cluster.now + cluster.chance.faults.longTailed(from: 10, doublings: 10))
+    mutating func strikeWithAdversary() {
+        let (adversary, addresses) = (cluster.network.adversary, cluster.network.addresses)
+        for _ in 0..<(1 << chance.below(6)) {
+            guard let flight = adversary.attack(addresses, using: &chance) else { continue }
+            cluster.plan(flight, at: now + chance.longTailed(from: 10, doublings: 10))
         }
+    }
+
+    mutating func askForTransfer() -> Bool {
+        let target = chance.below(peers.count + 1)
+        guard let leader = cluster.leader else { return false }
+        cluster.ask(.transfer(to: target == peers.count ? nil : NodeID(at: target)), at: leader)
         return true
     }
 
-    mutating func askForTransfer(_ victim: Int) -> Bool {
-        let target = cluster.chance.faults.below(cluster.peers.count + 1)
-        guard let leader = cluster.peers.indices.first(where: { cluster.peers[$0].isLeading })
-        else { return false }
-        cluster.ask(
-            .transfer(to: target == cluster.peers.count ? nil : cluster.peers[target].node.id),
-            at: leader)
-        return true
-    }
-
-    /// Drains or undrains a peer.
-    mutating func drain(_ victim: Int) -> Bool {
-        guard cluster.peers[victim].process == .running else { return false }
-        cluster.ask(cluster.chance.faults.below(2) == 0 ? .drain : .undrain, at: victim)
-        return true
-    }
-
-    mutating func query(_ victim: Int) -> Bool {
-        guard cluster.peers[victim].process == .running else { return false }
-        let queries = [Query.state, .lease, .history(after: 0), .metrics(after: 0)]
-        let query = queries[cluster.chance.faults.below(queries.count)]
-        let client = SocketAddress(
-            .ipv4(0xC0A8_0000 | UInt32(cluster.chance.faults.below(256))), port: 40_000)
+    mutating func query(_ victim: Int) {
+        let query = chance.pick([Query.state, .lease, .history(after: 0), .metrics(after: 0)])
+        let client = SocketAddress(.ipv4(0xC0A8_0000 | UInt32(chance.below(256))), port: 40_000)
         cluster.ask(query, at: victim, from: client)
-        return true
     }
 
     /// Changes a peer's key file, and tells it to read its files again.
-    mutating func askToReadFiles(_ victim: Int) -> Bool {
-        guard cluster.peers[victim].process == .running else { return false }
-        if cluster.chance.processes.below(2) == 0 { cluster.keyFiles.change(of: victim) }
+    mutating func askToReadFiles(_ victim: Int) {
+        if cluster.chance.processes.oneIn(2) { cluster.keyFiles.change(of: victim) }
         cluster.take(.signal(.hangUp), at: victim)
-        return true
     }
 
     /// Asks a peer to stop, and half of the time asks again a moment later.
-    mutating func askToStop(_ victim: Int) -> Bool {
-        guard cluster.peers[victim].process == .running else { return false }
-        cluster.trace.add(.told(.stopRequest, "is asked to stop"), by: victim, at: cluster.now)
-        let grace = cluster.settings.command?.plan.grace ?? .zero
-        let span = grace.microseconds + SimulatedCluster.hookTime(cluster.settings)
-        let hindrances = cluster.peers[victim].hindrances
-        cluster.expectExit(of: victim, after: span, hindrances)
-        if cluster.chance.faults.below(2) == 0 {
-            let time = cluster.now + cluster.chance.faults.longTailed(from: 1_000, doublings: 10)
-            cluster.plan(inLifeOf: victim, at: time) {
-                $0.errand = .secondSignal(victim, hindrances: hindrances)
-            }
+    mutating func askToStop(_ victim: Int) {
+        cluster.record(.told(.stopRequest, "is asked to stop"), at: victim)
+        let grace = settings.command?.plan.grace ?? .zero
+        let hindrances = peers[victim].hindrances
+        cluster.expectExit(of: victim, after: grace.microseconds + cluster.hookTime, hindrances)
+        if chance.oneIn(2) {
+            cluster.plan(
+                inLifeOf: victim, after: chance.longTailed(from: 1_000, doublings: 10),
+                Self.errand { $0.signalAgain(victim, hindrances) })
         }
-        cluster.take(
-            .signal(cluster.chance.faults.below(2) == 0 ? .terminate : .interrupt), at: victim)
-        return true
+        cluster.take(.signal(chance.oneIn(2) ? .terminate : .interrupt), at: victim)
     }
 
     /// The second signal kills the command, or ends the wait for the hook.
     ///
     /// If the peer is still handing off, the hook reports that change first.
-    mutating func signalAgain(_ index: Int, _ hindrances: Int) {
-        guard cluster.peers[index].process == .running else { return }
-        cluster.trace.add(
-            .told(.stopRequest, "is asked to stop once more"), by: index, at: cluster.now)
-        let span =
-            cluster.peers[index].server.isFinishing
-            ? 0 : SimulatedCluster.hookTime(cluster.settings)
+    private mutating func signalAgain(_ index: Int, _ hindrances: Int) {
+        guard peers[index].isRunning else { return }
+        cluster.record(.told(.stopRequest, "is asked to stop once more"), at: index)
+        let span = peers[index].server.isFinishing ? 0 : cluster.hookTime
         cluster.expectExit(of: index, after: span, hindrances)
         cluster.take(.signal(.terminate), at: index)
     }
 
     /// Kills a guard, and half of the time its peer in the same instant.
-    mutating func strikeGuard(_ victim: Int) -> Bool {
-        guard cluster.peers[victim].guardian != nil else { return false }
-        cluster.trace.add(.told(.guardFault, "'s guard is killed"), by: victim, at: cluster.now)
-        if cluster.peers[victim].isUp, cluster.peers[victim].process != .leaving,
-            cluster.chance.faults.below(2) == 0
-        {
-            cluster.peers[victim].guardian = nil
-            cluster.killCommand(of: victim)
-            cluster.crash(victim, .process)
-            cluster.planRestart(of: victim)
-        } else {
-            cluster.killGuard(of: victim)
+    mutating func strikeGuard(_ victim: Int) {
+        cluster.record(.told(.guardFault, "'s guard is killed"), at: victim)
+        guard peers[victim].isUp, peers[victim].process != .leaving, chance.oneIn(2) else {
+            return cluster.killGuard(of: victim)
         }
-        return true
+        cluster.peers[victim].guardian = nil
+        cluster.killCommand(of: victim)
+        cluster.restart(victim)
     }
 
     /// Gives a host a new address, reusing that of a dead host if there is one.
-    mutating func move(_ victim: Int) -> Bool {
-        guard cluster.settings.usesNames, cluster.peers.count > 1 else { return false }
-        cluster.network.addresses.move(
-            victim,
-            inPlaceOf: cluster.peers.indices.first { $0 != victim && cluster.isHostGone($0) })
-        cluster.trace.add(
-            .told(.move, "moves to \(cluster.network.addresses[victim])"), by: victim,
-            at: cluster.now)
-        return true
+    mutating func move(_ victim: Int) {
+        let gone = peers.indices.first { $0 != victim && cluster.isHostGone($0) }
+        cluster.network.addresses.move(victim, inPlaceOf: gone)
+        cluster.record(.told(.move, "moves to \(cluster.network.addresses[victim])"), at: victim)
     }
 
     /// Sends a peer message, or garbage, from a stranger.
-    mutating func strangerWrites(to victim: Int) -> Bool {
-        guard cluster.peers[victim].process == .running else { return false }
-        let datagram = strangersDatagram(for: victim)
-        cluster.peers[victim].inbox.append(
-            Flight(sender: -1, receiver: victim, input: .datagram(datagram)))
+    mutating func strangerWrites(to victim: Int) {
+        let input = ServerInput.datagram(strangersDatagram(for: victim))
+        cluster.peers[victim].inbox.append(Flight(sender: -1, receiver: victim, input: input))
         cluster.takeTurn(at: victim)
-        return true
     }
 
     private mutating func strangersDatagram(for victim: Int) -> ArrivedDatagram {
-        let other = cluster.chance.faults.below(cluster.peers.count)
-        let term = Term(
-            cluster.peers[victim].node.durable.term.number + UInt64(cluster.chance.faults.below(3)))
+        let other = chance.below(peers.count)
+        let id = NodeID(at: other)
+        let term = Term(peers[victim].node.durable.term.number + UInt64(chance.below(3)))
         let messages: [Message] = [
-            .requestVote(RequestVote(term: term, candidate: NodeID(at: other), lastLog: .zero)),
-            .timeoutNow(TimeoutNow(term: term, leader: NodeID(at: other), lease: .zero)),
-            .appendEntries(
-                AppendEntries(
-                    term: term, leader: NodeID(at: other), previous: .zero, commit: .zero)),
+            .requestVote(RequestVote(term: term, candidate: id, lastLog: .zero)),
+            .timeoutNow(TimeoutNow(term: term, leader: id, lease: .zero)),
+            .appendEntries(AppendEntries(term: term, leader: id, previous: .zero, commit: .zero)),
         ]
-        let envelope = Envelope(
-            to: cluster.peers[victim].node.id, sequence: 1,
-            message: messages[cluster.chance.faults.below(messages.count)])
-        let bytes = Wire.bytes(of: envelope, from: NodeID(at: other))
-        let stranger = SocketAddress(
-            .ipv4(0xC0A8_0100 | UInt32(cluster.chance.faults.below(256))), port: 7_001)
-        switch cluster.chance.faults.below(4) {
+        let envelope = Envelope(to: NodeID(at: victim), sequence: 1, message: chance.pick(messages))
+        let bytes = Wire.bytes(of: envelope, from: id)
+        let stranger = SocketAddress(.ipv4(0xC0A8_0100 | UInt32(chance.below(256))), port: 7_001)
+        switch chance.below(4) {
         case 0: return ArrivedDatagram(bytes, from: stranger)
         // The other cases: a peer impersonates another, a peer of another cluster, a truncated
         // datagram. If hosts move, the impersonator can have the other peer's old address, and only
         // keys would expose it.
-        case 1 where !cluster.network.addresses.areNames || cluster.settings.hasKeys:
-            let speaker = (other + 1) % cluster.peers.count
+        case 1 where !cluster.network.addresses.areNames || settings.hasKeys:
+            let speaker = (other + 1) % peers.count
             return ArrivedDatagram(bytes, from: cluster.network.addresses[speaker])
         case 2:
-            let foreign = Wire.foreignBytes(of: envelope, from: NodeID(at: other))
+            let foreign = Wire.bytes(of: envelope, from: id, in: Wire.cluster + "2")
             return ArrivedDatagram(foreign, from: cluster.network.addresses[other])
         case _:
-            let half = Array(bytes.prefix(cluster.chance.faults.below(bytes.count)))
+            let half = Array(bytes.prefix(chance.below(bytes.count)))
             return ArrivedDatagram(half, from: cluster.network.addresses[other])
         }
     }
-}
 
-// MARK: Old files
+    // MARK: Old files
 
-extension Operator {
     /// Restarts a machine with an old file; the next call restores the right file.
     ///
     /// Only one machine at a time, because several could form a majority under the same old file.
     mutating func bringStaleConfiguration(to victim: Int) -> Bool {
-        if let index = cluster.peers.firstIndex(where: { $0.staleConfiguration != nil }) {
+        if let index = peers.firstIndex(where: { $0.staleConfiguration != nil }) {
             replaceConfiguration(of: index, by: nil)
             return false
         }
-        guard cluster.peers.count > 1, cluster.peers[victim].isUp else { return false }
+        guard peers.count > 1, peers[victim].isUp else { return false }
         replaceConfiguration(of: victim, by: randomConfiguration(of: victim))
         return true
     }
 
-    private mutating func replaceConfiguration(of index: Int, by stale: StaleConfiguration?) {
+    mutating func replaceConfiguration(
+        of index: Int, by stale: StaleConfiguration?, called words: String? = nil
+    ) {
         cluster.crash(index, .process)
         cluster.peers[index].staleConfiguration = stale
-        let words = stale?.summary ?? "the cluster.json of all"
-        cluster.trace.add(
-            .told(.configuration, "comes back with \(words)"), by: index, at: cluster.now)
+        let words = words ?? stale?.summary ?? "the cluster.json of all"
+        cluster.record(.told(.configuration, "comes back with \(words)"), at: index)
         cluster.planRestart(of: index)
     }
 
@@ -191,12 +142,9 @@ extension Operator {
     ///
     /// A peer that is alone in its file needs no votes, so nothing could stop it from leading.
     private mutating func randomConfiguration(of victim: Int) -> StaleConfiguration {
-        guard cluster.peers.count > 2, cluster.chance.faults.below(2) == 0 else {
-            return .timing(randomOtherTiming())
-        }
-        let others = cluster.peers.indices.filter { $0 != victim }.shuffled(
-            using: &cluster.chance.faults)
-        let count = 1 + cluster.chance.faults.below(others.count - 1)
+        guard peers.count > 2, chance.oneIn(2) else { return .timing(randomOtherTiming()) }
+        let others = peers.indices.filter { $0 != victim }.shuffled(using: &chance)
+        let count = 1 + chance.below(others.count - 1)
         return .peers((others.prefix(count) + [victim]).sorted())
     }
 
@@ -208,8 +156,8 @@ extension Operator {
             Timing(
                 heartbeatInterval: .milliseconds(heartbeat),
                 electionTimeout: .milliseconds(shortest) ... .milliseconds(longest),
-                isProbing: cluster.settings.timing.isProbing)
-        }.filter { $0 != cluster.settings.timing }
-        return timings[cluster.chance.faults.below(timings.count)]
+                isProbing: settings.timing.isProbing)
+        }.filter { $0 != settings.timing }
+        return chance.pick(timings)
     }
 }

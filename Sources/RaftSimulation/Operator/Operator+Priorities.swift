@@ -11,62 +11,48 @@ extension Operator {
     ///
     /// Each move may take as many terms as a transfer.
     mutating func provePriorities() {
-        guard violations.isEmpty, cluster.settings.isTimingFit, cluster.settings.mix[.priority] > 0,
-            cluster.settings.isPreempting, levelLogs(), var leader = cluster.agreedLeader?.leader
+        guard isSound, settings.isTimingFit, settings.mix[.priority] > 0,
+            settings.isPreempting, levelLogs(), var leader = cluster.agreedLeader?.peer
         else { return }
         let term = cluster.highestTerm
-        var (moves, end) = (0, cluster.now + patience)
-        while violations.isEmpty, cluster.now < end {
-            advance()
-            guard let next = cluster.agreedLeader?.leader, next != leader else { continue }
-            guard priority(of: next) > priority(of: leader) else {
-                return noteMove(from: leader, to: next)
+        var (moves, end) = (0, now + patience)
+        while isSound, now < end {
+            cluster.advance()
+            guard let next = cluster.agreedLeader?.peer, next != leader else { continue }
+            guard settings.priority(of: next) > settings.priority(of: leader) else {
+                return cluster.report(
+                    "the leadership moved from \(name(leader)) to \(name(next)) in a healthy cluster"
+                )
             }
-            (leader, moves, end) = (next, moves + 1, cluster.now + patience)
+            (leader, moves, end) = (next, moves + 1, now + patience)
         }
-        notePriority(of: leader, moves, Int(cluster.highestTerm.number - term.number))
+        guard isSound else { return }
+        let terms = Int(cluster.highestTerm.number - term.number)
+        if mayGiveWay(leader) {
+            cluster.report(
+                "peer \(NodeID(at: leader)) still leads although its priority is only "
+                    + "\(settings.priority(of: leader))")
+        } else if terms > moves * settings.limit(of: .transfer).terms {
+            cluster.report(
+                "the leadership moved \(moves) times because of priorities, in \(terms) terms")
+        }
     }
 
     /// How long a leader may take to yield, including the hold-off after a peer's command failed.
     private var patience: Int64 {
-        let spans = cluster.peers.indices.map {
-            cluster.peers[$0].server.unpreferred(at: cluster.clock($0)).microseconds
+        let spans = peers.indices.map {
+            peers[$0].server.unpreferred(at: cluster.clock($0)).microseconds
         }
         return Self.patience + (spans.max() ?? 0)
     }
 
     /// Whether a leader has yet to yield to a peer of higher priority, and could at any moment.
     func mayGiveWay(_ leader: Int) -> Bool {
-        cluster.settings.isPreempting && cluster.settings.priority(of: leader) < highestPriority
+        let highest = peers.indices.map(settings.priority).max() ?? 0
+        return settings.isPreempting && settings.priority(of: leader) < highest
     }
 
-    private var highestPriority: Int {
-        cluster.peers.indices.map { cluster.settings.priority(of: $0) }.max() ?? 0
-    }
-
-    private func priority(of peer: NodeID) -> Int {
-        cluster.settings.priority(of: peer.index)
-    }
-
-    private mutating func noteMove(from old: NodeID, to new: NodeID) {
-        cluster.report(
-            [
-                """
-                the leadership moved from peer \(old) of priority \(priority(of: old)) to peer \(new) \
-                of priority \(priority(of: new)) in a healthy cluster
-                """
-            ])
-    }
-
-    private mutating func notePriority(of leader: NodeID, _ moves: Int, _ terms: Int) {
-        guard violations.isEmpty else { return }
-        if priority(of: leader) != highestPriority {
-            cluster.report(
-                ["peer \(leader) still leads although its priority is only \(priority(of: leader))"]
-            )
-        } else if terms > moves * TrialLimit(.transfer, cluster.settings).terms {
-            cluster.report(
-                ["the leadership moved \(moves) times because of priorities, in \(terms) terms"])
-        }
+    private func name(_ index: Int) -> String {
+        "peer \(NodeID(at: index)) of priority \(settings.priority(of: index))"
     }
 }

@@ -37,20 +37,8 @@ package enum Trial: String, Hashable, Sendable, CaseIterable, CustomStringConver
         switch self {
         case .firstStart, .restart, .restartAll, .reload: true
         case .transfer, .forgedRefusals: peers > 1
-        case .kill, .silence, .transferAfterDeath, .higherTerm, .restartBesideDeaf,
-            .deafLeader:
+        case .kill, .silence, .transferAfterDeath, .higherTerm, .restartBesideDeaf, .deafLeader:
             peers > 2
         }
     }
-}
-
-package struct TrialResult: Hashable, Sendable {
-    /// The time without a leader, in microseconds; `nil` if none was elected within the limit.
-    package let vacancy: Int64?
-
-    /// The number of elections; each candidate of a term counts separately.
-    package let elections: Int
-
-    /// The number of terms with elections.
-    package let terms: Int
 }

@@ -1,25 +1,22 @@
 internal import Authentication
-package import Raft
+internal import Raft
 
 /// The flushed contents of a peer's disk.
-package struct SimulatedDisk: Hashable, Sendable {
+struct SimulatedDisk: Hashable, Sendable {
     /// The term, the vote and the right to vote.
-    package private(set) var state: DurableState
+    private(set) var state = DurableState.empty
 
     /// The newest snapshot, if there is one.
-    package private(set) var snapshot: Snapshot?
+    private(set) var snapshot: Snapshot?
 
     /// The log after it.
-    package private(set) var log = Log()
+    private(set) var log = Log()
 
     /// Whether the peer is drained; stored in a separate file.
     var isDrained = false
 
     /// The peer's memory of the other peers; stored in a separate file that is not flushed.
     var memory = ClusterMemory()
-
-    /// A disk that holds only this state; empty by default.
-    package init(_ state: DurableState = .empty) { self.state = state }
 
     /// How much of a change survives a power loss.
     ///
@@ -35,9 +32,7 @@ package struct SimulatedDisk: Hashable, Sendable {
         if change.snapshot == nil, let change = change.log { return log.make(change) }
         log = log.saving(change)
     }
-}
 
-extension SimulatedDisk {
     /// Whether a peer with this disk can vote in any majority.
     ///
     /// It must know its voting rights, and have all entries that it might have acknowledged and
@@ -49,15 +44,6 @@ extension SimulatedDisk {
 
     /// Whether the disk holds state that the cluster relies on; only a minority may lack it.
     var hasRecovered: Bool { canElect && state.term > .zero }
-}
-
-enum WriteFate {
-    /// It completes after this many microseconds.
-    case done(after: Int64)
-    /// It fails; the process ends, as the daemon does.
-    case failed
-    /// The process is killed, or the power fails, after this much is written.
-    case crashed(SimulatedDisk.Extent)
 }
 
 /// The peers' key files, which the operator rotates one at a time as "Operating" describes.
@@ -73,7 +59,10 @@ struct SimulatedKeyFiles: Sendable {
     }
 
     /// The keys that a process has read.
-    func ring(of index: Int) -> KeyRing { Self.ring(read[index]) }
+    func ring(of index: Int) -> KeyRing {
+        let (old, new) = (Self.key(read[index] / 3), Self.key(read[index] / 3 + 1))
+        return KeyRing([[old], [old, new], [new, old]][read[index] % 3])
+    }
 
     /// A process reads its file.
     mutating func read(by index: Int) { read[index] = written[index] }
@@ -85,11 +74,6 @@ struct SimulatedKeyFiles: Sendable {
     mutating func change(of index: Int) {
         guard min(written.min() ?? 0, read.min() ?? 0) == written[index] else { return }
         written[index] += 1
-    }
-
-    private static func ring(_ step: Int) -> KeyRing {
-        let (old, new) = (key(step / 3), key(step / 3 + 1))
-        return KeyRing([[old], [old, new], [new, old]][step % 3])
     }
 
     private static func key(_ number: Int) -> Key {

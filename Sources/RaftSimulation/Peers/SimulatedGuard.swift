@@ -24,23 +24,7 @@ struct SimulatedGuard: Sendable {
     var wakeTime = TrueTime.zero
 
     /// Unread orders and child process events.
-    var inbox = SimulatedChannel<GuardInput>()
-
-    init(_ plan: GuardPlan, life: Int, of peerLife: Int) {
-        subject = Guard(plan)
-        self.life = life
-        self.peerLife = peerLife
-    }
-}
-
-/// The peer's end of the connection to its guard.
-struct SimulatedGuardDoor: Sendable {
-    var supervisor: GuardSupervisor
-
-    /// Unread reports from the guard, and the notice of its exit.
-    var events = SimulatedChannel<GuardSupervisor.Input>()
-
-    init(_ plan: GuardPlan, at now: Instant) { supervisor = GuardSupervisor(plan, at: now) }
+    var inbox = EventQueue<GuardInput>()
 }
 
 /// A command that runs on the leader, as a process.
@@ -91,24 +75,4 @@ struct SimulatedShell: Sendable {
 
     /// The exit status or signal that it will end with.
     var end = ProcessEnd.status(0)
-}
-
-/// A first-in, first-out channel with delays.
-struct SimulatedChannel<Element: Sendable>: Sendable {
-    private var elements: [(time: TrueTime, element: Element)] = []
-
-    /// Writes something that can be read from this time on.
-    ///
-    /// - Returns: When it can be read, which is never before earlier elements.
-    mutating func write(_ element: Element, at time: TrueTime) -> TrueTime {
-        let time = max(time, elements.last?.time ?? time)
-        elements.append((time, element))
-        return time
-    }
-
-    /// Reads the next element that has arrived.
-    mutating func next(at now: TrueTime) -> Element? {
-        guard let first = elements.first, first.time <= now else { return nil }
-        return elements.removeFirst().element
-    }
 }

@@ -1,20 +1,18 @@
-package import Raft
+internal import Raft
 internal import RaftGuard
-package import RaftServer
+internal import RaftServer
 internal import StoreHTTP
 
 /// One peer: the production server, and the machine that it runs on.
-package struct SimulatedPeer: Sendable {
+struct SimulatedPeer: Sendable {
     /// The daemon's loop and its server, or their last state if the process is down.
     var loop: EventLoop
 
-    /// The machine's clock.
-    package internal(set) var clock: SimulatedClock
+    var clock: SimulatedClock
 
-    /// The machine's disk.
-    package internal(set) var disk = SimulatedDisk()
+    var disk = SimulatedDisk()
 
-    package internal(set) var process = Process.running
+    var process = Process.running
 
     /// Datagrams received but not yet read.
     var inbox: [Flight] = []
@@ -23,7 +21,7 @@ package struct SimulatedPeer: Sendable {
     var hasStarted = true
 
     /// The number of the process's current life; actions scheduled in earlier lives are dropped.
-    var incarnation = 0
+    var life = 0
 
     /// Until when the host is busy with the datagrams that have reached it, or that it has sent.
     var busyUntil = TrueTime.zero
@@ -52,8 +50,11 @@ package struct SimulatedPeer: Sendable {
     /// The guard's process, if there is one.
     var guardian: SimulatedGuard?
 
-    /// The process's connection to its guard.
-    var door = SimulatedGuardDoor(GuardPlan(), at: .zero)
+    /// The process's end of the connection to its guard.
+    var supervisor = GuardSupervisor(GuardPlan(), at: .zero)
+
+    /// Unread reports from the guard, and the notice of its exit.
+    var guardEvents = EventQueue<GuardSupervisor.Input>()
 
     /// The running command, if any.
     var command: SimulatedCommand?
@@ -74,7 +75,7 @@ package struct SimulatedPeer: Sendable {
     var hindrances = 0
 
     /// The state of a process.
-    package enum Process: Hashable, Sendable {
+    enum Process: Hashable, Sendable {
         /// It takes events as they come.
         case running
         /// It is stopped; datagrams pile up in its socket, its clock runs on.
@@ -85,29 +86,20 @@ package struct SimulatedPeer: Sendable {
         case down(isHostUp: Bool)
     }
 
-    /// A machine with an empty disk and a newly started process.
-    init(server: RaftServer, clock: SimulatedClock) {
-        loop = EventLoop(server)
-        self.clock = clock
-    }
-
-    package var server: RaftServer { loop.server }
+    var server: RaftServer { loop.server }
 
     /// The algorithm.
-    package var node: RaftNode { loop.server.node }
+    var node: RaftNode { loop.server.node }
 
     /// Whether there is a process.
-    package var isUp: Bool {
-        switch process {
-        case .running, .paused, .leaving: true
-        case .down: false
-        }
-    }
+    var isUp: Bool { if case .down = process { false } else { true } }
 
     /// Whether the process has something to read in another turn.
     var hasNews: Bool { writeOutcome != nil || !inbox.isEmpty }
 
-    var isWorking: Bool { process == .running }
+    var isRunning: Bool { process == .running }
+
+    var isCleaningUp: Bool { guardian?.shell?.task == .cleanup }
 
     /// Whether the term, vote and entries that this message acknowledges are on disk.
     func hasSaved(before message: Message, to receiver: NodeID) -> Bool {
@@ -123,7 +115,10 @@ package struct SimulatedPeer: Sendable {
     }
 
     /// Whether it is the leader and is running.
-    var isLeading: Bool { process == .running && node.isLeader }
+    var isLeading: Bool { isRunning && node.isLeader }
+
+    /// What is left of its lease, by its own clock.
+    func lease(at time: TrueTime) -> Duration? { node.lease(at: clock.instant(at: time)) }
 }
 
 /// Where within a step a process dies.

@@ -9,21 +9,16 @@ struct Recorder: Sendable {
     private var arriving: Int?
 
     /// The newest event of each peer, which is the cause of whatever the peer sends next.
-    private var newest: [Int?]
+    private var newest: [Int: Int] = [:]
 
     /// The newest state of each peer.
-    private var states: [Recording.State?]
+    private var states: [Int: Recording.State] = [:]
 
-    init(of settings: Settings) {
-        recording = Recording(of: settings)
-        newest = Array(repeating: nil, count: settings.peers)
-        states = Array(repeating: nil, count: settings.peers)
-    }
+    init(of settings: Settings) { recording = Recording(of: settings) }
 
     private mutating func add(_ event: Recording.Event) {
         if let peer = event.peer { newest[peer] = recording.events.count }
         recording.events.append(event)
-        recording.end = event.time
     }
 
     // MARK: Steps
@@ -51,49 +46,38 @@ struct Recorder: Sendable {
 
     private func cause(of input: ServerInput, _ steps: [NodeStep]) -> Recording.Cause {
         if let arriving { return .datagram(arriving) }
-        if case .tick = input { return .clock }
+        if case .tick = input { return .input(.clock) }
         return switch steps.last?.event {
-        case .clockAdvanced: .clock
-        case .transferRequested: .transferRequested
-        case .proposed, .proposedTogether: .proposal
+        case .clockAdvanced: .input(.clock)
+        case .transferRequested: .input(.transfer)
+        case .proposed, .proposedTogether: .input(.proposal)
         case .received, .connectionRefused, .electionCooldown, .willingness, .firstRunVouched,
             .promisesForgotten, .persisted, .snapshotTaken, nil:
-            .told
+            .input(.told)
         }
     }
 
     // MARK: Datagrams
 
-    /// Records a sent datagram, and returns its number.
-    mutating func noteSent(
-        _ flight: Flight, at now: TrueTime, _ fate: Recording.Datagram.Fate
-    ) -> Int? {
-        guard case .datagram(let datagram) = flight.input else { return nil }
-        return note(
-            .message(String(decoding: datagram.bytes, as: UTF8.self)), from: flight.sender,
-            to: flight.receiver, at: now, fate)
-    }
-
-    /// Records a host's refusal of a datagram, and returns the refusal's number.
-    mutating func noteRefusal(
-        of datagram: Int?, until arrival: TrueTime, at now: TrueTime
-    ) -> Int? {
-        guard let datagram else { return nil }
-        let refused = recording.datagrams[datagram]
-        return note(
-            .refusal, from: refused.receiver, to: refused.sender, at: now, .arrives(arrival))
-    }
-
     /// Records content sent by datagram or over a stream, and returns its number.
-    mutating func note(
-        _ content: Recording.Datagram.Content, from sender: Int, to receiver: Int,
-        at now: TrueTime, _ fate: Recording.Datagram.Fate
+    mutating func noteSent(
+        _ bytes: [UInt8], from sender: Int, to receiver: Int, at now: TrueTime, arrival: TrueTime?,
+        isCut: Bool = false
     ) -> Int {
         recording.datagrams.append(
             Recording.Datagram(
-                sender: sender, receiver: receiver, content: content, departure: now,
-                cause: newest[sender], fate: fate))
+                sender: sender, receiver: receiver, content: String(decoding: bytes, as: UTF8.self),
+                departure: now, cause: newest[sender], arrival: arrival, isCut: isCut))
         return recording.datagrams.count - 1
+    }
+
+    /// Records a host's refusal of a datagram, and returns the refusal's number.
+    mutating func noteRefusal(of datagram: Int?, until arrival: TrueTime, at now: TrueTime) -> Int?
+    {
+        guard let refused = datagram.map({ recording.datagrams[$0] }) else { return nil }
+        let bytes = Array(Recording.Datagram.refusal.utf8)
+        return noteSent(
+            bytes, from: refused.receiver, to: refused.sender, at: now, arrival: arrival)
     }
 
     // MARK: The world
@@ -101,8 +85,8 @@ struct Recorder: Sendable {
     /// The world did something to a peer, or to the network.
     mutating func note(_ event: WorldEvent, to peer: Int?, at now: TrueTime) {
         var state: Recording.State?
-        if let peer, let runsCommand = event.runsCommand {
-            states[peer]?.runsCommand = runsCommand
+        if let peer, event.account.kind == .command {
+            states[peer]?.runsCommand = event != .commandEnded
             state = states[peer]
         }
         arriving = nil
@@ -124,13 +108,6 @@ extension Recording.State {
             let start = clock.time(of: $0.lowerBound)
             return start..<max(start, clock.time(of: $0.upperBound))
         }
-    }
-}
-
-extension WorldEvent {
-    /// Whether the service runs from here on; `nil` if the event is about something else.
-    fileprivate var runsCommand: Bool? {
-        if case .commandStarted = self { true } else { self == .commandEnded ? false : nil }
     }
 }
 

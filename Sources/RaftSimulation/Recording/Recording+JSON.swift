@@ -1,58 +1,10 @@
 internal import JSON
 internal import Raft
 
-extension Recording {
-    /// The recording as one JSON object, for the page.
-    ///
-    /// States are encoded as differences: an absent member has not changed.
-    package var json: String {
-        var before = [State?](repeating: nil, count: peers.count)
-        let events = events.map { event in
-            defer { if let peer = event.peer, let state = event.state { before[peer] = state } }
-            return event.json(after: event.peer.flatMap { before[$0] })
-        }
-        return object([
-            ("title", title.quoted),
-            ("command", command?.quoted),
-            ("peers", list(peers)),
-            ("heartbeat", "\(timing.heartbeatInterval.microseconds)"),
-            (
-                "electionTimeout",
-                "[\(timing.electionTimeout.lowerBound.microseconds),"
-                    + "\(timing.electionTimeout.upperBound.microseconds)]"
-            ),
-            ("end", "\(end.microseconds)"),
-            ("events", "[\n\(events.joined(separator: ",\n"))\n]"),
-            ("datagrams", "[\n\(datagrams.map(\.json).joined(separator: ",\n"))\n]"),
-        ])
-    }
-}
+/// A member of a JSON object, with its value in JSON; `nil` omits it.
+private typealias Member = (key: String, value: String?)
 
-extension RecordedRuns {
-    /// All of it as one JSON object, for the page.
-    package var json: String {
-        object([
-            ("title", title?.quoted), ("introduction", introduction?.quoted),
-            ("recordings", list(recordings.map(\.json))), ("passages", list(passages.map(\.json))),
-            ("next", next?.json),
-        ])
-    }
-}
-
-extension RecordedRuns.Passage {
-    fileprivate var json: String {
-        object([
-            ("recording", "\(recording)"), ("event", "\(event)"), ("text", text.quoted),
-            ("details", details?.quoted), ("sights", list(sights.map(\.microseconds))),
-        ])
-    }
-}
-
-extension RecordedRuns.Successor {
-    fileprivate var json: String { object([("name", name.quoted), ("title", title.quoted)]) }
-}
-
-private func object(_ members: [(key: String, value: String?)]) -> String {
+private func object(_ members: [Member]) -> String {
     let present = members.compactMap { key, value in value.map { "\"\(key)\":\($0)" } }
     return "{\(present.joined(separator: ","))}"
 }
@@ -61,44 +13,73 @@ private func list(_ values: [some CustomStringConvertible]) -> String {
     "[\(values.map(\.description).joined(separator: ","))]"
 }
 
+extension Lesson {
+    /// The data of its page.
+    package var json: String {
+        let passages = passages.map {
+            object([
+                ("recording", "\($0.recording)"), ("event", "\($0.event)"),
+                ("text", $0.text.quoted),
+                ("details", $0.details?.quoted), ("sights", list($0.sights.map(\.microseconds))),
+            ])
+        }
+        return object([
+            ("title", title.quoted), ("introduction", introduction.quoted),
+            ("recordings", list(recordings.map(\.run))), ("passages", list(passages)),
+            ("next", next.map { object([("name", $0.name.quoted), ("title", $0.title.quoted)]) }),
+        ])
+    }
+}
+
+extension Recording {
+    /// The data of a page that plays this run alone.
+    package var json: String { object([("recordings", list([run])), ("passages", "[]")]) }
+
+    /// States are encoded as differences: an absent member has not changed.
+    fileprivate var run: String {
+        var before: [Int?: State] = [:]
+        let events = events.map { event in
+            defer { if let state = event.state { before[event.peer] = state } }
+            return event.json(after: before[event.peer])
+        }
+        let timeouts = [timing.electionTimeout.lowerBound, timing.electionTimeout.upperBound]
+        return object([
+            ("title", title.quoted), ("command", command?.quoted), ("peers", list(peers)),
+            ("heartbeat", "\(timing.heartbeatInterval.microseconds)"),
+            ("electionTimeout", list(timeouts.map(\.microseconds))), ("end", "\(end.microseconds)"),
+            ("events", "[\n\(events.joined(separator: ",\n"))\n]"),
+            ("datagrams", "[\n\(datagrams.map(\.json).joined(separator: ",\n"))\n]"),
+        ])
+    }
+}
+
 extension Recording.Event {
     fileprivate func json(after before: Recording.State?) -> String {
-        object(
-            [
-                ("at", "\(time.microseconds)"),
-                ("peer", peer.map { "\($0)" }),
-            ] + cause.members + [
-                ("says", observations.isEmpty ? nil : list(observations.map(\.json))),
-                ("state", state?.json(after: before)),
-            ])
+        var members: [Member] = [
+            ("at", "\(time.microseconds)"), ("peer", peer?.description),
+            ("because", cause.kind.rawValue.quoted),
+        ]
+        if case .datagram(let number) = cause { members.append(("datagram", "\(number)")) }
+        if case .world(let event) = cause { members += event.members }
+        members.append(("says", observations.isEmpty ? nil : list(observations.map(\.json))))
+        return object(members + [("state", state?.json(after: before))])
     }
 }
 
 extension Observation {
     fileprivate var json: String {
-        object([
-            ("kind", name.quoted), ("text", description.quoted), ("reason", reason?.quoted),
+        let reasons = fields.compactMap { field in
+            if field.name == "reason", case .text(let word) = field.value { word } else { nil }
+        }
+        return object([
+            ("kind", name.quoted), ("text", description.quoted), ("reason", reasons.first?.quoted),
             ("detail", isDetail ? "true" : nil),
         ])
     }
 }
 
-extension Recording.Cause {
-    fileprivate var members: [(key: String, value: String?)] {
-        [("because", kind.rawValue.quoted)] + details
-    }
-
-    private var details: [(key: String, value: String?)] {
-        switch self {
-        case .datagram(let number): [("datagram", "\(number)")]
-        case .clock, .transferRequested, .proposal, .told: []
-        case .world(let event): event.details
-        }
-    }
-}
-
 extension WorldEvent {
-    fileprivate var details: [(key: String, value: String?)] {
+    fileprivate var members: [Member] {
         switch self {
         case .started(let isEmpty): [("isEmpty", isEmpty ? "true" : nil)]
         case .killed, .lostPower, .paused, .resumed, .wiped, .diskFailed, .linksMended: []
@@ -109,8 +90,7 @@ extension WorldEvent {
             ]
         case .partitioned(let shape, let end):
             [("shape", shape.quoted), ("until", "\(end.microseconds)")]
-        case .linksCut(let links):
-            [("links", list(links.map { "[\($0.sender),\($0.receiver)]" }))]
+        case .linksCut(let links): [("links", list(links.map { list([$0.x, $0.y]) }))]
         case .forgedRefusal, .willSent, .commandStarted, .commandEnded, .told:
             [("text", account.words.quoted)]
         }
@@ -120,30 +100,29 @@ extension WorldEvent {
 extension Recording.State {
     /// The members that differ from the previous state; all members if there is none.
     fileprivate func json(after before: Recording.State?) -> String {
-        let old = before.map { Dictionary($0.members) { first, _ in first } }
-        return object(members.filter { key, value in old?[key] != value })
+        guard let before else { return object(members) }
+        return object(zip(members, before.members).filter { $0.value != $1.value }.map(\.0))
     }
 
-    private var members: [(key: String, value: String)] {
+    private var members: [Member] {
         let state = inspection
+        let votes = state.votes.map {
+            object([("granted", list($0.granted)), ("refused", list($0.refused))])
+        }
+        let followers = state.followers.map {
+            object([("peer", "\($0.peer)"), ("next", "\($0.next)"), ("match", "\($0.match)")])
+        }
+        let lease = lease.map { list([$0.lowerBound.microseconds, $0.upperBound.microseconds]) }
         return [
-            ("role", state.standing.rawValue.quoted),
-            ("term", "\(state.term)"),
-            ("vote", orNull(state.vote)),
-            ("leader", orNull(state.leader)),
-            ("mayVote", "\(state.mayVote)"),
-            ("commit", "\(state.commit)"),
-            ("log", list(state.entryTerms)),
-            ("votes", state.votes.map(\.json) ?? "null"),
+            ("role", state.standing.rawValue.quoted), ("term", "\(state.term)"),
+            ("vote", orNull(state.vote)), ("leader", orNull(state.leader)),
+            ("mayVote", "\(state.mayVote)"), ("commit", "\(state.commit)"),
+            ("log", list(state.entryTerms)), ("votes", orNull(votes)),
             ("timer", orNull(electionDeadline?.microseconds)),
-            ("health", state.health.rawValue.quoted),
-            ("followers", list(state.followers.map(\.json))),
-            (
-                "lease",
-                lease.map { "[\($0.lowerBound.microseconds),\($0.upperBound.microseconds)]" }
-                    ?? "null"
-            ),
-        ] + (runsCommand.map { [("command", ($0 ? "running" : "idle").quoted)] } ?? [])
+            ("health", state.health.rawValue.quoted), ("followers", list(followers)),
+            ("lease", orNull(lease)),
+            ("command", runsCommand.map { ($0 ? "running" : "idle").quoted }),
+        ]
     }
 
     private func orNull(_ value: (some CustomStringConvertible)?) -> String {
@@ -151,49 +130,13 @@ extension Recording.State {
     }
 }
 
-extension Inspection.Votes {
-    fileprivate var json: String {
-        object([("granted", list(granted)), ("refused", list(refused))])
-    }
-}
-
-extension Inspection.Follower {
-    fileprivate var json: String {
-        object([("peer", "\(peer)"), ("next", "\(next)"), ("match", "\(match)")])
-    }
-}
-
 extension Recording.Datagram {
     fileprivate var json: String {
         object([
             ("from", "\(sender)"), ("to", "\(receiver)"), ("at", "\(departure.microseconds)"),
-            ("sent", cause.map { "\($0)" }), ("arrives", fate.arrival),
-            ("lost", fate.loss), ("read", reading.map { "\($0)" }), ("says", content.json),
+            ("sent", cause?.description), ("arrives", arrival?.microseconds.description),
+            ("lost", arrival == nil ? (isCut ? "cut" : "accident").quoted : nil),
+            ("read", reading?.description), ("says", content),
         ])
-    }
-}
-
-extension Recording.Datagram.Content {
-    fileprivate var json: String {
-        switch self {
-        case .message(let text): text
-        case .refusal: "{\"rpc\":\"refused\"}"
-        }
-    }
-}
-
-extension Recording.Datagram.Fate {
-    fileprivate var arrival: String? {
-        switch self {
-        case .arrives(let time): "\(time.microseconds)"
-        case .lost: nil
-        }
-    }
-
-    fileprivate var loss: String? {
-        switch self {
-        case .arrives: nil
-        case .lost(let isCut): isCut ? "\"cut\"" : "\"accident\""
-        }
     }
 }

@@ -58,8 +58,7 @@ extension Recording.Event {
         case .world(.paused): "stopped"
         case .world(.started), .world(.resumed): Inspection.Standing.follower.rawValue
         case .world: before
-        case .datagram, .clock, .transferRequested, .proposal, .told:
-            state?.inspection.standing.rawValue ?? before
+        case .datagram, .input: state?.inspection.standing.rawValue ?? before
         }
     }
 }

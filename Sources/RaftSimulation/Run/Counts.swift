@@ -1,52 +1,47 @@
-/// A histogram of durations in whole milliseconds.
-package struct Spans: Hashable, Sendable {
-    private var counts: [Int: Int] = [:]
-
-    package init() {}
-
-    mutating func add(microseconds: Int64) {
-        add(1, of: Int(microseconds / 1_000))
-    }
-
-    /// Adds this many of one length, in milliseconds.
-    package mutating func add(_ more: Int, of milliseconds: Int) {
-        counts[milliseconds, default: 0] += more
-    }
-
-    mutating func add(_ other: Spans) {
-        counts.merge(other.counts, uniquingKeysWith: +)
-    }
-
-    /// Each length with its count, shortest first.
-    package var lengths: [(milliseconds: Int, count: Int)] {
-        counts.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
-    }
-
-    /// The length that a share of all spans does not exceed: a half for the median, 1 for the
-    /// longest.
-    ///
-    /// - Parameter share: From 0 to 1.
-    /// - Returns: Milliseconds; `nil` if there are no spans.
-    package func quantile(_ share: Double) -> Int? {
-        let count = counts.values.reduce(0, +)
-        var left = Int((Double(count) * share).rounded(.up))
-        for (milliseconds, count) in lengths {
-            left -= count
-            if left <= 0 { return milliseconds }
-        }
-        return nil
-    }
-}
-
 /// A count for each kind, zero by default.
-package struct Counts<Kind: Hashable & Sendable>: Hashable, Sendable {
+struct Counts<Kind: Hashable & Sendable>: Hashable, Sendable {
     private var numbers: [Kind: Int] = [:]
 
-    package internal(set) subscript(kind: Kind) -> Int {
+    subscript(kind: Kind) -> Int {
         get { numbers[kind] ?? 0 }
         set { numbers[kind] = newValue == 0 ? nil : newValue }
     }
 
     /// Adds the counts of another run.
     mutating func add(_ other: Self) { numbers.merge(other.numbers, uniquingKeysWith: +) }
+
+    /// For example `crash=2,loss=7`.
+    var text: String { numbers.map { "\($0)=\($1)" }.sorted().joined(separator: ",") }
+
+    /// Takes the counts of a ``text``, and returns whether it could read all of it.
+    mutating func read(_ text: Substring, _ kind: (String) -> Kind?) -> Bool {
+        text.split(separator: ",").allSatisfy { pair in
+            let words = pair.split(separator: "=").map(String.init)
+            guard words.count == 2, let kind = kind(words[0]), let count = Int(words[1]) else {
+                return false
+            }
+            self[kind] = count
+            return true
+        }
+    }
+}
+
+// A histogram of durations in whole milliseconds.
+extension Counts<Int> {
+    /// The duration that a share of all, from 0 to 1, does not exceed; `nil` if there is none.
+    func quantile(_ share: Double) -> Int? {
+        var left = Int((Double(numbers.values.reduce(0, +)) * share).rounded(.up))
+        return numbers.keys.sorted().first { milliseconds in
+            left -= self[milliseconds]
+            return left <= 0
+        }
+    }
+
+    /// For example `median 61 ms, 99 % within 110 ms, worst 140 ms`.
+    var summary: String {
+        guard let median = quantile(0.5), let most = quantile(0.99), let worst = quantile(1) else {
+            return "never needed"
+        }
+        return "median \(median) ms, 99 % within \(most) ms, worst \(worst) ms"
+    }
 }

@@ -1,5 +1,5 @@
-package import Raft
-package import RaftServer
+internal import Raft
+internal import RaftServer
 
 /// All inputs of a run: the same settings give the same history, in every process.
 package struct Settings: Hashable, Sendable {
@@ -10,54 +10,54 @@ package struct Settings: Hashable, Sendable {
     package var seed: UInt64
 
     /// The kinds of faults and their frequencies.
-    package var mix: FaultMix
+    package var mix = FaultMix.none
 
     /// A multiplier for the mix's fault rate, to get more elections in less time.
     package var pace = 1
 
-    package var timing = Timing()
+    var timing = Timing()
 
     /// Per-peer timings, by index; peers without an entry use ``timing``.
     ///
     /// Leases rely on the same timing everywhere, so they are checked only if this is empty.
-    package var timings: [Timing] = []
+    var timings: [Timing] = []
 
     /// The one-way latency without faults, in microseconds.
-    package var latency: ClosedRange<Int64> = 50...250
+    var latency: ClosedRange<Int64> = 50...250
 
     /// The time that a host needs to send or receive one datagram, in microseconds.
-    package var datagramCost: Int64 = 0
+    var datagramCost: Int64 = 0
 
     /// Whether some pairs of peers are nearer to each other than ``latency`` says, each pair at a
     /// distance of its own.
-    package var hasNeighbours = false
+    var hasNeighbours = false
 
     /// The percentage of links severed for the whole run; each direction counts separately.
     ///
     /// A majority of the peers always hear each other.
-    package var severedShare = 0
+    var severedShare = 0
 
     /// The longest time until a busy process notices a datagram, a client or the end of a write, in
     /// microseconds; everything that has come by then goes into one step.
-    package var wakeDelay: Int64 = 0
+    var wakeDelay: Int64 = 0
 
     /// The duration of each disk flush, in microseconds.
-    package var flush: Int64 = 0
+    var flush: Int64 = 0
 
     /// The extra time for flushing the term and the vote, in microseconds.
     ///
     /// This models slow disks in a cluster with few proposals. If every flush took that long, the
     /// leader would miss heartbeats with each entry.
-    package var voteFlush: Int64 = 0
+    var voteFlush: Int64 = 0
 
     /// How long commands may be, in bytes; most have four.
-    package var longestCommand = 4
+    var longestCommand = 4
 
     /// How often clients propose in a second, on average.
-    package var proposalsPerSecond = 0
+    var proposalsPerSecond = 0
 
     /// The most commands that clients propose at the same instant.
-    package var longestBurst = 1
+    var longestBurst = 1
 
     /// The number of store clients, and their minimum pause between operations in microseconds.
     ///
@@ -65,39 +65,39 @@ package struct Settings: Hashable, Sendable {
     package var storeClients = 0, clientPause: Int64 = 1_000
 
     /// The minimum log size before a snapshot, in bytes; 0 takes a snapshot after each entry.
-    package var leastLogBytes = 1 << 20
+    var leastLogBytes = 1 << 20
 
     /// Whether the peers have a state machine: with one, a leader begins its term with an entry.
-    package var hasStateMachine = true
+    var hasStateMachine = true
 
     /// How many of the first peers run an old version that lacks the newer datagram fields.
-    package var oldPeers = 0
+    var oldPeers = 0
 
     /// Each peer's priority, by index, and whether a leader yields to a higher priority.
     ///
     /// Both apply only if the mix has ``FaultKind/priority``.
-    package var priorities: [Int] = [], isPreempting = false
+    var priorities: [Int] = [], isPreempting = false
 
     /// Whether every peer has a guard, which outlives it for a moment.
-    package var hasGuards = false
+    var hasGuards = false
 
     /// The command that runs on the leader, if there is one; it needs guards.
-    package var command: CommandSettings?
+    var command: CommandSettings?
 
     /// Whether the peers sign their datagrams and accept only signed ones.
-    package var hasKeys = false
+    var hasKeys = false
 
     /// Whether the peers are configured by names, which are looked up.
-    package var usesNames = false
+    var usesNames = false
 
     /// The trial to run after the cluster is healed.
-    package var trial: Trial?
+    var trial: Trial?
 
     /// Whether the peers' clocks have random readings and rates, drawn again after a power loss.
-    package var hasSkewedClocks = true
+    var hasSkewedClocks = true
 
     /// Whether the peers start seconds apart; some might not start until the faults end.
-    package var startsLate = false
+    var startsLate = false
 
     /// Whether the nodes' timeouts are fixed instead of random, so that a script is predictable.
     var leavesNothingToChance = false
@@ -112,7 +112,6 @@ package struct Settings: Hashable, Sendable {
         precondition(peers > 0, "a cluster has at least one peer")
         self.peers = peers
         self.seed = seed
-        mix = .none
     }
 
     func priority(of index: Int) -> Int {
@@ -122,9 +121,6 @@ package struct Settings: Hashable, Sendable {
         return priorities[index]
     }
 
-    /// How many peers may lead: all except the witnesses.
-    var candidates: Int { (0..<peers).count { priority(of: $0) > 0 } }
-
     func timing(of index: Int) -> Timing {
         timings.indices.contains(index) ? timings[index] : timing
     }
@@ -132,7 +128,7 @@ package struct Settings: Hashable, Sendable {
 
 extension NodeID {
     /// The id of the simulated peer at this index: ids count from 1, as `cluster.json` does.
-    package init(at index: Int) { self.init(UInt64(index + 1)) }
+    init(at index: Int) { self.init(UInt64(index + 1)) }
 
     /// The index of the simulated peer with this id.
     var index: Int { Int(number) - 1 }

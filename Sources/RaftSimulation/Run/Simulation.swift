@@ -1,3 +1,5 @@
+internal import SafetyChecker
+
 /// One run: a cluster under one seed, first with faults, then healed.
 package struct Simulation: Hashable, Sendable {
     package var settings: Settings
@@ -5,12 +7,7 @@ package struct Simulation: Hashable, Sendable {
     /// For how many milliseconds faults strike before a majority is healed.
     package var faultyMilliseconds: Int64
 
-    /// A run with the mix of faults that a seed draws.
-    ///
-    /// - Parameters:
-    ///   - peers: How many peers there are.
-    ///   - seed: The source of all randomness.
-    ///   - seconds: For how long faults strike.
+    /// A run with the mix of faults that a seed draws, which strike for this many seconds.
     package init(peers: Int, seed: UInt64, seconds: Double = 20) {
         settings = .swarm(peers: peers, seed: seed)
         faultyMilliseconds = Int64((seconds * 1_000).rounded())
@@ -19,38 +16,32 @@ package struct Simulation: Hashable, Sendable {
     /// Runs to the end, or to the first violation.
     package func run() -> SimulatedCluster {
         var run = Operator(settings)
-        run.run(for: .milliseconds(faultyMilliseconds))
+        run.cluster.run(for: .milliseconds(faultyMilliseconds))
         run.proveLiveness()
         run.healEverybody()
         run.provePriorities()
         run.proveTrial()
         run.proveMemory()
         run.proveStore()
-        run.cluster.finishStatistics()
-        return run.cluster
+        var cluster = run.cluster
+        cluster.statistics[.runs] = 1
+        cluster.statistics[.simulatedMilliseconds] = Int(cluster.now.microseconds / 1_000)
+        cluster.statistics[.committed] = cluster.checker.entries.committed.count
+        cluster.statistics[.applied] = cluster.checker.clients.appliedCommands
+        return cluster
     }
-}
 
-extension Simulation {
     /// Shrinks the run to the shortest and simplest one that still has a violation, of any kind.
     ///
     /// Kinds of faults are switched off one by one and the time with faults is cut, as long as a
-    /// violation remains. Each attempt is a separate run with the same seed.
-    ///
-    /// - Parameter report: Called with each simpler run that still fails.
-    /// - Returns: The simplest run found; `self` if it has no violation.
+    /// violation remains. Each attempt is a separate run with the same seed. `report` gets each simpler
+    /// run that still fails. A run without a violation stays as it is.
     package func shrunk(report: (Simulation) -> Void = { _ in }) -> Simulation {
         guard isBroken else { return self }
         var best = self
-        var isSimpler = true
-        while isSimpler {
-            isSimpler = false
-            for candidate in best.simpler where candidate.isBroken {
-                best = candidate
-                report(best)
-                isSimpler = true
-                break
-            }
+        while let simpler = best.simpler.first(where: \.isBroken) {
+            best = simpler
+            report(best)
         }
         return best
     }

@@ -1,7 +1,7 @@
 internal import Raft
 
 /// A kind of message that a script can intercept.
-package enum DatagramKind: Sendable {
+enum DatagramKind: Sendable {
     case vote, preVote, voteReply, heartbeat, timeoutNow
 
     fileprivate func includes(_ message: Message) -> Bool {
@@ -16,7 +16,7 @@ package enum DatagramKind: Sendable {
 }
 
 /// The fault that a script applies to a datagram.
-package enum PacketFate: Sendable {
+enum PacketFate: Sendable {
     /// It disappears.
     case isLost
     /// It takes that much longer.
@@ -32,16 +32,15 @@ struct PacketRule: Sendable {
     let fate: PacketFate
 }
 
-extension SimulatedCluster {
+extension SimulatedNetwork {
     /// Applies the first matching rule to a datagram's arrival times.
-    mutating func applyRules(
-        to message: Message, from sender: Int, to receiver: Int, _ times: [TrueTime]
-    ) -> [TrueTime] {
-        let index = network.rules.firstIndex {
-            $0.kind.includes(message) && $0.sender == sender && $0.receiver == receiver
+    mutating func applyRules(to flight: Flight, _ times: [TrueTime]) -> [TrueTime] {
+        let index = rules.firstIndex { rule in
+            rule.sender == flight.sender && rule.receiver == flight.receiver
+                && flight.envelope.map { rule.kind.includes($0.message) } == true
         }
         guard let index else { return times }
-        switch network.rules.remove(at: index).fate {
+        switch rules.remove(at: index).fate {
         case .isLost: return []
         case .isLate(let span): return times.map { $0 + span.microseconds }
         case .arrives(let count):

@@ -10,14 +10,13 @@ extension ScriptedCluster {
         _ value: String, at key: String, token: UInt64, from peer: Int, to leader: Int
     ) {
         guard let name = StoreKey(Array(key.utf8)) else { preconditionFailure("no key: \(key)") }
-        cluster.numbers.proposals += 1
         let request = StoreRequest(
             term: Term(token), changes: [.put(name, value: Array(value.utf8))])
         let question = #""args":{"term":\#(token),"key":"\#(key)","value":"\#(value)"}"#
         let call = send(question, from: peer, to: leader)
         cluster.trace.recorder?.noteReading(of: call)
-        let command = cluster.numbers.proposalPrefix + request.encoded
-        cluster.take(.command(command, ticket: cluster.numbers.proposals), at: index(leader))
+        let command = cluster.newProposal() + request.encoded
+        cluster.take(.command(command, ticket: cluster.proposals), at: index(leader))
         run(for: .milliseconds(2))
         guard let outcome = lastOutcome(at: leader) else { return }
         let event: WorldEvent =
@@ -26,7 +25,7 @@ extension ScriptedCluster {
             } else {
                 .told(.written, "'s store has the write of the service")
             }
-        cluster.trace.add(event, by: index(leader), at: cluster.now)
+        cluster.record(event, at: index(leader))
         let object = outcome.problem.map { String(decoding: $0.object, as: UTF8.self) } ?? "{}"
         _ = send(#""reply":\#(object)"#, from: leader, to: peer)
     }
@@ -35,9 +34,9 @@ extension ScriptedCluster {
     private mutating func send(_ content: String, from sender: Int, to receiver: Int) -> Int? {
         guard sender != receiver else { return nil }
         let (now, from, to) = (cluster.now, index(sender), index(receiver))
-        let call = cluster.trace.recorder?.note(
-            .message(#"{"rpc":"Put",\#(content)}"#), from: from, to: to, at: now,
-            .arrives(now + 1_000))
+        let bytes = Array(#"{"rpc":"Put",\#(content)}"#.utf8)
+        let call = cluster.trace.recorder?.noteSent(
+            bytes, from: from, to: to, at: now, arrival: now + 1_000)
         run(for: .milliseconds(1))
         return call
     }

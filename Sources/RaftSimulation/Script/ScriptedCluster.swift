@@ -1,4 +1,4 @@
-package import Raft
+internal import Raft
 internal import RaftServer
 internal import RaftWire
 
@@ -12,40 +12,36 @@ internal import RaftWire
 /// cluster.run(for: .milliseconds(200))
 /// #expect(cluster.story == "…")
 /// ```
-package struct ScriptedCluster: Sendable {
+struct ScriptedCluster: Sendable {
     /// The cluster; all peers' clocks show true time.
-    package internal(set) var cluster: SimulatedCluster
+    var cluster: SimulatedCluster
 
     private var told = 0
 
-    /// A cluster of new peers that has elected the first of them.
+    /// A cluster whose peers have these election timeouts, in milliseconds.
     ///
-    /// - Parameters:
-    ///   - timeouts: The election timeout of each peer, in milliseconds.
-    ///   - isProbing: Whether followers ask a late leader.
-    ///   - isNew: Whether nothing has happened yet, not even the first election.
-    ///   - hasStateMachine: Whether a leader begins its term with an entry, if there is a log.
-    ///   - seed: The seed for the nodes' timeouts; `nil` for fixed timeouts.
-    package init(
-        timeouts: [Int], isProbing: Bool = true, isNew: Bool = false,
-        hasStateMachine: Bool = true, seed: UInt64? = nil
+    /// It has elected its first peer, unless it `isNew`.
+    init(
+        timeouts: [Int], isProbing: Bool = true, isNew: Bool = false, hasStateMachine: Bool = true,
+        seed: UInt64? = nil
     ) {
-        var settings = Settings(peers: timeouts.count, seed: seed ?? 0)
-        settings.timings = timeouts.map { timeout in
-            let span = Duration.milliseconds(timeout)
-            return Timing(electionTimeout: span...span, isProbing: isProbing)
+        self.init(peers: timeouts.count, seed: seed) { settings in
+            settings.hasStateMachine = hasStateMachine
+            settings.timings = timeouts.map { timeout in
+                let span = Duration.milliseconds(timeout)
+                return Timing(electionTimeout: span...span, isProbing: isProbing)
+            }
         }
-        settings.leavesNothingToChance = seed == nil
-        settings.hasStateMachine = hasStateMachine
-        self.init(settings)
         guard !isNew else { return }
         run(for: .milliseconds(50))
         told = cluster.trace.lines.count
     }
 
-    /// A new cluster with these settings, on the scripted network.
-    init(_ settings: Settings) {
-        var settings = settings
+    /// A new cluster on the scripted network; without a seed, the nodes' timeouts are fixed.
+    init(peers: Int, seed: UInt64?, _ configure: (inout Settings) -> Void) {
+        var settings = Settings(peers: peers, seed: seed ?? 0)
+        configure(&settings)
+        settings.leavesNothingToChance = seed == nil
         settings.latency = 1_000...1_000
         settings.hasSkewedClocks = false
         settings.recordsDatagrams = true
@@ -54,16 +50,11 @@ package struct ScriptedCluster: Sendable {
     }
 
     /// The events since the last read, one per line, with their times in whole milliseconds.
-    package var story: String {
+    var story: String {
         mutating get { tell(withDetails: false) }
     }
 
-    /// Like ``story``, but including debug-level events.
-    package var detailedStory: String {
-        mutating get { tell(withDetails: true) }
-    }
-
-    private mutating func tell(withDetails: Bool) -> String {
+    mutating func tell(withDetails: Bool) -> String {
         let new = cluster.trace.lines.dropFirst(told)
         told = cluster.trace.lines.count
         return new.filter { withDetails || !$0.isDetail }
@@ -72,33 +63,33 @@ package struct ScriptedCluster: Sendable {
     }
 
     /// A peer's current state.
-    package func node(_ peer: Int) -> RaftNode { cluster.peers[index(peer)].node }
+    func node(_ peer: Int) -> RaftNode { cluster.peers[index(peer)].node }
 
     /// The index of the peer with this id.
     func index(_ peer: Int) -> Int { id(peer).index }
 
     private func id(_ peer: Int) -> NodeID { NodeID(UInt64(peer)) }
 
-    package mutating func run(for span: Duration) { cluster.run(for: span) }
+    mutating func run(for span: Duration) { cluster.run(for: span) }
 }
 
 // MARK: Scripted events
 
 extension ScriptedCluster {
     /// A process dies; its host refuses datagrams for it.
-    package mutating func kill(_ peer: Int) { cluster.crash(index(peer), .process) }
+    mutating func kill(_ peer: Int) { cluster.crash(index(peer), .process) }
 
     /// A host loses power and no longer responds.
-    package mutating func powerOff(_ peer: Int) { cluster.crash(index(peer), .host) }
+    mutating func powerOff(_ peer: Int) { cluster.crash(index(peer), .host) }
 
     /// A process that is down starts again, with its disk.
-    package mutating func start(_ peer: Int) { cluster.start(index(peer)) }
+    mutating func start(_ peer: Int) { cluster.start(index(peer)) }
 
     /// A process that is down gets an empty disk.
-    package mutating func wipe(_ peer: Int) { cluster.replaceDisk(of: index(peer)) }
+    mutating func wipe(_ peer: Int) { cluster.replaceDisk(of: index(peer)) }
 
     /// A process is stopped for a while, and then reads what has come in.
-    package mutating func stop(_ peer: Int, for span: Duration) {
+    mutating func stop(_ peer: Int, for span: Duration) {
         cluster.pause(index(peer), for: span.microseconds)
     }
 
@@ -109,54 +100,47 @@ extension ScriptedCluster {
     }
 
     /// The next flush of a peer's disk takes this long; the process waits for it.
-    package mutating func stallDisk(of peer: Int, for span: Duration) {
+    mutating func stallDisk(of peer: Int, for span: Duration) {
         cluster.peers[index(peer)].nextFlush = span.microseconds
     }
 
     /// Two peers no longer hear each other.
-    package mutating func cut(_ one: Int, _ other: Int) { cut([(one, other), (other, one)]) }
+    mutating func cut(_ one: Int, _ other: Int) { cut([(one, other), (other, one)]) }
 
     /// Cuts a link in one direction.
-    package mutating func cut(from sender: Int, to receiver: Int) { cut([(sender, receiver)]) }
+    mutating func cut(from sender: Int, to receiver: Int) { cut([(sender, receiver)]) }
 
     /// Cuts all links to and from a peer.
-    package mutating func isolate(_ peer: Int) {
-        cut(pairs.filter { $0 == peer || $1 == peer })
-    }
+    mutating func isolate(_ peer: Int) { cut(pairs.filter { $0 == peer || $1 == peer }) }
 
     /// Restores all links.
-    package mutating func heal() {
+    mutating func heal() {
         cluster.network.heal()
         cluster.trace.recorder?.note(.linksMended, to: nil, at: cluster.now)
     }
 
     /// Only these pairs hear each other.
-    package mutating func connectOnly(_ open: [(Int, Int)]) {
+    mutating func connectOnly(_ open: [(Int, Int)]) {
         heal()
-        cut(
-            pairs.filter { sender, receiver in
-                !open.contains { $0 == (sender, receiver) || $0 == (receiver, sender) }
-            })
+        cut(pairs.filter { pair in !open.contains { $0 == pair || $0 == (pair.1, pair.0) } })
     }
 
     private var pairs: [(Int, Int)] {
-        let peers = cluster.peers.map { Int($0.node.id.number) }
+        let peers = 1...cluster.peers.count
         return peers.flatMap { one in peers.filter { $0 != one }.map { (one, $0) } }
     }
 
-    private mutating func cut(_ links: [(Int, Int)]) {
-        let links = links.map { (sender: index($0), receiver: index($1)) }
-        for (sender, receiver) in links { cluster.network[sender, receiver].cutUntil = .never }
-        cluster.trace.recorder?.note(
-            .linksCut(links.map { WorldEvent.Link(sender: $0, receiver: $1) }), to: nil,
-            at: cluster.now)
+    private mutating func cut(_ pairs: [(Int, Int)]) {
+        let links = pairs.map { SIMD2(index($0), index($1)) }
+        for link in links { cluster.network[link.x, link.y].cutUntil = .never }
+        cluster.trace.recorder?.note(.linksCut(links), to: nil, at: cluster.now)
     }
 
     /// A client proposes a command to a peer.
-    package mutating func propose(at peer: Int) { cluster.propose(at: index(peer)) }
+    mutating func propose(at peer: Int) { cluster.propose(at: index(peer)) }
 
     /// A peer is asked not to stand for election for a while; it still votes.
-    package mutating func coolDown(_ peer: Int, for span: Duration) {
+    mutating func coolDown(_ peer: Int, for span: Duration) {
         cluster.take(.event(.electionCooldown(for: span)), at: index(peer))
     }
 
@@ -169,34 +153,29 @@ extension ScriptedCluster {
     }
 
     /// Somebody asks a peer to hand over.
-    package mutating func transfer(from peer: Int, to target: Int? = nil) {
+    mutating func transfer(from peer: Int, to target: Int? = nil) {
         cluster.ask(.transfer(to: target.map(id)), at: index(peer))
     }
 
     /// Notifies a peer that another peer refused its datagram, whether or not that is true.
-    package mutating func refuse(_ peer: Int, at other: Int) {
+    mutating func refuse(_ peer: Int, at other: Int) {
         cluster.take(.refused(by: cluster.network.addresses[index(other)]), at: index(peer))
     }
 
     /// Sets the fate of the next datagram of this kind from one peer to another.
-    package mutating func next(
+    mutating func next(
         _ kind: DatagramKind, from sender: Int, to receiver: Int, _ fate: PacketFate
     ) {
         cluster.network.rules.append(
-            PacketRule(
-                kind: kind, sender: index(sender), receiver: index(receiver), fate: fate))
+            PacketRule(kind: kind, sender: index(sender), receiver: index(receiver), fate: fate))
     }
 
     /// Injects a message as if the sender had just sent it.
-    package mutating func deliver(_ message: Message, from sender: Int, to receiver: Int) {
-        let (sender, receiver) = (index(sender), index(receiver))
-        let node = cluster.peers[receiver].node
-        let instant = cluster.clock(receiver)
-        let envelope = Envelope(
-            to: node.id, sequence: node.sequence(at: instant), message: message)
-        let bytes = Wire.bytes(of: envelope, from: cluster.peers[sender].node.id)
-        cluster.take(
-            .datagram(ArrivedDatagram(bytes, from: cluster.network.addresses[sender])), at: receiver
-        )
+    mutating func deliver(_ message: Message, from sender: Int, to receiver: Int) {
+        let sequence = node(receiver).sequence(at: cluster.clock(index(receiver)))
+        let envelope = Envelope(to: id(receiver), sequence: sequence, message: message)
+        let bytes = Wire.bytes(of: envelope, from: id(sender))
+        let source = cluster.network.addresses[index(sender)]
+        cluster.take(.datagram(ArrivedDatagram(bytes, from: source)), at: index(receiver))
     }
 }

@@ -1,14 +1,12 @@
 internal import Raft
 
 /// A random generator that gives the same numbers for the same seed, in every process.
-package struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
+struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
     private var source: SplitMix64
     private var constant: UInt64?
 
-    package init(seed: UInt64) { source = SplitMix64(seed: seed) }
-
-    private init(constant: UInt64) {
-        source = SplitMix64(seed: constant)
+    init(seed: UInt64, constant: UInt64? = nil) {
+        source = SplitMix64(seed: seed)
         self.constant = constant
     }
 
@@ -18,15 +16,15 @@ package struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
     /// earlier draws.
     static let none: SeededGenerator = {
         var inStep = SplitMix64(seed: number)
-        return SeededGenerator(constant: inStep.next())
+        return SeededGenerator(seed: 0, constant: inStep.next())
     }()
 
     /// The constant generator for steps, from which a server draws the seed for its node.
-    static let noneInSteps = SeededGenerator(constant: number)
+    static let noneInSteps = SeededGenerator(seed: 0, constant: number)
 
     private static let number: UInt64 = 32
 
-    package mutating func next() -> UInt64 { constant ?? source.next() }
+    mutating func next() -> UInt64 { constant ?? source.next() }
 
     /// A number in `0..<limit`, as uniform as 64 bits allow.
     mutating func below(_ limit: Int) -> Int {
@@ -38,10 +36,14 @@ package struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
         range.lowerBound + Int64(below(Int(range.upperBound - range.lowerBound) + 1))
     }
 
-    /// Returns `true` with a probability of `times` in 10,000.
-    mutating func happens(inTenThousand times: Int) -> Bool {
-        times > 0 && below(10_000) < times
+    mutating func oneIn(_ count: Int) -> Bool { below(count) == 0 }
+
+    mutating func pick<Element>(_ elements: [Element]) -> Element {
+        elements[below(elements.count)]
     }
+
+    /// Returns `true` with a probability of `times` in 10,000.
+    mutating func happens(inTenThousand times: Int) -> Bool { times > 0 && below(10_000) < times }
 
     /// A long-tailed number of at least `smallest`; each doubling is half as likely.
     ///

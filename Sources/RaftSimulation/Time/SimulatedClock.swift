@@ -1,27 +1,22 @@
-package import Raft
+internal import Raft
 
 /// One peer's own clock: it runs at its own rate, which may change, and never goes back.
 ///
 /// The rates of two clocks are never further apart than 1 %, the bound that the lease is built on.
-package struct SimulatedClock: Hashable, Sendable {
+struct SimulatedClock: Hashable, Sendable {
     /// The initial reading.
     let firstReading: Int64
 
-    private var anchor = TrueTime.zero
+    private var anchor: TrueTime
     private var reading: Int64
     private var partsPerMillion: Int64
 
     /// How far a rate may be from true time, in parts per million: two clocks that differ by this
     /// much in opposite directions still agree within 1 %.
-    package static let greatestDrift: Int64 = 4_500
+    static let greatestDrift: Int64 = 4_500
 
-    /// A clock that shows this many microseconds at the beginning.
-    ///
-    /// - Parameters:
-    ///   - reading: The initial reading.
-    ///   - time: When it begins.
-    ///   - partsPerMillion: How much faster than true time it runs.
-    package init(reading: Int64, at time: TrueTime = .zero, partsPerMillion: Int64 = 0) {
+    /// A clock that shows `reading` at `time`, and runs `partsPerMillion` faster than true time.
+    init(reading: Int64, at time: TrueTime = .zero, partsPerMillion: Int64 = 0) {
         precondition(abs(partsPerMillion) <= Self.greatestDrift, "clocks agree within 1 %")
         firstReading = reading
         anchor = time
@@ -30,7 +25,7 @@ package struct SimulatedClock: Hashable, Sendable {
     }
 
     /// The clock's reading at this true time.
-    package func instant(at time: TrueTime) -> Instant {
+    func instant(at time: TrueTime) -> Instant {
         let span = time - anchor
         let shown = reading + span + span * partsPerMillion / 1_000_000
         return Instant(microseconds: UInt64(shown))

@@ -1,20 +1,16 @@
 /// A moment of simulated true time, in whole microseconds since the simulation began.
 ///
 /// No peer can read it: each has a ``SimulatedClock`` of its own, and reads an `Instant` there.
-package struct TrueTime: Hashable, Comparable, BitwiseCopyable, Sendable, CustomStringConvertible {
-    package let microseconds: Int64
+struct TrueTime: Hashable, Comparable, BitwiseCopyable, Sendable, CustomStringConvertible {
+    let microseconds: Int64
 
     /// The start of the simulation.
-    package static let zero = TrueTime(microseconds: 0)
+    static let zero = TrueTime(microseconds: 0)
 
     /// Later than anything that happens.
     static let never = TrueTime(microseconds: .max)
 
-    package init(microseconds: Int64) { self.microseconds = microseconds }
-
-    package static func < (one: TrueTime, other: TrueTime) -> Bool {
-        one.microseconds < other.microseconds
-    }
+    static func < (one: TrueTime, other: TrueTime) -> Bool { one.microseconds < other.microseconds }
 
     static func + (time: TrueTime, microseconds: Int64) -> TrueTime {
         TrueTime(microseconds: time.microseconds + microseconds)
@@ -26,7 +22,7 @@ package struct TrueTime: Hashable, Comparable, BitwiseCopyable, Sendable, Custom
     }
 
     /// Milliseconds, with three decimal places.
-    package var description: String {
+    var description: String {
         let (whole, rest) = microseconds.quotientAndRemainder(dividingBy: 1_000)
         return "\(whole).\(String(String(rest + 1_000).dropFirst()))"
     }
@@ -37,8 +33,6 @@ struct EventQueue<Element: Sendable>: Sendable {
     /// Sorted latest first: most new events are due soon, so inserting them moves few entries.
     private var entries: [(time: TrueTime, element: Element)] = []
 
-    var nextTime: TrueTime? { entries.last?.time }
-
     mutating func plan(_ element: Element, at time: TrueTime) {
         var (start, end) = (0, entries.count)
         while start < end {
@@ -48,6 +42,15 @@ struct EventQueue<Element: Sendable>: Sendable {
         entries.insert((time, element), at: start)
     }
 
-    /// Removes and returns the earliest event.
-    mutating func next() -> (time: TrueTime, element: Element)? { entries.popLast() }
+    /// Schedules an event behind all others, as a pipe would, and returns when it is due.
+    mutating func append(_ element: Element, at time: TrueTime) -> TrueTime {
+        let time = max(time, entries.first?.time ?? time)
+        entries.insert((time, element), at: 0)
+        return time
+    }
+
+    /// Removes and returns the earliest event, if it is due by this time.
+    mutating func next(by end: TrueTime = .never) -> (time: TrueTime, element: Element)? {
+        entries.last.map { $0.time <= end } == true ? entries.removeLast() : nil
+    }
 }

@@ -1,18 +1,18 @@
-package import Raft
+internal import Raft
 
 /// The events of a run in the words of the daemon's log, interleaved with the faults.
 package struct Trace: Sendable {
     package struct Line: Hashable, Sendable {
         /// When it happened, in true time.
-        package let time: TrueTime
+        let time: TrueTime
 
         /// The index of the affected peer; `nil` for the network.
-        package let peer: Int?
+        let peer: Int?
 
-        package let occurrence: Occurrence
+        let occurrence: Occurrence
     }
 
-    package enum Occurrence: Hashable, Sendable {
+    enum Occurrence: Hashable, Sendable {
         case observed(Observation)
         case world(WorldEvent)
     }
@@ -50,9 +50,7 @@ package struct Trace: Sendable {
         guard !isWhole, lines.count >= 2 * Self.lastPart else { return }
         lines.removeFirst(Self.lastPart)
     }
-}
 
-extension Trace {
     /// The lines as text, with or without debug-level events.
     package func text(withDetails: Bool = true) -> String {
         lines.filter { withDetails || !$0.isDetail }.map { "\($0)\n" }.joined()
@@ -61,7 +59,7 @@ extension Trace {
 
 extension Trace.Line: CustomStringConvertible {
     /// Whether it is a debug-level event.
-    package var isDetail: Bool {
+    var isDetail: Bool {
         if case .observed(let observation) = occurrence { observation.isDetail } else { false }
     }
 
@@ -76,7 +74,7 @@ extension Trace.Line: CustomStringConvertible {
 
 extension Trace.Occurrence: CustomStringConvertible {
     /// The event in words; a star marks external events.
-    package var description: String {
+    var description: String {
         switch self {
         case .observed(let observation): "\(observation)"
         case .world(let event):

@@ -1,13 +1,14 @@
-package import Raft
+internal import Raft
 
 /// An external event that affects a peer or the network.
-package enum WorldEvent: Hashable, Sendable {
+enum WorldEvent: Hashable, Sendable {
     case started(isEmpty: Bool)
     case killed, lostPower, paused, resumed
     case wiped, diskFailed
     case linkStruck(FaultKind, with: NodeID, until: TrueTime)
     case partitioned(String, until: TrueTime)
-    case linksCut([Link])
+    /// Each link is the sender's index and the receiver's.
+    case linksCut([SIMD2<Int>])
     case linksMended
     case forgedRefusal(by: NodeID)
     case willSent(to: NodeID)
@@ -16,12 +17,6 @@ package enum WorldEvent: Hashable, Sendable {
     case commandEnded
     /// An event whose text the caller supplies.
     case told(Recording.Cause.Kind, String)
-
-    /// One direction between two peers.
-    package struct Link: Hashable, Sendable {
-        /// The indices of the two peers.
-        package let sender, receiver: Int
-    }
 
     /// The event's kind in a recording, and its text in a trace.
     var account: (kind: Recording.Cause.Kind, words: String) {
