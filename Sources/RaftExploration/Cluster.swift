@@ -39,7 +39,6 @@ struct Cluster: Equatable {
         messages[message >> 6] &= ~(1 << UInt64(message & 63))
     }
 
-    /// Visits the messages in order.
     func forEachMessage(_ body: (Int) -> Void) {
         for (index, word) in messages.enumerated() {
             var rest = word

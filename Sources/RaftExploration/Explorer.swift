@@ -66,7 +66,6 @@ package enum Explorer {
         case violation(Counterexample)
     }
 
-    /// The result of an exploration.
     package struct Report: Hashable, Sendable {
         package var end = End.stopped
         package var progress = Progress()
@@ -104,7 +103,6 @@ package enum Explorer {
 }
 
 extension Explorer.Bounds: CustomStringConvertible {
-    /// The bounds in one line.
     package var description: String {
         let options: [(isOn: Bool, text: String)] = [
             (wipes > 0, "a lost disk"), (entries > 0, "entries up to \(entries)"),

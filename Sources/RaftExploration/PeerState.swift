@@ -77,7 +77,6 @@ enum Action: Hashable {
     case receive(InFlightMessage)
 }
 
-/// The result of an action.
 struct Outcome {
     var state: PeerState
     var messages: [InFlightMessage] = []

@@ -31,7 +31,6 @@ package struct ElectionChecker: Sendable {
     /// The number of terms that had a leader.
     package var leaderCount: Int { leaders.count }
 
-    /// The observed vote of a peer in a term.
     package func vote(of voter: NodeID, in term: Term) -> NodeID? {
         votes[Ballot(voter: voter, term: term)]
     }

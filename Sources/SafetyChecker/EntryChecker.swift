@@ -92,7 +92,6 @@ package struct EntryChecker: Sendable {
             ? [] : ["entry \(entry.index) is committed with two different contents (Figure 3)"]
     }
 
-    /// The term of a committed entry.
     private func committedTerm(at index: LogIndex) -> Term? {
         index == .zero ? .zero : committed.dropFirst(Int(index.previous.number)).first?.term
     }

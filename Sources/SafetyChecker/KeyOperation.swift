@@ -10,7 +10,6 @@ package struct KeyOperation: Hashable, Sendable {
         case anythingBut(String?)
     }
 
-    /// The operation's effect on the key.
     package enum Effect: Hashable, Sendable {
         case none
         case value(String?)
@@ -27,7 +26,6 @@ package struct KeyOperation: Hashable, Sendable {
     /// never.
     package let end: Int64?
 
-    /// A client has read this value.
     package static func read(_ value: String?, from start: Int64, to end: Int64) -> KeyOperation {
         KeyOperation(condition: .value(value), effect: .none, start: start, end: end)
     }
@@ -45,7 +43,6 @@ package struct KeyOperation: Hashable, Sendable {
     ) -> KeyOperation {
         KeyOperation(condition: .anythingBut(expected), effect: .none, start: start, end: end)
     }
-
 }
 
 extension KeyOperation: CustomStringConvertible {

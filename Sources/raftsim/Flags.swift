@@ -56,7 +56,6 @@ extension FaultKind {
     }
 }
 
-/// The command line of `raftsim`.
 let syntax = ProgramSyntax(
     "raftsim", "simulate Raft clusters under faults",
     explanation: """

@@ -1,7 +1,6 @@
 import CommandLine
 import POSIX
 
-/// The entry point of `raftsim`.
 enum Program {
     private static let success = ExitStatus.done.rawValue
     private static let violation = ExitStatus.no.rawValue

@@ -51,7 +51,6 @@ struct ClientChecker: Sendable {
     /// For each pending read, the value of `known` when it began.
     private var questions: [UInt64: UInt64] = [:]
 
-    /// How many different commands were applied.
     var appliedCommands: Int { states.count }
 
     /// A client asks to read.

@@ -87,5 +87,4 @@ struct LeaseChecker: Sendable {
         guard term == terms[index] else { return }
         noteEnd(of: index, at: max(now, toldUntil[index]))
     }
-
 }

@@ -97,7 +97,7 @@ extension SimulationChecker {
         let isSaved = peers[index].hasSaved(before: envelope.message, to: envelope.to)
         var broken = isSaved ? [] : ["it sends what its disk has not: \(envelope.message)"]
         switch envelope.message {
-        case .requestVoteReply(let reply) where reply.isGranted && !reply.isPreVote:
+        case .requestVoteReply(let reply) where envelope.message.grantsVote:
             broken += elections.note(vote: envelope.to, of: NodeID(at: index), in: reply.term)
         case .appendEntries(let request) where request.entries.isEmpty && request.snapshot == nil:
             broken += heartbeats.note(from: index, to: envelope.to.index, at: now)

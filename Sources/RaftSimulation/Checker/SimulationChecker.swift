@@ -60,7 +60,6 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
     /// The promise, and what happened instead.
     let text: String
 
-    /// One line: when, who and what.
     package var description: String {
         "\(time)".leftPadded(to: 12) + "  \(peer.map { "peer \(NodeID(at: $0)): " } ?? "")\(text)"
     }

@@ -28,7 +28,6 @@ struct StoreChecker: Sendable {
     /// The store after each request.
     private var contents: [LogIndex: [StoreKey: Store.Entry]] = [:]
 
-    /// Records the outcome that a client saw.
     mutating func note(
         _ outcome: Outcome, of operation: SimulatedClient.Operation, at now: TrueTime
     ) -> [String] {

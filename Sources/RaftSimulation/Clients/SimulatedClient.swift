@@ -33,7 +33,6 @@ struct SimulatedClient: Sendable {
     /// The leadership that has started it, if it is a service.
     var home: Leadership?
 
-    /// The pending operation.
     var operation: Operation?
 
     /// The connection to the socket on which it waits.

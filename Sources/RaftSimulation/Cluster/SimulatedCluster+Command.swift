@@ -13,7 +13,7 @@ extension SimulatedCluster {
 
     private mutating func startCommand(in term: Term, at index: Int) -> GuardInput {
         if isFaulty, chance.processes.oneIn(16) { return .spawnFailed(.command, errno: 2) }
-        commands += 1
+        children += 1
         statistics[.commands] += 1
         record(.commandStarted(term), at: index)
         report(checker.noteCommandStart(of: peers[index], in: term, at: clock(index)), by: index)
@@ -22,12 +22,12 @@ extension SimulatedCluster {
             planCommandEnd(
                 of: index, after: chance.processes.longTailed(from: 1_000, doublings: 11))
         }
-        return .spawned(.command, process: UInt32(commands))
+        return .spawned(.command, process: UInt32(children))
     }
 
     private mutating func newCommand(of index: Int) -> SimulatedCommand {
         var command = SimulatedCommand(
-            run: commands, guardian: peers[index].guardian?.life ?? 0,
+            run: children, guardian: peers[index].guardian?.life ?? 0,
             peerLife: peers[index].guardian?.peerLife ?? 0, terminationDelay: 1_000, death: 200)
         if suffers(.check), guardPlan.check != nil {
             command.failingChecks = chance.processes.below(2) * chance.processes.below(9)
@@ -36,8 +36,8 @@ extension SimulatedCluster {
         command.terminationDelay = chance.processes.longTailed(from: 50, doublings: 13)
         if chance.processes.oneIn(4) { command.terminationDelay = nil }
         // Two out of three main processes have a child that they do not wait for.
-        let delay = commands % 3 == 1 ? (command.terminationDelay ?? 1_000) * 3 : nil
-        if commands % 3 > 0 { command.rest = SimulatedCommand.Rest(terminationDelay: delay) }
+        let delay = children % 3 == 1 ? (command.terminationDelay ?? 1_000) * 3 : nil
+        if children % 3 > 0 { command.rest = SimulatedCommand.Rest(terminationDelay: delay) }
         command.death = chance.processes.number(in: 10...1_000)
         if chance.processes.oneIn(8) {
             command.death = chance.processes.longTailed(from: 5_000, doublings: 13)

@@ -32,12 +32,10 @@ extension SimulatedCluster {
 
     private mutating func configurationAsRead() -> ServerInput {
         switch chance.processes.below(4) {
-        case 0: return .configurationRefused("not JSON")
-        case 1: return .configurationRead(ConfigurationChange(restartKeys: ["peers", "preempt"]))
-        case 2:
-            return .configurationRead(
-                ConfigurationChange(logLevel: chance.processes.pick(LogLevel.allCases)))
-        case _: return .configurationRead(ConfigurationChange())
+        case 0: .configurationRefused("not JSON")
+        case 1: .configurationRead(ConfigurationChange(restartKeys: ["peers", "preempt"]))
+        case 2: .configurationRead(.init(logLevel: chance.processes.pick(LogLevel.allCases)))
+        case _: .configurationRead(ConfigurationChange())
         }
     }
 }

@@ -4,7 +4,6 @@ internal import RaftServer
 
 // The guard's side: a process of its own, which outlives the peer's for a moment.
 extension SimulatedCluster {
-    /// The plan that all guards use.
     var guardPlan: GuardPlan { settings.command?.plan ?? GuardPlan() }
 
     /// A random delay between one process writing and another reading, in microseconds.
@@ -12,7 +11,6 @@ extension SimulatedCluster {
         chance.processes.longTailed(from: 10, doublings: 5)
     }
 
-    /// Starts the guard of a peer.
     mutating func startGuard(of index: Int, cleaningUpAfter term: Term? = nil) {
         guard settings.hasGuards else { return }
         serial += 1
@@ -21,7 +19,6 @@ extension SimulatedCluster {
         write(.begun(cleaningUpAfter: term), toGuardOf: index, after: 1_000)
     }
 
-    /// Puts something into the inbox of a guard.
     mutating func write(_ input: GuardInput, toGuardOf index: Int, after span: Int64 = 0) {
         let delay = span + channelDelay()
         guard let life = peers[index].guardian?.life,
@@ -120,7 +117,6 @@ extension SimulatedCluster {
         noteGuardEnd(of: index)
     }
 
-    /// Stops a guard for a while.
     mutating func stopGuard(of index: Int, for span: Int64) -> Bool {
         guard let life = peers[index].guardian?.life, peers[index].guardian?.isStopped == false
         else { return false }

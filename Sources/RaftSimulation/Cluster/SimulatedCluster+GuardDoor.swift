@@ -92,5 +92,4 @@ extension SimulatedCluster {
         guard settings.hasGuards else { return restart(index) }
         supervise(.leave(leaseUntil: peers[index].server.commandUntil), at: index)
     }
-
 }

@@ -21,8 +21,8 @@ extension SimulatedCluster {
 
     private mutating func startHook(at index: Int) {
         report(checker.hooks[index].noteRun(at: clock(index)), by: index)
-        commands += 1
-        peers[index].hook = commands
+        children += 1
+        peers[index].hook = children
         let share = isFaulty ? settings.mix[.hook] : 0
         guard chance.processes.below(2 * FaultMix.greatestStrength) < share else {
             return planHookEnd(

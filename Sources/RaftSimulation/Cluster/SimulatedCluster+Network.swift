@@ -178,6 +178,12 @@ extension Message {
         return !reply.isSuccess && reply.match != nil
     }
 
+    /// Whether it grants a real vote, not a pre-vote.
+    var grantsVote: Bool {
+        guard case .requestVoteReply(let reply) = self else { return false }
+        return reply.isGranted && !reply.isPreVote
+    }
+
     /// Whether it answers a request on which votes depend.
     fileprivate var isReplyAboutVotes: Bool {
         switch self {

@@ -2,7 +2,6 @@ internal import RaftGuard
 
 // The health check and the clean-up, which the guard starts and kills if they take too long.
 extension SimulatedCluster {
-    /// A fault of a check or clean-up.
     private enum ShellFault: CaseIterable { case failure, hanging, slowness, noStart }
 
     mutating func startCheck(at index: Int) -> GuardInput {
@@ -24,12 +23,12 @@ extension SimulatedCluster {
     private mutating func start(
         _ task: GuardTask, _ fault: ShellFault?, at index: Int, taking span: Int64
     ) -> GuardInput {
-        commands += 1
+        children += 1
         if fault == .noStart { return .spawnFailed(task, errno: 11) }
         peers[index].guardian?.shell = SimulatedShell(
-            task: task, run: commands, end: .status(fault == .failure ? 1 : 0))
+            task: task, run: children, end: .status(fault == .failure ? 1 : 0))
         if fault != .hanging { planShellEnd(of: index, after: span) }
-        return .spawned(task, process: UInt32(commands))
+        return .spawned(task, process: UInt32(children))
     }
 
     private mutating func randomFault(if isStruck: Bool) -> ShellFault? {

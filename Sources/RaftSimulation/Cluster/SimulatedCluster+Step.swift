@@ -171,7 +171,7 @@ extension SimulatedCluster {
         }
         give(actions.guardOrders, at: index)
         sendAll(actions.datagrams, from: index)
-        let hasGrantedVote = actions.datagrams.contains { $0.envelope?.grantsVote == true }
+        let hasGrantedVote = actions.datagrams.contains { $0.envelope?.message.grantsVote == true }
         switch peers[index].crashPoint {
         case .sending: tearStep(of: index)
         case .forgettingVote where hasGrantedVote && isFaulty && mayReplaceDisk(of: index):
@@ -217,19 +217,9 @@ extension SimulatedCluster {
         replaceDisk(of: index)
         planRestart(of: index, after: chance.faults.longTailed(from: 500, doublings: 10))
     }
-
-}
-
-extension Envelope {
-    /// Whether it grants a real vote, not a pre-vote.
-    fileprivate var grantsVote: Bool {
-        guard case .requestVoteReply(let reply) = message else { return false }
-        return reply.isGranted && !reply.isPreVote
-    }
 }
 
 extension ServerInput {
-    /// Whether it only confirms a write.
     fileprivate var isConfirmation: Bool {
         if case .event(.persisted) = self { true } else { false }
     }

@@ -11,9 +11,8 @@ internal import RaftStore
 package struct SimulatedCluster: Sendable {
     let settings: Settings
 
-    var now = TrueTime.zero
+    private(set) var now = TrueTime.zero
 
-    /// The scheduled actions.
     private var queue = EventQueue<Action>()
 
     /// The machines, in the order of their peers' ids.
@@ -21,7 +20,6 @@ package struct SimulatedCluster: Sendable {
 
     var network: SimulatedNetwork
 
-    /// The key files of all machines.
     var keyFiles: SimulatedKeyFiles
 
     /// The programs that use the store.
@@ -32,8 +30,11 @@ package struct SimulatedCluster: Sendable {
 
     var chance: Chances
 
-    /// The last serial numbers: of guards, connections and datagrams; of child processes; of proposals.
-    var serial = 0, commands = 0, proposals: UInt64 = 0
+    /// The last number of a guard, a connection or a datagram.
+    var serial = 0
+
+    /// The last number of a command, check, clean-up or hook, and that of a proposal.
+    var children = 0, proposals: UInt64 = 0
 
     /// Whether disks, processes and the network still fail by themselves.
     var isFaulty = true

@@ -41,7 +41,6 @@ struct Fact: Sendable {
         }
     }
 
-    /// One of the peers leads this term.
     static func someLeads(_ term: UInt64) -> Fact {
         Fact(words: "a peer leads term \(term)") { scene in
             scene.peers.compactMap { Fact.is($0, .leader, in: term).check(scene) }.first
@@ -108,7 +107,6 @@ struct Fact: Sendable {
 
     // MARK: The lease and the service
 
-    /// A peer holds the lease.
     static func lease(of peer: Int) -> Fact {
         Fact(words: "peer \(peer) holds the lease") { scene in
             scene.state(of: peer)?.lease?.contains(scene.event.time) == true
@@ -137,7 +135,6 @@ struct Fact: Sendable {
         }
     }
 
-    /// A token is older than the term of a leader.
     static func token(_ token: UInt64, isOlderThanTermOf peer: Int) -> Fact {
         state(of: peer, "leads a later term than token \(token)") {
             $0.standing == .leader && $0.term.number > token

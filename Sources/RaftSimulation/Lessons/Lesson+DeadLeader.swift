@@ -34,8 +34,7 @@ extension Lesson {
             """
             This is no proof, because its own link may be to blame. So it has to ask the others \
             first.
-            """
-        )
+            """)
         lesson.say(
             .says(2, .electionStarted),
             "Peer 3 misses the leader too, so peer 2 may stand for election in term 2.",

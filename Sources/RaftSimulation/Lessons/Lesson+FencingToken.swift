@@ -7,8 +7,7 @@ extension Lesson {
             """
             A machine freezes in the middle of a write. When it wakes up, the store refuses the \
             rest.
-            """
-        )
+            """)
         let key = "invoice-7"
         var cluster = ScriptedCluster(lessonOf: 3)
         cluster.run(for: .milliseconds(380))

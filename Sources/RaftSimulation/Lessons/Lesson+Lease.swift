@@ -7,8 +7,7 @@ extension Lesson {
             """
             For a moment two peers lead, each in its own term. But only one of them holds the \
             lease.
-            """
-        )
+            """)
         var cluster = ScriptedCluster(lessonOf: 3)
         cluster.run(for: .milliseconds(480))
         cluster.isolate(1)
@@ -23,8 +22,7 @@ extension Lesson {
             """
             The green bar is the lease. Peer 1 cannot see that it is cut off: datagrams get lost \
             all the time.
-            """
-        )
+            """)
         lesson.say(
             .says(2, .leadershipWon),
             "The others elect peer 2, while peer 1 still leads: there are two leaders.",
@@ -32,8 +30,7 @@ extension Lesson {
             """
             No clock and no network can rule this out. It does no harm, because peer 2 does not \
             act yet.
-            """
-        )
+            """)
         lesson.say(
             .world(.command, to: 1), "The lease of peer 1 runs out soon, so it ends its service.",
             [.serviceEnded(on: 1), .lease(of: 1)],

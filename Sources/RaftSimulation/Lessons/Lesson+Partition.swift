@@ -7,8 +7,7 @@ extension Lesson {
             """
             The leader ends up with a minority. The majority elects another one, and the minority \
             waits.
-            """
-        )
+            """)
         var cluster = ScriptedCluster(lessonOf: 5)
         cluster.run(for: .milliseconds(136))
         cluster.connectOnly([(1, 2), (3, 4), (3, 5), (4, 5)])

@@ -7,8 +7,7 @@ extension Lesson {
             """
             A peer is cut off for a while and comes back: once with the pre-vote, and once without \
             it.
-            """
-        )
+            """)
         var cluster = ScriptedCluster(lessonOf: 3)
         cluster.run(for: .milliseconds(136))
         cluster.isolate(3)

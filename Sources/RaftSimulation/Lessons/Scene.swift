@@ -12,7 +12,6 @@ struct Scene {
     /// The peer that the event happens to, by its id; `nil` if it happens to the network.
     var peer: Int? { event.peer.map { $0 + 1 } }
 
-    /// The peers, by their ids.
     var peers: ClosedRange<Int> { 1...recording.peers.count }
 
     /// The newest event up to this scene that happens to a peer, or to the network, and matches.
@@ -28,7 +27,6 @@ struct Scene {
 struct Moment: Sendable {
     let matches: @Sendable (Scene) -> Bool
 
-    /// The first event.
     static let beginning = Moment { _ in true }
 
     /// A peer reports something of this kind.
@@ -36,7 +34,6 @@ struct Moment: Sendable {
         Moment { $0.peer == peer && $0.event.says(kind) }
     }
 
-    /// Any peer reports something of this kind.
     static func anySays(_ kind: Observation.Kind) -> Moment { Moment { $0.event.says(kind) } }
 
     /// The world does this to a peer, or to the network.

@@ -58,7 +58,6 @@ struct SimulatedNetwork: Sendable {
         }
     }
 
-    /// Joins all links again.
     mutating func joinSevered() {
         core = Array(0..<size)
         for link in links.indices { links[link].isSevered = false }
@@ -133,7 +132,6 @@ struct Link: Hashable, Sendable {
     /// The arrival time of the last datagram since the link was healed; no later one overtakes it.
     var lastArrival = TrueTime.zero
 
-    /// Whether a datagram sent now gets through.
     func isOpen(at now: TrueTime) -> Bool {
         guard !isSevered, now >= cutUntil else { return false }
         return now >= flapsUntil || (now.microseconds / flapSpan).isMultiple(of: 2)
@@ -145,10 +143,8 @@ struct Flight: Sendable {
     /// The sender's index; negative if the sender is not in the cluster.
     let sender: Int
 
-    /// The receiver's index.
     var receiver: Int
 
-    /// The input that the receiver gets.
     var input: ServerInput
 
     /// The message that its sender put into it, if that is a peer.

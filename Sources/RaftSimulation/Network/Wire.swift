@@ -3,7 +3,6 @@ internal import RaftWire
 
 /// Encodes and decodes datagrams for everything in the simulation except the peers.
 enum Wire {
-    /// The name of every simulated cluster.
     static let cluster = "simulation"
 
     private static let codec = DatagramCodec(cluster: cluster)

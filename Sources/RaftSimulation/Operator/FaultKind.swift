@@ -100,7 +100,6 @@ package struct FaultMix: Hashable, Sendable, CustomStringConvertible {
     /// How much of each kind: 0 is none, 64 is as bad as it gets.
     private var strengths = Counts<FaultKind>()
 
-    /// No faults.
     static let none = FaultMix()
 
     /// Every strength is from 0 to this.
@@ -117,7 +116,6 @@ package struct FaultMix: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The strength of a kind of fault.
     package subscript(kind: FaultKind) -> Int {
         get { strengths[kind] }
         set {

@@ -84,10 +84,11 @@ extension Operator {
     /// Tells one peer, or every peer, that another peer's process is gone.
     private mutating func forgeRefusal(_ victim: Int) -> Bool {
         let other = randomVictim()
+        let words = "is told falsely that nobody listens at peer \(NodeID(at: other))"
         var isForged = false
         for victim in chance.oneIn(4) ? Array(peers.indices) : [victim]
         where peers[victim].isRunning && victim != other {
-            cluster.record(.forgedRefusal(by: NodeID(at: other)), at: victim)
+            cluster.record(.told(.forgedRefusal, words), at: victim)
             cluster.take(.refused(by: cluster.network.addresses[other]), at: victim)
             isForged = true
         }

@@ -78,15 +78,10 @@ extension Operator {
                 return nil
             }
             cluster.advance()
-            let next = leader(cluster).flatMap { hasLease($0.peer) ? $0 : nil }
+            let next = leader(cluster).flatMap { peers[$0.peer].lease(at: now) == nil ? nil : $0 }
             if next != current { (current, since) = (next, now) }
         }
         return since - start
-    }
-
-    /// Whether a leader has a lease; always `true` if the peers have different timings.
-    private func hasLease(_ leader: Int) -> Bool {
-        !settings.timings.isEmpty || peers[leader].lease(at: now) != nil
     }
 
     private func list(_ indices: [Int]) -> String {

@@ -34,13 +34,12 @@ extension Operator {
         cluster.run(for: settings.timing.electionTimeout.upperBound * 2)
         // A restarted process does not know the commit index yet, and a leader that is handing off
         // accepts no commands.
-        guard isSound, peers[leader].life == life,
-            peers[leader].node.log.last.index > before,
+        guard isSound, peers[leader].life == life, peers[leader].node.log.last.index > before,
             peers[leader].node.commitIndex <= before
         else { return }
         cluster.report(
-            "as leader, it accepted a command of \(length) bytes but does not commit it", by: leader
-        )
+            "as leader, it accepted a command of \(length) bytes but does not commit it",
+            by: leader)
     }
 
     /// Reads each key once more in the healed cluster, then checks the history of all operations.

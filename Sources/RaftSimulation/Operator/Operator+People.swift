@@ -6,7 +6,6 @@ internal import RaftWire
 
 // Actions of operators, clients and strangers.
 extension Operator {
-    /// Lets the adversary send a burst of datagrams.
     mutating func strikeWithAdversary() {
         let (adversary, addresses) = (cluster.network.adversary, cluster.network.addresses)
         for _ in 0..<(1 << chance.below(6)) {

@@ -109,9 +109,9 @@ extension Operator {
 
     /// Runs without faults, and checks that no command loses its lease if the timing fits the
     /// distance.
-    private mutating func leadInPeace(for span: Duration) {
+    private mutating func leadInPeace() {
         let before = cluster.checker.commands.lateRenewals
-        cluster.run(for: span)
+        cluster.runForAWhile()
         var timing = settings.timing
         timing.leaseNotice = cluster.guardPlan.noticeBeforeEnd
         guard isSound, cluster.checker.commands.lateRenewals > before,
@@ -125,8 +125,7 @@ extension Operator {
     /// The followers of a deposed leader wait for that round trip before they stand for election.
     private mutating func forgetSlowRoundTrips() {
         let (end, usual) = (now + Self.patience, settings.longestRoundTrip + 10_000)
-        while isSound, now < end,
-            let leader = peers.first(where: \.isLeading)?.node,
+        while isSound, now < end, let leader = peers.first(where: \.isLeading)?.node,
             leader.others.contains(where: { leader.roundTrip(to: $0)?.microseconds ?? 0 > usual })
         {
             cluster.run(for: .seconds(1))
@@ -139,15 +138,14 @@ extension Operator {
             trial.applies(toPeers: peers.count), levelLogs()
         else { return }
         proveCommit()
-        leadInPeace(for: .microseconds(chance.number(in: 3_000_000...4_000_000)))
+        leadInPeace()
         if trial == .higherTerm { forgetSlowRoundTrips() }
         guard isSound, let leader = cluster.leader, !mayGiveWay(leader) else { return }
         cluster.record(.told(.trial, "goes through the trial \(trial)"))
         let result = run(trial)
         let limit = settings.limit(of: trial)
-        guard isSound, result.terms > limit.terms || result.vacancy ?? .max > limit.vacancy else {
-            return
-        }
+        guard isSound, result.terms > limit.terms || result.vacancy ?? .max > limit.vacancy
+        else { return }
         let vacancy = result.vacancy.map { "for \($0 / 1_000) ms" } ?? "at the end"
         cluster.report(
             """

@@ -29,7 +29,6 @@ package enum Trial: String, Hashable, Sendable, CaseIterable, CustomStringConver
     /// The leader can send but no longer receive.
     case deafLeader = "deaf-leader"
 
-    /// The name that commands use.
     package var description: String { rawValue }
 
     /// Whether a cluster of this many peers can come through it with a leader.

@@ -49,12 +49,16 @@ extension SimulatedCluster {
         settle()
         guard let leader, leader != index else { return }
         ask(.transfer(to: peers[index].node.id), at: leader)
-        run(for: .microseconds(chance.faults.number(in: 3_000_000...4_000_000)))
+        runForAWhile()
     }
 
-    /// Waits for a leader, then runs for a random time to reach a steady state.
+    /// Waits for a leader, and then for a steady state.
     mutating func settle() {
         run(within: 60_000_000) { $0.agreedLeader != nil }
+        runForAWhile()
+    }
+
+    mutating func runForAWhile() {
         run(for: .microseconds(chance.faults.number(in: 3_000_000...4_000_000)))
     }
 }

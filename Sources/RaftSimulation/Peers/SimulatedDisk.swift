@@ -64,10 +64,8 @@ struct SimulatedKeyFiles: Sendable {
         return KeyRing([[old], [old, new], [new, old]][read[index] % 3])
     }
 
-    /// A process reads its file.
     mutating func read(by index: Int) { read[index] = written[index] }
 
-    /// Whether a process has read what is in its file.
     func isRead(by index: Int) -> Bool { read[index] == written[index] }
 
     /// Takes a file one step further, unless a peer is a step behind.

@@ -8,7 +8,6 @@ struct SimulatedGuard: Sendable {
     /// The guard's serial number; actions scheduled for another guard are dropped.
     let life: Int
 
-    /// Which life of the peer it guards.
     let peerLife: Int
 
     /// Whether it is paused, so that inputs queue up in its inbox.

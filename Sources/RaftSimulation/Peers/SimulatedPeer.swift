@@ -47,7 +47,6 @@ struct SimulatedPeer: Sendable {
     /// Where in its next step the process will die.
     var crashPoint: CrashPoint?
 
-    /// The guard's process, if there is one.
     var guardian: SimulatedGuard?
 
     /// The process's end of the connection to its guard.
@@ -56,7 +55,6 @@ struct SimulatedPeer: Sendable {
     /// Unread reports from the guard, and the notice of its exit.
     var guardEvents = EventQueue<GuardSupervisor.Input>()
 
-    /// The running command, if any.
     var command: SimulatedCommand?
 
     /// The socket for the service of the leadership that this peer has, or has just had.
@@ -74,7 +72,6 @@ struct SimulatedPeer: Sendable {
     /// How often a fault has kept the process from responding in time.
     var hindrances = 0
 
-    /// The state of a process.
     enum Process: Hashable, Sendable {
         /// It takes events as they come.
         case running
@@ -88,7 +85,6 @@ struct SimulatedPeer: Sendable {
 
     var server: RaftServer { loop.server }
 
-    /// The algorithm.
     var node: RaftNode { loop.server.node }
 
     /// Whether there is a process.
@@ -114,7 +110,6 @@ struct SimulatedPeer: Sendable {
         }
     }
 
-    /// Whether it is the leader and is running.
     var isLeading: Bool { isRunning && node.isLeader }
 
     /// What is left of its lease, by its own clock.

@@ -11,12 +11,10 @@ package struct Recording: Hashable, Sendable {
     /// The command that reproduces the run, if any.
     package var command: String?
 
-    /// The peers, by their ids.
     let peers: [NodeID]
 
     let timing: Timing
 
-    /// When it ends.
     var end = TrueTime.zero
 
     /// All events, in order.
@@ -26,7 +24,6 @@ package struct Recording: Hashable, Sendable {
     var datagrams: [Datagram] = []
 
     struct Event: Hashable, Sendable {
-        /// When, in true time.
         let time: TrueTime
 
         /// The index of the affected peer; `nil` for the network.
@@ -46,7 +43,6 @@ package struct Recording: Hashable, Sendable {
         case datagram(Int)
         /// The peer took a step for another reason, such as its clock or a proposal.
         case input(Kind)
-        /// An external event occurred.
         case world(WorldEvent)
     }
 
@@ -71,7 +67,6 @@ package struct Recording: Hashable, Sendable {
         /// The JSON object that goes over the wire.
         let content: String
 
-        /// When it left.
         let departure: TrueTime
 
         /// The event that sent it.
@@ -90,12 +85,7 @@ package struct Recording: Hashable, Sendable {
     init(of settings: Settings) {
         title = "\(settings.peers) peers, seed \(settings.seed)"
         peers = (0..<settings.peers).map { NodeID(at: $0) }
-        let timeouts = peers.indices.map { settings.timing(of: $0).electionTimeout }
-        let shortest = timeouts.map(\.lowerBound).min() ?? .zero
-        let longest = timeouts.map(\.upperBound).max() ?? .zero
-        timing = Timing(
-            heartbeatInterval: settings.timing.heartbeatInterval,
-            electionTimeout: shortest...longest)
+        timing = settings.timing
     }
 }
 

@@ -7,7 +7,6 @@ struct Counts<Kind: Hashable & Sendable>: Hashable, Sendable {
         set { numbers[kind] = newValue == 0 ? nil : newValue }
     }
 
-    /// Adds the counts of another run.
     mutating func add(_ other: Self) { numbers.merge(other.numbers, uniquingKeysWith: +) }
 
     /// For example `crash=2,loss=7`.

@@ -2,7 +2,6 @@ internal import Raft
 
 /// The statistics of one or more runs.
 package struct RunStatistics: Hashable, Sendable {
-    /// Faults that happened, of each kind.
     var faults = Counts<FaultKind>()
 
     private var counts = Counts<Count>()
@@ -41,7 +40,6 @@ package struct RunStatistics: Hashable, Sendable {
         case won = "elections won"
         /// Elections that their candidates saw fail.
         case split = "elections lost or split"
-        /// Terms that were used.
         case terms
         case transfers = "leadership transfers begun"
         case commands = "commands started"
@@ -59,7 +57,6 @@ package struct RunStatistics: Hashable, Sendable {
         set { counts[count] = newValue }
     }
 
-    /// Adds the statistics of other runs.
     package mutating func add(_ other: RunStatistics) {
         faults.add(other.faults)
         counts.add(other.counts)

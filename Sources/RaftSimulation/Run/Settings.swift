@@ -3,7 +3,6 @@ internal import RaftServer
 
 /// All inputs of a run: the same settings give the same history, in every process.
 package struct Settings: Hashable, Sendable {
-    /// How many peers there are.
     package var peers: Int
 
     /// The source of all randomness.

@@ -17,7 +17,6 @@ enum DatagramKind: Sendable {
 
 /// The fault that a script applies to a datagram.
 enum PacketFate: Sendable {
-    /// It disappears.
     case isLost
     /// It takes that much longer.
     case isLate(by: Duration)

@@ -21,12 +21,8 @@ struct ScriptedCluster: Sendable {
     /// A cluster whose peers have these election timeouts, in milliseconds.
     ///
     /// It has elected its first peer, unless it `isNew`.
-    init(
-        timeouts: [Int], isProbing: Bool = true, isNew: Bool = false, hasStateMachine: Bool = true,
-        seed: UInt64? = nil
-    ) {
+    init(timeouts: [Int], isProbing: Bool = true, isNew: Bool = false, seed: UInt64? = nil) {
         self.init(peers: timeouts.count, seed: seed) { settings in
-            settings.hasStateMachine = hasStateMachine
             settings.timings = timeouts.map { timeout in
                 let span = Duration.milliseconds(timeout)
                 return Timing(electionTimeout: span...span, isProbing: isProbing)
@@ -62,7 +58,6 @@ struct ScriptedCluster: Sendable {
             .joined(separator: "\n")
     }
 
-    /// A peer's current state.
     func node(_ peer: Int) -> RaftNode { cluster.peers[index(peer)].node }
 
     /// The index of the peer with this id.
@@ -107,7 +102,6 @@ extension ScriptedCluster {
     /// Two peers no longer hear each other.
     mutating func cut(_ one: Int, _ other: Int) { cut([(one, other), (other, one)]) }
 
-    /// Cuts a link in one direction.
     mutating func cut(from sender: Int, to receiver: Int) { cut([(sender, receiver)]) }
 
     /// Cuts all links to and from a peer.
@@ -136,7 +130,6 @@ extension ScriptedCluster {
         cluster.trace.recorder?.note(.linksCut(links), to: nil, at: cluster.now)
     }
 
-    /// A client proposes a command to a peer.
     mutating func propose(at peer: Int) { cluster.propose(at: index(peer)) }
 
     /// A peer is asked not to stand for election for a while; it still votes.

@@ -4,7 +4,6 @@ internal import Raft
 ///
 /// The rates of two clocks are never further apart than 1 %, the bound that the lease is built on.
 struct SimulatedClock: Hashable, Sendable {
-    /// The initial reading.
     let firstReading: Int64
 
     private var anchor: TrueTime
@@ -24,7 +23,6 @@ struct SimulatedClock: Hashable, Sendable {
         self.partsPerMillion = partsPerMillion
     }
 
-    /// The clock's reading at this true time.
     func instant(at time: TrueTime) -> Instant {
         let span = time - anchor
         let shown = reading + span + span * partsPerMillion / 1_000_000

@@ -4,7 +4,6 @@
 struct TrueTime: Hashable, Comparable, BitwiseCopyable, Sendable, CustomStringConvertible {
     let microseconds: Int64
 
-    /// The start of the simulation.
     static let zero = TrueTime(microseconds: 0)
 
     /// Later than anything that happens.

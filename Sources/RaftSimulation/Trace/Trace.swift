@@ -3,7 +3,6 @@ internal import Raft
 /// The events of a run in the words of the daemon's log, interleaved with the faults.
 package struct Trace: Sendable {
     package struct Line: Hashable, Sendable {
-        /// When it happened, in true time.
         let time: TrueTime
 
         /// The index of the affected peer; `nil` for the network.
@@ -20,7 +19,6 @@ package struct Trace: Sendable {
     /// The lines in order; only the most recent ones unless the whole trace is kept.
     package private(set) var lines: [Line] = []
 
-    /// The recorder; `nil` if recording is off.
     var recorder: Recorder?
 
     private let isWhole: Bool

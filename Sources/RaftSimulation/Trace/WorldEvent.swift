@@ -10,7 +10,6 @@ enum WorldEvent: Hashable, Sendable {
     /// Each link is the sender's index and the receiver's.
     case linksCut([SIMD2<Int>])
     case linksMended
-    case forgedRefusal(by: NodeID)
     case willSent(to: NodeID)
     /// The command that runs for the leader, and the term that it is started with.
     case commandStarted(Term)
@@ -33,8 +32,6 @@ enum WorldEvent: Hashable, Sendable {
         case .partitioned(let shape, let end): (.partition, "falls apart (\(shape)) until \(end)")
         case .linksCut: (.linksCut, "loses links")
         case .linksMended: (.linksMended, "has all its links again")
-        case .forgedRefusal(let peer):
-            (.forgedRefusal, "is told falsely that nobody listens at peer \(peer)")
         case .willSent(let peer): (.willSent, "'s guard orders peer \(peer) to take over")
         case .commandStarted(let term): (.command, "'s command starts in term \(term)")
         case .commandEnded: (.command, "'s command has ended")
