@@ -96,6 +96,19 @@ struct RecordingTests {
         #expect(try #require(one).json == #require(other).json)
     }
 
+    @Test("a challenge that arrives is not recorded or counted as lost")
+    func challenges() throws {
+        var settings = Settings(peers: 3, seed: 1)
+        settings.hasKeys = true
+        settings.recordsDatagrams = true
+        var cluster = SimulatedCluster(settings)
+        cluster.run(for: .milliseconds(100))
+        let datagrams = try #require(cluster.recording).datagrams
+        #expect(datagrams.contains { $0.content.contains("Challenge") })
+        #expect(datagrams.allSatisfy { $0.arrival != nil })
+        #expect(cluster.statistics[.lost] == 0)
+    }
+
     @Test("recording changes nothing about a run")
     func changesNothing() {
         var simulation = Simulation(peers: 3, seed: 11, seconds: 2)

@@ -61,7 +61,7 @@ extension SimulatedCluster {
         var times = network.arrivals(
             from: sender, to: receiver, isReply: isReply, at: now, &statistics.faults)
         times = network.applyRules(to: flight, times)
-        if times.isEmpty || envelope == nil && settings.recordsDatagrams {
+        if times.isEmpty {
             statistics[.lost] += 1
             let isCut = !network[sender, receiver].isOpen(at: now)
             _ = trace.recorder?.noteSent(
