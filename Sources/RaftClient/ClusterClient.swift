@@ -79,12 +79,12 @@ package final class ClusterClient {
 
     /// Runs a query, and returns all pages of each peer's reply, in the order of the file.
     ///
-    /// If `peer` is an index, only that peer is asked.
+    /// If there are indices, only these peers are asked.
     package func replies(
-        to query: Query, ofPeerAt peer: Int? = nil, until deadline: Instant
+        to query: Query, ofPeersAt indices: [Int]? = nil, until deadline: Instant
     ) throws(SystemError) -> [PeerQuery.Target] {
         var query = self.query(query)
-        if let peer { query.limit(to: [peer]) }
+        if let indices { query.limit(to: indices) }
         try run(&query, until: deadline)
         return query.targets
     }
@@ -109,7 +109,7 @@ package final class ClusterClient {
         _ id: NodeID, until deadline: Instant
     ) throws(SystemError) -> Bool {
         guard let index = index(of: id) else { return false }
-        return try replies(to: .lease, ofPeerAt: index, until: deadline)[index]
+        return try replies(to: .lease, ofPeersAt: [index], until: deadline)[index]
             .hasLease(at: .now)
     }
 

@@ -117,6 +117,16 @@ def tells_refusals(machines):
     print("a peer that is stopped: every call says so")
 
 
+def asks_only_here(machines):
+    """Two dead peers are on this machine, and a peer of another machine must not answer for them."""
+    machines.leader("two peers on one machine")
+    machines.addresses |= {1: f"10.77.0.1:{PORT + 1}", 2: f"10.77.0.1:{PORT + 2}"}
+    machines.configure()
+    status, output = machines.attempt(1, "metrics", "--here")
+    check(status == 1, f"a liveness probe succeeds with status {status}: {output}")
+    print("two peers on one machine: only these are asked")
+
+
 def inside(*programs):
     network = Network()
     for id in IDS:
@@ -134,6 +144,8 @@ def inside(*programs):
         survives_silent_name_server(machines)
     with Machines(network, programs, usual) as machines:
         tells_refusals(machines)
+    with Machines(network, programs, usual, address="10.77.0.{}") as machines:
+        asks_only_here(machines)
     with Machines(network, programs, usual) as machines:
         moves(network, machines)
     for id in IDS:

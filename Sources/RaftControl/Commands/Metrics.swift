@@ -37,15 +37,13 @@ extension Command {
             asked = ids.compactMap(client.index)
         }
         let targets = try client.replies(
-            to: .metrics(after: 0), ofPeerAt: asked.count == 1 ? asked[0] : nil,
-            until: context.deadline)
+            to: .metrics(after: 0), ofPeersAt: asked, until: context.deadline)
         try context.console.write(client.configuration.exposition(of: targets, at: asked))
         guard targets.haveMetrics else {
             throw client.configuration.nobodyAnswers(of: asked, within: context.timeout)
         }
         return .done
     }
-
 }
 
 extension ClusterConfiguration {

@@ -29,7 +29,7 @@ extension CommandContext {
         guard let index = client.index(of: id) else {
             preconditionFailure("peer \(id) is in the file")
         }
-        let replies = try client.replies(to: query, ofPeerAt: index, until: deadline)
+        let replies = try client.replies(to: query, ofPeersAt: [index], until: deadline)
         if let report = replies[index].replies.last?.reply.transferReport { return report }
         if let path = client.configuration.keyFile, !client.isSigning {
             throw CommandError(
