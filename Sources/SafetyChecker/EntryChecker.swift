@@ -25,6 +25,9 @@ package struct EntryChecker: Sendable {
     /// identical in all entries up through the given index" (Figure 3). It is enough that such
     /// entries have the same command and follow an entry of the same term.
     package mutating func note(_ change: LogChange, to log: Log) -> [String] {
+        guard change.start <= log.last.index.next else {
+            return ["it writes entry \(change.start), but its disk ends at \(log.last) (§5.3)"]
+        }
         var previous = log.term(at: change.start.previous) ?? .zero
         var broken = deletions(change, from: log)
         for entry in change.entries {

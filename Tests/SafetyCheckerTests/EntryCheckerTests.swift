@@ -72,6 +72,16 @@ struct EntryCheckerTests {
         #expect(checker.note(same, to: Log(log)) == [])
     }
 
+    @Test("a change that leaves a gap in the log is reported")
+    func gap() {
+        let log = entries(1, 1)
+        var checker = checker(log, committed: 2)
+        #expect(checker.note(LogChange(start: LogIndex(3), entries: []), to: Log(log)) == [])
+        #expect(
+            checker.note(LogChange(start: LogIndex(4), entries: []), to: Log(log))
+                == ["it writes entry 4, but its disk ends at entry 2 of term 1 (§5.3)"])
+    }
+
     @Test("no two peers commit different entries at one index (State Machine Safety, Figure 3)")
     func committedTwice() {
         var checker = checker(entries(1, 2), committed: 2)
