@@ -28,11 +28,14 @@ struct ElectionTimerTests {
         expectReset(follower)
     }
 
-    @Test("pitfall 13: granting a vote resets the timer", arguments: [Term(5), 6])
+    @Test(
+        "pitfall 13: granting a vote resets the timer, even before the vote is saved",
+        arguments: [Term(5), 6])
     func grantedVote(_ term: Term) {
         var follower = Scenario.waiting(log: Self.log)
         follower.now = follower.node.deadline - .milliseconds(1)
-        follower.receive(.vote(term, for: 1, log: .at(2, term: 4)), from: 1)
+        let request = Message.vote(term, for: 1, log: .at(2, term: 4))
+        follower.stepWithoutDisk(.received(request, from: 1, sequence: 3))
         expectReset(follower)
     }
 
