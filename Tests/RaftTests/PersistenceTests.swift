@@ -50,7 +50,7 @@ struct PersistenceTests {
     @Test("a save from an earlier term does not count as a vote in the current term")
     func earlierTerm() throws {
         var node = Scenario.standing()
-        let earlier = DurableChange(state: .remembering(5, vote: 0), log: nil)
+        let earlier = try #require(standAgain(&node).saved)
         let saved = try #require(standAgain(&node).saved)
         node.stepWithoutDisk(vote(of: 1, for: node))
         #expect(node.stepWithoutDisk(.persisted(earlier)) == .nothing)
