@@ -64,6 +64,15 @@ struct GroupCommitTests {
         #expect(commit.beginWrite() == nil)
     }
 
+    @Test("a drain holds back its step until it is on the disk", arguments: [true, false])
+    func drain(_ isDrained: Bool) {
+        var commit = GroupCommit()
+        let change = DurableChange(state: nil, log: nil, isDrained: isDrained)
+        #expect(commit.take(step(1, saving: change)) == nil)
+        #expect(commit.beginWrite() == change)
+        #expect(numbers(commit.endWrite().actions) == [1])
+    }
+
     @Test("while a vote hangs on the disk, only the first 1,024 steps keep their replies")
     func hungDisk() {
         var commit = GroupCommit()
