@@ -55,6 +55,13 @@ struct SnapshotTests {
         #expect(follower.toldMatch == 3)
     }
 
+    @Test("a follower discards even the later entries of a log that the snapshot contradicts")
+    func conflicting() {
+        var follower = Scenario.following(1, log: Log(terms: [1, 2, 2, 4, 4]))
+        #expect(received([0..<1_000], by: &follower) == [1_000])
+        #expect(follower.node.log == Log(after: snapshot.last))
+    }
+
     @Test("a follower frees half a snapshot when the term ends")
     func abandoned() {
         var follower = Scenario.following(1)
