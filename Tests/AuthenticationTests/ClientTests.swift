@@ -126,6 +126,25 @@ struct ClientTests {
         for verdict in verdicts[1...] { #expect(verdict == .fresh(try asker(verdict))) }
     }
 
+    @Test("a recorded query is not fresh again after 256 other clients have evicted its session")
+    func evicted() throws {
+        var peer = Peer(2)
+        func answerToChallenge(of seed: UInt64) throws -> [UInt8] {
+            var client = client(seed)
+            let challenge = peer.challenge(try asker(peer.receive(query: client.sign(question(1)))))
+            #expect(client.receive(try #require(challenge)) == .challenged)
+            return client.sign(question(2))
+        }
+        // The recorded query answers the newest challenge, so no later one evicts that challenge.
+        let others = try (1...255).map(answerToChallenge)
+        let recorded = try answerToChallenge(of: 0)
+        for query in [recorded] + others { _ = peer.receive(query: query) }
+        let last = peer.receive(query: try answerToChallenge(of: 256))
+        #expect(last == .fresh(try asker(last)))
+        let again = peer.receive(query: recorded)
+        #expect(again == .signed(try asker(again)))
+    }
+
     @Test("changing the keys invalidates open challenges")
     func rotation() throws {
         var (client, peer) = (client(), Peer(2))
