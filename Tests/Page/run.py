@@ -257,6 +257,8 @@ GRANTED = """player.recording.datagrams.find((one) => one.kind === 'vote' && one
     && player.recording.events[one.sent]?.says.some((line) => line.kind === 'electionStarted')
     && player.recording.events[one.read].says.some((line) => line.kind === 'voteGranted'))"""
 
+LOST = "player.recording.datagrams.find((one) => one.arrives === undefined)"
+
 
 def explains_what_is_clicked(browser):
     has_words(click_mark(browser, first("leadershipWon")),
@@ -281,9 +283,12 @@ def explains_what_is_clicked(browser):
               "“vote?”", "Why it was sent", "stands for election in term",
               "Start an election", "What it changed at peer", "before",
               "votedFor\t–\tpeer", "What becomes of it", "Because of", "It is read")
-    lost = "player.recording.datagrams.find((one) => one.arrives === undefined)"
-    if browser.run(lost + " !== undefined"):
-        has_words(click_arrow(browser, lost), "It is lost", "Nothing: nobody has read it.")
+    # A lost heartbeat may be in a fold, which is closed again for the next tests.
+    browser.run(f"void (window.piece = player.scale.pieceAtTime({LOST}.at))")
+    toggle = "void (piece.isFold && player.toggleFold(piece))"
+    browser.run(toggle)
+    has_words(click_arrow(browser, LOST), "It is lost", "Nothing: nobody has read it.")
+    browser.run(toggle)
 
 
 def explains_everything(browser):
@@ -642,7 +647,8 @@ def has_everything(browser, raftsim, seed, run):
         if '"rpc":"Challenge"' not in file.read():
             return False
     browser.open(f"file://{run}")
-    wanted = [KILLED, STARTED, GRANTED, "player.recording.events.find((one) => one.because === 'linkFault')",
+    wanted = [KILLED, STARTED, GRANTED, LOST,
+              "player.recording.events.find((one) => one.because === 'linkFault')",
               *map(first, ("leadershipWon", "electionStarted", "voteGranted", "preVoteRefused"))]
     return browser.run(f"[{', '.join(wanted)}].every((one) => one !== undefined)")
 
