@@ -22,6 +22,9 @@ package struct StoreClient {
     /// The index of the peer that answered last.
     private var leader: Int?
 
+    /// As a local variable, this empty value would have no address, and crash the thread sanitizer.
+    private var generator = SystemRandomNumberGenerator()
+
     package init(_ client: ClusterClient, patience: Duration) {
         self.client = client
         self.patience = patience
@@ -41,7 +44,6 @@ package struct StoreClient {
 
     /// - Throws: ``Failure``, or `SystemError` if a socket can no longer be used.
     package mutating func reach(_ goal: StoreExchange.Goal) throws -> StoreAnswer {
-        var generator = SystemRandomNumberGenerator()
         var exchange = StoreExchange(
             goal, of: client.configuration.peers.count, leader: leader, patience: patience,
             at: .now, using: &generator)

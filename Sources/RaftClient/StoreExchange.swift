@@ -61,10 +61,9 @@ package struct StoreExchange: Sendable {
         limit = now + patience
         silence = min(patience, Self.silence)
         silenceEnd = leader == nil ? limit : now + silence
-        // With the thread sanitizer, `&self.generator` crashes before `self` is complete.
-        var own = SplitMix64(seed: generator.next())
-        (question, conversation) = Self.conversation(about: goal, nil, leader, peers, using: &own)
-        self.generator = own
+        self.generator = SplitMix64(seed: generator.next())
+        (question, conversation) = Self.conversation(
+            about: goal, request, leader, peers, using: &self.generator)
     }
 
     /// When to call ``requests(at:)`` next, if nothing comes in before.
