@@ -137,7 +137,7 @@ package struct KeyRing: Hashable, Sendable {
     /// All keys, starting with the signing key.
     package let keys: [Key]
 
-    /// - Precondition: the number of keys is in ``counts``.
+    /// - Precondition: the number of keys is in `counts`.
     package init(_ keys: [Key]) {
         precondition(Self.counts.contains(keys.count), "one to four keys")
         self.keys = keys

@@ -6,8 +6,8 @@ internal import RaftStore
 /// A cluster in one thread, under one seed, on simulated time.
 ///
 /// The peers are the servers that the daemon runs: bytes go in, and bytes come out. The network,
-/// disks, clocks and processes are simulated. An ``Operator`` or a ``ScriptedCluster`` drives the
-/// cluster. After every step, the ``SimulationChecker`` checks the whole history for violations.
+/// disks, clocks and processes are simulated. An `Operator` or a `ScriptedCluster` drives the
+/// cluster. After every step, the `SimulationChecker` checks the whole history for violations.
 package struct SimulatedCluster: Sendable {
     let settings: Settings
 
