@@ -5,7 +5,7 @@ internal import RaftGuard
 ///
 /// A lease is measured by the clock of the command's own machine.
 struct CommandChecker: Sendable {
-    /// When the lease of each peer's command expires, for the commands that can be running.
+    /// The end of the lease of each command that may be running, by its peer.
     private var leaseEnds: [Int: Instant] = [:]
 
     /// The lease expiry that each peer has promised its command.
