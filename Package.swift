@@ -54,7 +54,7 @@ let package = Package(
         module("RaftGuard", "Raft"),
         module(
             "RaftServer", "Raft", "Address", "Authentication", "RaftWire", "RaftGuard", "RaftStore"),
-        module("HTTP"),
+        module("HTTP", "Raft"),
         module("StoreHTTP", "Raft", "JSON", "RaftStore", "HTTP", "RaftServer"),
         module(
             "RaftDaemon", "Raft", "Authentication", "JSON", "RaftWire", "RaftConfiguration",
@@ -98,7 +98,7 @@ let package = Package(
         tests(
             of: "RaftServer", "Raft", "Authentication", "RaftWire", "RaftGuard", "RaftStore",
             "RaftServer"),
-        tests(of: "POSIX", "POSIX"),
+        tests(of: "POSIX", "Raft", "POSIX"),
         tests(of: "RaftStorage", "Raft", "POSIX", "RaftStorage"),
         tests(of: "RaftStore", "Raft", "RaftStore"),
         tests(of: "StoreHTTP", "Raft", "RaftStore", "HTTP", "RaftServer", "StoreHTTP"),

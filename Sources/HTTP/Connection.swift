@@ -1,3 +1,5 @@
+internal import Raft
+
 /// One connection, as a value: its requests, its responses and its deadlines.
 struct Connection: Sendable {
     enum Phase: Hashable, Sendable {
@@ -6,11 +8,11 @@ struct Connection: Sendable {
         /// Its request waits for a response.
         case waiting(Request)
         /// The client still has to take the response; if `closes`, the connection then ends.
-        case sending(closes: Bool, from: Duration)
+        case sending(closes: Bool, from: Instant)
         /// It sends events until it is closed.
-        case streaming(from: Duration)
+        case streaming(from: Instant)
         /// Everything is sent; what the client still sends is read and ignored.
-        case ending(from: Duration)
+        case ending(from: Instant)
         case closed
     }
 
@@ -32,7 +34,7 @@ struct Connection: Sendable {
     private var body: ArraySlice<UInt8> = []
 
     /// When the client was last active: it began a request, or took some bytes.
-    private(set) var since: Duration
+    private(set) var since: Instant
 
     /// The number of bytes that the connection still reads and discards before it closes.
     private var endingBytes: Int
@@ -43,7 +45,7 @@ struct Connection: Sendable {
     /// Whether the client will send nothing more.
     private var hasEnded = false
 
-    init(of client: Client, _ limits: Limits, at now: Duration) {
+    init(of client: Client, _ limits: Limits, at now: Instant) {
         self.client = client
         parser = RequestParser(limits)
         endingBytes = limits.endingBytes
@@ -51,7 +53,7 @@ struct Connection: Sendable {
     }
 
     /// When to close it, if nothing happens before.
-    var deadline: Duration? {
+    var deadline: Instant? {
         switch phase {
         case .reading: since + (hasBegun ? limits.requestTime : limits.idleTime)
         case .sending(_, let begin):
@@ -81,7 +83,7 @@ struct Connection: Sendable {
     var request: Request? { if case .waiting(let request) = phase { request } else { nil } }
 
     /// When it began to send events; `nil` if it sends none.
-    var streamingSince: Duration? {
+    var streamingSince: Instant? {
         guard case .streaming(let begin) = phase else { return nil }
         return begin
     }
@@ -96,7 +98,7 @@ struct Connection: Sendable {
         }
     }
 
-    mutating func receive(_ bytes: [UInt8], at now: Duration) {
+    mutating func receive(_ bytes: [UInt8], at now: Instant) {
         switch phase {
         case .reading:
             parser.append(bytes)
@@ -120,7 +122,7 @@ struct Connection: Sendable {
         }
     }
 
-    private mutating func read(at now: Duration) {
+    private mutating func read(at now: Instant) {
         if parser.hasBegun, !hasBegun { (hasBegun, since) = (true, now) }
         switch parser.next() {
         case .incomplete:
@@ -134,7 +136,7 @@ struct Connection: Sendable {
     }
 
     /// Rejects a request that is invalid or incomplete, and then closes the connection.
-    private mutating func refuse(_ status: Status, at now: Duration) {
+    private mutating func refuse(_ status: Status, at now: Instant) {
         send(
             limits.refusal(status, parser.method), for: parser.method == .head ? .head : .get,
             keepsAlive: false)
@@ -148,14 +150,14 @@ struct Connection: Sendable {
     var unsentBytes: Int { output.count + body.count }
 
     /// Rejects a request that there is no room for.
-    mutating func refuseForRoom(at now: Duration) {
+    mutating func refuseForRoom(at now: Instant) {
         guard phase == .reading else { return phase = .closed }
         parser.refuse(with: .serviceUnavailable)
         refuse(.serviceUnavailable, at: now)
     }
 
     /// Rejects an incomplete request, or closes the connection, because the time is up.
-    mutating func expire(at now: Duration) {
+    mutating func expire(at now: Instant) {
         if phase == .reading, hasBegun {
             refuse(.requestTimeout, at: now)
         } else {
@@ -170,7 +172,7 @@ struct Connection: Sendable {
     /// The shortest body that is not copied, in bytes.
     private static let longBody = 1 << 14
 
-    mutating func respond(_ response: Response, at now: Duration) {
+    mutating func respond(_ response: Response, at now: Instant) {
         guard let request else { return }
         let keepsAlive = request.keepsAlive && (!hasEnded || parser.hasBegun)
         send(response, for: request.method, keepsAlive: keepsAlive)
@@ -189,7 +191,7 @@ struct Connection: Sendable {
     }
 
     /// Begins a stream of events, which has no end; a HEAD request gets only the head.
-    mutating func beginStream(at now: Duration) {
+    mutating func beginStream(at now: Instant) {
         guard let request else { return }
         let response = Response(.ok, .events, "")
         guard request.method != .options else { return respond(response, at: now) }
@@ -198,7 +200,7 @@ struct Connection: Sendable {
         phase = request.method == .get ? .streaming(from: now) : .sending(closes: true, from: now)
     }
 
-    mutating func stream(_ bytes: [UInt8], at now: Duration) {
+    mutating func stream(_ bytes: [UInt8], at now: Instant) {
         guard streamingSince != nil else { return }
         if output.isEmpty { since = now }
         output += bytes
@@ -206,7 +208,7 @@ struct Connection: Sendable {
     }
 
     /// Notes that the client has taken this many bytes.
-    mutating func noteSent(_ count: Int, at now: Duration) {
+    mutating func noteSent(_ count: Int, at now: Instant) {
         output.removeFirst(count)
         if output.isEmpty { (output, body) = (body, []) }
         since = now

@@ -1,10 +1,11 @@
+package import Raft
+
 /// An HTTP server, as a value: it takes what clients send, and decides what to send and which
 /// clients to disconnect.
 ///
 /// The caller owns the sockets and the clock, and provides the content of the responses.
 ///
-/// Times are durations since any fixed moment. The caller that accepts a connection chooses its
-/// number.
+/// The caller that accepts a connection chooses its number.
 package struct HTTPServer: Sendable {
     /// The value of `Date`; `nil` if there is no clock.
     package var date: String?
@@ -13,13 +14,13 @@ package struct HTTPServer: Sendable {
     private var connections: [Int: Connection] = [:]
 
     // Kept up to date with each change, so that idle connections cost a turn next to nothing.
-    private var deadlines: [Int: Duration] = [:]
+    private var deadlines: [Int: Instant] = [:]
     private var streamingNumbers: [Int] = []
 
     /// The connections whose requests wait for a response, in order.
     package private(set) var waitingNumbers: [Int] = []
 
-    private var lastComment = Duration.zero
+    private var lastComment = Instant.zero
 
     package init(_ limits: Limits = Limits()) { self.limits = limits }
 
@@ -30,7 +31,7 @@ package struct HTTPServer: Sendable {
     package var streams: Int { streamingNumbers.count }
 
     /// When to call ``advance(to:)`` next.
-    package var deadline: Duration? {
+    package var deadline: Instant? {
         let comment = streams > 0 ? lastComment + limits.commentTime : nil
         return deadlines.values.reduce(comment) { first, next in min(first ?? next, next) }
     }
@@ -55,8 +56,7 @@ package struct HTTPServer: Sendable {
     /// Opens a connection, whose number is higher than all before.
     ///
     /// If there is no room, another connection is evicted, so that no new client is kept out.
-    package mutating func open(_ number: Int, from client: Client = Client(0, 0), at now: Duration)
-    {
+    package mutating func open(_ number: Int, from client: Client = Client(0, 0), at now: Instant) {
         if openConnections >= limits.connections { makeRoom() }
         store(Connection(of: client, limits, at: now), as: number)
     }
@@ -106,7 +106,7 @@ package struct HTTPServer: Sendable {
     }
 
     /// Takes bytes that a client has sent.
-    package mutating func receive(_ bytes: [UInt8], from number: Int, at now: Duration) {
+    package mutating func receive(_ bytes: [UInt8], from number: Int, at now: Instant) {
         change(number) { $0.receive(bytes, at: now) }
         guard let held = connections[number]?.receivedBytes, held > limits.headBytes,
             connections.values.reduce(0, { $0 + $1.receivedBytes }) > limits.receivedBytes
@@ -133,7 +133,7 @@ package struct HTTPServer: Sendable {
     package mutating func forget(_ number: Int) { store(nil, as: number) }
 
     /// Disconnects clients that are too slow, and sends comments to event streams.
-    package mutating func advance(to now: Duration) {
+    package mutating func advance(to now: Instant) {
         for (number, deadline) in deadlines where deadline <= now {
             change(number) { $0.expire(at: now) }
         }
@@ -150,7 +150,7 @@ package struct HTTPServer: Sendable {
     }
 
     /// Answers the request of a connection.
-    package mutating func respond(_ response: Response, to number: Int, at now: Duration) {
+    package mutating func respond(_ response: Response, to number: Int, at now: Instant) {
         change(number) { $0.respond(response, at: now) }
     }
 
@@ -159,7 +159,7 @@ package struct HTTPServer: Sendable {
     /// If there are too many streams, another one is evicted. Its client connects again by itself.
     /// - Returns: Whether it gets events.
     @discardableResult
-    package mutating func beginStream(to number: Int, at now: Duration) -> Bool {
+    package mutating func beginStream(to number: Int, at now: Instant) -> Bool {
         guard let request = connections[number]?.request else { return false }
         if request.method == .get, streams >= limits.streams {
             _ = makeRoom { $0.streamingSince != nil }
@@ -170,12 +170,12 @@ package struct HTTPServer: Sendable {
     }
 
     /// Sends an event to one connection.
-    package mutating func publish(_ event: ServerSentEvent, to number: Int, at now: Duration) {
+    package mutating func publish(_ event: ServerSentEvent, to number: Int, at now: Instant) {
         change(number) { $0.stream(event.bytes, at: now) }
     }
 
     /// Sends an event to all event streams.
-    package mutating func publish(_ event: ServerSentEvent, at now: Duration) {
+    package mutating func publish(_ event: ServerSentEvent, at now: Instant) {
         for number in streamingNumbers { publish(event, to: number, at: now) }
     }
 
@@ -183,7 +183,7 @@ package struct HTTPServer: Sendable {
     package func output(of number: Int) -> ArraySlice<UInt8> { connections[number]?.output ?? [] }
 
     /// Notes that a client has taken this many bytes of the output.
-    package mutating func noteSent(_ count: Int, to number: Int, at now: Duration) {
+    package mutating func noteSent(_ count: Int, to number: Int, at now: Instant) {
         change(number) { $0.noteSent(count, at: now) }
     }
 

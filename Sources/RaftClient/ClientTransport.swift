@@ -96,7 +96,7 @@ extension ClientTransport {
         if events.isEmpty {
             let own = sockets.map { $0.socket.descriptor } + peerAddresses.descriptors
             _ = try Poll.wait(
-                for: own + descriptors, hangUpOf: output, until: deadline?.microseconds)
+                for: own + descriptors, hangUpOf: output, until: deadline)
             deliverWhatCanBe()
             for owner in sockets { try empty(owner) }
         }

@@ -103,7 +103,7 @@ package struct Daemon: ~Copyable {
                 return try body()
             } catch {
                 guard isHeld(error), Instant.now < limit else { throw error }
-                Poll.pause(microseconds: 5_000)
+                Poll.pause(for: .milliseconds(5))
             }
         }
     }

@@ -124,7 +124,7 @@ extension Cluster {
         let descriptors = logs.compactMap(\.logDescriptor) + (proxy?.descriptors ?? [])
         try client.advance(
             &queries, until: min(deadline, proxy?.nextDelivery ?? deadline), or: descriptors)
-        let ready = try Poll.wait(for: descriptors, until: 0)
+        let ready = try Poll.wait(for: descriptors, until: .zero)
         for (peer, state) in zip(logs, ready) where !state.isEmpty { peer.readLog() }
         try proxy?.serve(Array(ready.dropFirst(logs.count)))
     }

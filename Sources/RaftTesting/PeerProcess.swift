@@ -63,7 +63,7 @@ package final class PeerProcess {
     package func kill() throws(SystemError) {
         send(.kill)
         while process != nil, try reap() == nil {
-            Poll.pause(microseconds: 200)
+            Poll.pause(for: .microseconds(200))
         }
     }
 

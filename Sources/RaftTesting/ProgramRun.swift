@@ -30,7 +30,7 @@ package struct ProgramRun: Hashable, Sendable {
                     "a program is still running, and has printed: \(output.text)\(error.text)")
             }
             let open = [output, error].filter { $0.isOpen }
-            _ = try Poll.wait(for: open.map { $0.reader.rawValue }, until: end.microseconds)
+            _ = try Poll.wait(for: open.map { $0.reader.rawValue }, until: end)
             for capture in open { try capture.read() }
         }
         (self.output, self.error) = (output.text, error.text)

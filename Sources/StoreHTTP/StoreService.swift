@@ -6,8 +6,7 @@ package import RaftStore
 /// The HTTP interface of the store for one leadership: turns requests into commands and reads, and
 /// answers into responses.
 ///
-/// It is a value: the caller owns the sockets and the clock. Times are durations since any fixed
-/// moment.
+/// It is a value: the caller owns the sockets and the clock.
 ///
 /// Only an applied entry can reject a change for good. If the leader does not accept a change, the
 /// error is "busy"; if the outcome is not known, it is "unknown".
@@ -38,12 +37,12 @@ package struct StoreService: Sendable {
     /// A request that is being answered.
     enum Pending {
         /// The command waits for its entry to be applied.
-        case change(StoreEdit.Style, ticket: UInt64, until: Duration)
+        case change(StoreEdit.Style, ticket: UInt64, until: Instant)
         /// The read waits until the leader allows it; `ticket` is `nil` if the leader was not asked
         /// yet.
-        case read(StoreRead, ticket: UInt64?, until: Duration)
+        case read(StoreRead, ticket: UInt64?, until: Instant)
         /// The client waits for a change.
-        case watch(StoreRead, until: Duration)
+        case watch(StoreRead, until: Instant)
         /// The listing is being made.
         case listing
     }
@@ -61,7 +60,7 @@ package struct StoreService: Sendable {
     package init(in term: Term) { self.term = term }
 
     /// When to go on even if nothing comes in.
-    package var deadline: Duration? {
+    package var deadline: Instant? {
         if hasNews { return .zero }
         return requests.values.reduce(server.deadline) { first, request in
             request.until.map { min(first ?? $0, $0) } ?? first
@@ -79,7 +78,7 @@ package struct StoreService: Sendable {
     /// Takes the new requests.
     ///
     /// - Returns: The inputs for this peer's server.
-    package mutating func takeRequests(at now: Duration) -> [ServerInput] {
+    package mutating func takeRequests(at now: Instant) -> [ServerInput] {
         var inputs: [ServerInput] = []
         let readTicket = lastTicket + 1
         var (hasReads, bytes) = (takeQueuedReads(readTicket), 0)
@@ -104,7 +103,7 @@ package struct StoreService: Sendable {
     }
 
     private mutating func propose(
-        _ edit: StoreEdit, for number: Int, at now: Duration
+        _ edit: StoreEdit, for number: Int, at now: Instant
     ) throws(StoreProblem) -> ServerInput {
         // The request needs no identity, because a stream delivers nothing twice.
         let request = StoreRequest(
@@ -136,7 +135,7 @@ package struct StoreService: Sendable {
     ///   - now: The time.
     /// - Returns: A listing to make, if one is wanted; its result goes to ``finish(_:for:at:)``.
     package mutating func take(
-        _ answers: [ClientAnswer], from store: Store, at now: Duration
+        _ answers: [ClientAnswer], from store: Store, at now: Instant
     ) -> StoreListingJob? {
         var job: StoreListingJob?
         for answer in answers {
@@ -168,7 +167,7 @@ package struct StoreService: Sendable {
     }
 
     private mutating func endCommand(
-        _ ticket: UInt64, at now: Duration, _ response: (StoreEdit.Style) -> Response
+        _ ticket: UInt64, at now: Instant, _ response: (StoreEdit.Style) -> Response
     ) {
         guard let number = commands.removeValue(forKey: ticket),
             case .change(let style, ticket, _)? = requests[number]
@@ -186,7 +185,7 @@ package struct StoreService: Sendable {
 
     /// Answers a read, or lets it wait for a change.
     private mutating func serve(
-        _ read: StoreRead, to number: Int, from store: Store, at now: Duration
+        _ read: StoreRead, to number: Int, from store: Store, at now: Instant
     ) -> StoreListingJob? {
         guard read.isDue(in: store) else {
             requests[number] = .watch(read, until: now + read.wait)
@@ -214,13 +213,13 @@ package struct StoreService: Sendable {
     }
 
     /// Sends a finished listing.
-    package mutating func finish(_ listing: [UInt8], for number: Int, at now: Duration) {
+    package mutating func finish(_ listing: [UInt8], for number: Int, at now: Instant) {
         isListing = false
         guard case .listing? = requests[number] else { return }
         respond(Response(.ok, .json, listing), to: number, at: now)
     }
 
-    private mutating func respond(_ response: Response, to number: Int, at now: Duration) {
+    private mutating func respond(_ response: Response, to number: Int, at now: Instant) {
         requests[number] = nil
         answered.append(number)
         server.respond(response, to: number, at: now)
@@ -235,7 +234,7 @@ package struct StoreService: Sendable {
     // MARK: Time
 
     /// Ends the requests that have taken too long.
-    package mutating func advance(to now: Duration) {
+    package mutating func advance(to now: Instant) {
         server.advance(to: now)
         for (number, request) in requests {
             guard let until = request.until, until <= now else { continue }
@@ -258,7 +257,7 @@ package struct StoreService: Sendable {
     }
 
     /// Answers all requests, because the leadership is over.
-    package mutating func end(at now: Duration) {
+    package mutating func end(at now: Instant) {
         for number in server.waitingNumbers {
             switch requests[number] {
             case .change: respond(Response(.unknown), to: number, at: now)
@@ -271,7 +270,7 @@ package struct StoreService: Sendable {
 
 extension StoreService.Pending {
     /// When the request has taken too long; `nil` while its listing is being made.
-    fileprivate var until: Duration? {
+    fileprivate var until: Instant? {
         switch self {
         case .change(_, _, let until), .read(_, _, let until), .watch(_, let until): until
         case .listing: nil

@@ -28,7 +28,7 @@ final class HTTPClient {
     func ask(_ request: [UInt8]) throws -> [UInt8] {
         try send(request)
         while true {
-            guard try !Poll.wait(for: [connection.rawValue], until: limit.microseconds)[0].isEmpty
+            guard try !Poll.wait(for: [connection.rawValue], until: limit)[0].isEmpty
             else { throw Timeout("no answer within \(Self.patience)") }
             if let answer = try take() { return answer.body }
         }
@@ -45,7 +45,7 @@ final class HTTPClient {
         var (spans, waiting) = ([Duration](), clients.count)
         for (client, request) in zip(clients, requests) { try client.send(request) }
         while waiting > 0, !isLeft || Instant.now < end {
-            let states = try Poll.wait(for: descriptors, until: (end + patience).microseconds)
+            let states = try Poll.wait(for: descriptors, until: end + patience)
             guard states.contains(where: { !$0.isEmpty }) else {
                 throw Timeout("\(waiting) clients have no answer within \(patience)")
             }

@@ -48,7 +48,7 @@ struct Lab: ~Copyable {
         try take(.started(Startup(at: Self.endpoint(at: place))))
         while true {
             let states = try Poll.wait(
-                for: [input.rawValue], until: server.deadline.microseconds)
+                for: [input.rawValue], until: server.deadline)
             if states.first?.isEmpty == false {
                 guard case .bytes(let bytes) = try input.read(maximumBytes: 1 << 16) else { return }
                 let hasLine = bytes.contains(UInt8(ascii: "\n"))

@@ -1,4 +1,5 @@
 import POSIX
+import Raft
 import RaftSimulation
 
 /// Many runs, shared by several processes.
@@ -23,7 +24,7 @@ struct ManyRuns {
         while !workers.allSatisfy(\.hasEnded) {
             _ = try Poll.wait(
                 for: workers.filter { !$0.hasEnded }.map(\.descriptor),
-                until: MonotonicClock.now + 1_000_000)
+                until: .now + .seconds(1))
             for worker in workers { for line in try worker.newLines() { take(line, from: worker) } }
             progress.show(
                 "\(done) of \(seeds.count) runs (\(done * 100 / seeds.count) %), \(rate) a second, "

@@ -1,5 +1,6 @@
 import CommandLine
 import POSIX
+import Raft
 
 enum Program {
     private static let success = ExitStatus.done.rawValue
@@ -58,10 +59,10 @@ func say(_ line: String) { StandardStream.output.write(line + "\n") }
 
 /// The line that shows progress on standard error, if that is a terminal.
 struct ProgressLine {
-    private let start = MonotonicClock.now
+    private let start = Instant.now
 
     /// The time since the work began.
-    var seconds: Double { Double(MonotonicClock.now - start) / 1_000_000 }
+    var seconds: Double { (.now - start) / .seconds(1) }
 
     func show(_ text: String) {
         if StandardStream.error.isTerminal { StandardStream.error.write("\r\(text)") }

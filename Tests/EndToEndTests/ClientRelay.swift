@@ -15,7 +15,7 @@ final class ClientRelay: Sendable {
     let configuration: ClusterConfiguration
 
     /// The longest delay in microseconds; a third of the datagrams are delayed.
-    static let delay: UInt64 = 400_000
+    static let delay = Duration.milliseconds(400)
 
     /// The sockets that stand in for the peers.
     private let fronts: [Path]
@@ -45,7 +45,7 @@ final class ClientRelay: Sendable {
         for (index, bytes) in sent.withLock({ $0 }).enumerated() {
             _ = socket.send(bytes, to: peer)
             // The buffer of a socket has room for about 90 datagrams.
-            if index % 30 == 29 { Poll.pause(microseconds: 30_000) }
+            if index % 30 == 29 { Poll.pause(for: .milliseconds(30)) }
         }
     }
 
@@ -62,7 +62,7 @@ final class ClientRelay: Sendable {
     }
 
     private struct Delivery {
-        let due: UInt64
+        let due: Instant
         let bytes: [UInt8]
         let path: Int
         let isReply: Bool
@@ -73,7 +73,7 @@ final class ClientRelay: Sendable {
         var deliveries: [Delivery] = []
         while !isOver.withLock({ $0 }) {
             let descriptors = (fronts + paths).map { $0.socket.descriptor }
-            _ = try? Poll.wait(for: descriptors, until: MonotonicClock.now + 1_000)
+            _ = try? Poll.wait(for: descriptors, until: .now + .milliseconds(1))
             for (peer, front) in fronts.enumerated() {
                 while let datagram = try? front.socket.receive(maximumBytes: Limits.datagramBytes) {
                     sent.withLock { $0 = $0.suffix(599) + [datagram.bytes] }
@@ -95,7 +95,7 @@ final class ClientRelay: Sendable {
                     deliveries += copies(of: datagram.bytes, on: path, isReply: true)
                 }
             }
-            let now = MonotonicClock.now
+            let now = Instant.now
             for delivery in deliveries where delivery.due <= now {
                 let path = paths[delivery.path]
                 _ =
@@ -111,9 +111,9 @@ final class ClientRelay: Sendable {
     private func copies(of bytes: [UInt8], on path: Int, isReply: Bool) -> [Delivery] {
         let count = [0, 1, 1, 1, 2, 2][Int.random(in: 0..<6)]
         return (0..<count).map { _ in
-            let delay = Int.random(in: 0..<3) == 0 ? UInt64.random(in: 0...Self.delay) : 0
+            let delay = Int.random(in: 0..<3) == 0 ? Self.delay * .random(in: 0.0...1) : .zero
             return Delivery(
-                due: MonotonicClock.now + delay, bytes: bytes, path: path, isReply: isReply)
+                due: .now + delay, bytes: bytes, path: path, isReply: isReply)
         }
     }
 }

@@ -1,4 +1,5 @@
 import POSIX
+import Raft
 import RaftTesting
 import Testing
 
@@ -20,10 +21,10 @@ final class EndHolder {
     init(_ process: ProcessID) throws {
         tracer = try ChildProcess(
             Launch("python3", ["-c", Self.script, "\(process)"], diesWithParent: true))
-        let limit = MonotonicClock.now + 5_000_000
+        let limit = Instant.now + .seconds(5)
         while try Self.tracer(of: process) == "0" {
-            try #require(MonotonicClock.now < limit, "process \(process) cannot be traced")
-            Poll.pause(microseconds: 1_000)
+            try #require(Instant.now < limit, "process \(process) cannot be traced")
+            Poll.pause(for: .milliseconds(1))
         }
     }
 

@@ -84,7 +84,7 @@ final class GuardStage {
         let end = Instant.now + .seconds(10)
         while !directory.read(name).hasSuffix("\n") {
             try #require(Instant.now < end, "waited for \(name)")
-            Poll.pause(microseconds: 1_000)
+            Poll.pause(for: .milliseconds(1))
         }
         return try process(in: name)
     }
@@ -97,7 +97,7 @@ final class GuardStage {
         while try !isTrue(self) {
             let now = Instant.now
             try #require(now < end, "waited for \(what); reports: \(reports)")
-            Poll.pause(microseconds: 1_000)
+            Poll.pause(for: .milliseconds(1))
             hear()
         }
     }
@@ -143,7 +143,7 @@ final class GuardStage {
         let end = Instant.now + span
         var (count, limit) = (0, expected > 0 ? end + .seconds(10) : end)
         while Instant.now < limit {
-            _ = try Poll.wait(for: [inbox.descriptor], until: limit.microseconds)
+            _ = try Poll.wait(for: [inbox.descriptor], until: limit)
             while let datagram = try inbox.receive(maximumBytes: 100) {
                 #expect(datagram.source == address)
                 look(String(decoding: datagram.bytes, as: UTF8.self), .now)

@@ -1,5 +1,6 @@
 import JSON
 import POSIX
+import Raft
 import RaftTesting
 import Testing
 
@@ -55,7 +56,7 @@ extension RealProcesses {
 /// The network and the service of some peers.
 private struct Lab {
     let peers: [LabPeer]
-    private let limit = MonotonicClock.now + 20_000_000
+    private let limit = Instant.now + .seconds(20)
 
     init(peers count: Int) throws {
         SignalPipe.ignoreBrokenPipes()
@@ -67,8 +68,8 @@ private struct Lab {
     /// Relays datagrams until the condition holds.
     func run(until isDone: () throws -> Bool) throws {
         while try !isDone() {
-            try #require(MonotonicClock.now < limit, "\(peers.map(\.events))")
-            _ = try Poll.wait(for: peers.map(\.descriptor), until: MonotonicClock.now + 100_000)
+            try #require(Instant.now < limit, "\(peers.map(\.events))")
+            _ = try Poll.wait(for: peers.map(\.descriptor), until: .now + .milliseconds(100))
             for peer in peers {
                 for datagram in try peer.read() {
                     let receiver = peers.first { .number($0.id) == datagram["to"] }

@@ -106,6 +106,6 @@ final class WebConnection {
     }
 
     private func isReadable(until end: Instant) throws -> Bool {
-        try Poll.wait(for: [socket.rawValue], until: end.microseconds) != [[]]
+        try Poll.wait(for: [socket.rawValue], until: end) != [[]]
     }
 }

@@ -199,9 +199,9 @@ extension RealProcesses {
             guard ProcessID.isRoot else { return }
             let child = try ChildProcess(Launch("sleep", ["1000"]))
             let holder = try EndHolder(child.id)
-            let start = MonotonicClock.now
+            let start = Instant.now
             _ = consume child
-            #expect((1_000_000..<5_000_000).contains(MonotonicClock.now - start))
+            #expect((Duration.seconds(1) ..< .seconds(5)).contains(Instant.now - start))
             holder.letGo()
         }
 

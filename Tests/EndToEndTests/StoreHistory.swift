@@ -94,7 +94,7 @@ final class StoreHistory: Sendable {
         state.withLock { $0.operations[key, default: []].append(operation) }
     }
 
-    private static var now: Int64 { Int64(MonotonicClock.now) }
+    private static var now: Int64 { Int64(Instant.now.microseconds) }
 }
 
 /// An interface through which a client reaches the store.

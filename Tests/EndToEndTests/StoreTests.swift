@@ -102,14 +102,14 @@ extension RealProcesses {
                 appenders.allSatisfy { $0.isDone.withLock { $0 } } ? true : nil
             }
             // Wait until the last late copy has arrived.
-            cluster.serve(for: .microseconds(Int64(2 * ClientRelay.delay)))
+            cluster.serve(for: ClientRelay.delay * 2)
             let before = try run(cluster, "keys", "--json").output
             // The next leader gets all old datagrams, and has seen none of them before.
             let last = try cluster.waitForLeader()
             try cluster[last.leader].kill()
             let next = try cluster.waitForLeader(after: last.term)
             try relay.repeatAll(to: cluster[next.leader].address)
-            cluster.serve(for: .microseconds(Int64(2 * ClientRelay.delay)))
+            cluster.serve(for: ClientRelay.delay * 2)
             #expect(try run(cluster, "keys", "--json").output == before)
             #expect(try run(cluster, "keys").output == "list\n")
             let list = try run(cluster, "get", "list").output.split(separator: " ").map { "\($0) " }

@@ -1,4 +1,5 @@
 import HTTP
+import Raft
 import Testing
 
 @Suite("Connection limits and eviction")
@@ -7,7 +8,7 @@ struct RoomTests {
     func manyIdle() {
         var server = HTTPServer()
         for number in 0..<1_000 { server.open(number, at: .milliseconds(number)) }
-        let now = Duration.seconds(1)
+        let now = Instant.seconds(1)
         server.open(1_000, at: now)
         server.receive(get, from: 1_000, at: now)
         #expect(server.waiting.map(\.number) == [1_000])

@@ -1,4 +1,5 @@
 import HTTP
+import Raft
 
 /// A request, and one after which the connection is closed.
 let get = Array("GET /state HTTP/1.1\r\nHost: a\r\n\r\n".utf8)
@@ -26,18 +27,23 @@ extension HTTPServer {
     func statusLine(_ number: Int) -> String { String(text(number).prefix { $0 != "\r\n" }) }
 
     /// Lets the client read its queued output.
-    mutating func drain(_ number: Int, at now: Duration) {
+    mutating func drain(_ number: Int, at now: Instant) {
         noteSent(output(of: number).count, to: number, at: now)
     }
 
     /// Opens connections of one client, a millisecond apart, and uses each as `wish` says.
     mutating func open(_ numbers: ClosedRange<Int>, from client: UInt64, _ wish: Wish) {
         for number in numbers {
-            let now = Duration.milliseconds(number)
+            let now = Instant.milliseconds(number)
             open(number, from: Client(0, client), at: now)
             if wish != .silence { receive(get, from: number, at: now) }
             if wish == .answer { respond(Response(.ok), to: number, at: now) }
             if wish == .events { beginStream(to: number, at: now) }
         }
     }
+}
+
+extension Instant {
+    static func seconds(_ count: Int) -> Instant { .zero + .seconds(count) }
+    static func milliseconds(_ count: Int) -> Instant { .zero + .milliseconds(count) }
 }

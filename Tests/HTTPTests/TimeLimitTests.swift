@@ -1,4 +1,5 @@
 import HTTP
+import Raft
 import Testing
 
 @Suite("Timeouts")

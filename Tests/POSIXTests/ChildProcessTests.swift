@@ -1,4 +1,5 @@
 import Glibc
+import Raft
 import Testing
 
 @testable import POSIX
@@ -190,7 +191,7 @@ struct ChildProcessTests {
         #expect(getpgid(child.id.rawValue) == child.id.rawValue)
         let watch = try ProcessWatch(child.id)
         while !watch.hasEnded() {}
-        #expect(try Poll.wait(for: [reader.rawValue], until: 0) == [[]])
+        #expect(try Poll.wait(for: [reader.rawValue], until: .zero) == [[]])
         #expect(child.sendToGroup(.kill) == true)
         // The pipe ends when the last of the group is gone.
         #expect(try readToEnd(reader) == "")

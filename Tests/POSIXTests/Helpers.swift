@@ -1,7 +1,8 @@
 import POSIX
+import Raft
 
 /// A deadline that is generous enough even for a busy host.
-func patience() -> UInt64 { MonotonicClock.now + 20_000_000 }
+func patience() -> Instant { Instant.now + .seconds(20) }
 
 /// Waits until a descriptor is readable; false if it never is.
 func waitUntilReadable(_ descriptor: CInt) throws -> Bool {
@@ -18,9 +19,9 @@ func waitUntilAlone(_ end: borrowing FileDescriptor) throws {
 /// Whether this succeeds as soon as no child of another test holds a copy of a closed socket.
 func onceClosed(_ attempt: () throws -> Bool) rethrows -> Bool {
     let end = patience()
-    while MonotonicClock.now < end {
+    while Instant.now < end {
         if try attempt() { return true }
-        Poll.pause(microseconds: 1_000)
+        Poll.pause(for: .milliseconds(1))
     }
     return false
 }

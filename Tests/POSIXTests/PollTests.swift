@@ -1,4 +1,5 @@
 import Glibc
+import Raft
 import Testing
 
 @testable import POSIX
@@ -7,18 +8,18 @@ import Testing
 struct PollTests {
     @Test("the clock never goes back")
     func clock() {
-        let readings = (0..<1_000).map { _ in MonotonicClock.now }
+        let readings = (0..<1_000).map { _ in Instant.now }
         #expect(readings == readings.sorted())
-        #expect(readings[0] > 0)
+        #expect(readings[0] > .zero)
     }
 
     @Test("the clock includes the time that the machine was suspended, and never more")
     func sleep() {
         // A reading that is preempted halfway must not distort later readings.
-        for _ in 0..<100_000 { _ = MonotonicClock.now }
+        for _ in 0..<100_000 { _ = Instant.now }
         // The order of these readings makes them lower and upper bounds.
         let leastRaw = SystemClock.monotonicRaw.nanoseconds
-        let clock = MonotonicClock.now
+        let clock = Instant.now.microseconds
         let leastAwake = SystemClock.monotonic.nanoseconds
         let mostSlept = SystemClock.sinceBoot.nanoseconds - leastAwake
         let mostRaw = SystemClock.monotonicRaw.nanoseconds
@@ -30,7 +31,7 @@ struct PollTests {
     func timer() {
         let seconds: Int64 = 8_000_000_000
         let start = SystemClock.sinceBoot.nanoseconds
-        let deadline = MonotonicClock.now + UInt64(seconds / 1_000)
+        let deadline = Instant.now + .nanoseconds(seconds)
         let time = WakeTimer.systemTime(of: deadline)
         let passed = Int64(SystemClock.sinceBoot.nanoseconds - start)
         let waited = time - Int64(start)
@@ -41,21 +42,21 @@ struct PollTests {
     @Test("an unset timer never fires, and one set in the past fires at once")
     func timerOfThePast() throws {
         let timer = try WakeTimer()
-        timer.set(to: 1)
+        timer.set(to: Instant(microseconds: 1))
         #expect(try waitUntilReadable(timer.descriptor))
         timer.set(to: nil)
-        #expect(try Poll.wait(for: [timer.descriptor], until: 0) == [[]])
-        timer.set(to: .max)
-        #expect(try Poll.wait(for: [timer.descriptor], until: 0) == [[]])
+        #expect(try Poll.wait(for: [timer.descriptor], until: .zero) == [[]])
+        timer.set(to: Instant(microseconds: .max))
+        #expect(try Poll.wait(for: [timer.descriptor], until: .zero) == [[]])
     }
 
     @Test("a wait without events ends at its deadline and not before")
     func deadline() throws {
         let socket = try UDPSocket.local()
-        for microseconds in [1, 300, 1_500] as [UInt64] {
-            let deadline = MonotonicClock.now + microseconds
+        for microseconds in [1, 300, 1_500] {
+            let deadline = Instant.now + .microseconds(microseconds)
             #expect(try Poll.wait(for: [socket.descriptor], until: deadline) == [[]])
-            #expect(MonotonicClock.now >= deadline)
+            #expect(Instant.now >= deadline)
         }
     }
 
@@ -64,7 +65,7 @@ struct PollTests {
         let one = try UDPSocket.local()
         let other = try UDPSocket.local()
         #expect(one.send([], to: other.localAddress) == .sent)
-        let states = try Poll.wait(for: [one.descriptor, other.descriptor], until: 0)
+        let states = try Poll.wait(for: [one.descriptor, other.descriptor], until: .zero)
         #expect(states == [[], .readable])
     }
 
@@ -73,7 +74,10 @@ struct PollTests {
         let one = try UDPSocket.local()
         let other = try UDPSocket.local()
         #expect(one.send([], to: other.localAddress) == .sent)
-        #expect(try Poll.wait(for: [other.descriptor], until: .max) == [.readable])
+        #expect(
+            try Poll.wait(for: [other.descriptor], until: Instant(microseconds: .max)) == [
+                .readable
+            ])
         #expect(try Poll.wait(for: [other.descriptor], until: nil) == [.readable])
     }
 
@@ -81,7 +85,7 @@ struct PollTests {
     func hungUp() throws {
         var pipe = try Pipe()
         let reader = pipe.takeReader()
-        #expect(try Poll.wait(for: [reader.rawValue], until: 0) == [[]])
+        #expect(try Poll.wait(for: [reader.rawValue], until: .zero) == [[]])
         _ = pipe.takeWriter()
         #expect(try Poll.wait(for: [reader.rawValue], until: nil) == [.hungUp])
     }

@@ -1,4 +1,5 @@
 import Glibc
+import Raft
 import Testing
 
 @testable import POSIX
@@ -25,8 +26,8 @@ struct ProcessTests {
     @Test("a process's time, memory and wake-ups are counted")
     func statistics() throws {
         let before = try ProcessStatistics(of: .current)
-        let end = MonotonicClock.now + 3_000
-        while MonotonicClock.now < end {}
+        let end = Instant.now + .milliseconds(3)
+        while Instant.now < end {}
         let after = try ProcessStatistics(of: .current)
         #expect(before.residentBytes > 1_000_000)
         #expect(after.processorMicroseconds > before.processorMicroseconds)
@@ -65,7 +66,7 @@ struct ProcessTests {
             var program = shell.id
             let limit = patience()
             while program.name != "sleep" {
-                try #require(MonotonicClock.now < limit)
+                try #require(Instant.now < limit)
                 program = shell.id.children.first ?? shell.id
             }
             self.program = program
@@ -117,11 +118,11 @@ struct ProcessTests {
         #expect(shell.firstStopped == nil)
         try program.send(.stop)
         let limit = patience()
-        while program.state != .stopped { try #require(MonotonicClock.now < limit) }
+        while program.state != .stopped { try #require(Instant.now < limit) }
         #expect(shell.firstStopped == program)
         #expect(shell.state == .other)
         let gone = try ChildProcess(Launch("true"))
-        while gone.id.state != .ended { try #require(MonotonicClock.now < limit) }
+        while gone.id.state != .ended { try #require(Instant.now < limit) }
     }
 
     @Test("the arguments are this process's command line without the program name")
@@ -165,7 +166,7 @@ struct ProcessTests {
             child.sendToGroup(.kill)
             guard try child.wait() == .status(0), try readToEnd(reader) == "" else { exit(1) }
             let deadline = patience()
-            while MonotonicClock.now < deadline {
+            while Instant.now < deadline {
                 if case .ended(let orphan, _) = try Children.next() { Children.reap(orphan) }
                 if try Children.next() == .none { exit(9) }
             }

@@ -1,3 +1,4 @@
+import Raft
 import Testing
 
 @testable import POSIX
@@ -76,13 +77,13 @@ struct RefusalTests {
     @Test("poll reports a refusal only until it is read")
     func poll() throws {
         let asking = try UDPSocket.local()
-        #expect(try Poll.wait(for: [asking.descriptor], until: 0) == [[]])
+        #expect(try Poll.wait(for: [asking.descriptor], until: .zero) == [[]])
         #expect(asking.send([1], to: UDPSocket.deadAddress()) == .sent)
-        #expect(try Poll.wait(for: [asking.descriptor], until: 0)[0].contains(.failed))
+        #expect(try Poll.wait(for: [asking.descriptor], until: .zero)[0].contains(.failed))
         _ = try asking.receive(maximumBytes: 9)
-        #expect(try Poll.wait(for: [asking.descriptor], until: 0)[0].contains(.failed))
+        #expect(try Poll.wait(for: [asking.descriptor], until: .zero)[0].contains(.failed))
         #expect(asking.deliveryFailures().count == 1)
-        #expect(try Poll.wait(for: [asking.descriptor], until: 0) == [[]])
+        #expect(try Poll.wait(for: [asking.descriptor], until: .zero) == [[]])
     }
 
     @Test("a refusal that finds no room in the queue does not keep poll awake")
@@ -95,9 +96,9 @@ struct RefusalTests {
             for _ in 0..<500 { _ = flooding.send(datagram, to: asking.localAddress) }
         }
         #expect(asking.send([1], to: UDPSocket.deadAddress()) == .sent)
-        #expect(try Poll.wait(for: [asking.descriptor], until: 0) == [[.readable, .failed]])
+        #expect(try Poll.wait(for: [asking.descriptor], until: .zero) == [[.readable, .failed]])
         #expect(asking.deliveryFailures() == [])
-        #expect(try Poll.wait(for: [asking.descriptor], until: 0) == [.readable])
+        #expect(try Poll.wait(for: [asking.descriptor], until: .zero) == [.readable])
     }
 
     @Test("a local send error does not count as a refusal")

@@ -1,4 +1,5 @@
 import Glibc
+import Raft
 import Testing
 
 @testable import POSIX
@@ -8,13 +9,13 @@ struct SignalPipeTests {
     @Test("a signal wakes a wait and is delivered once")
     func wakes() throws {
         let signals = try SignalPipe([.user1, .resume])
-        #expect(try Poll.wait(for: [signals.descriptor], until: 0) == [[]])
+        #expect(try Poll.wait(for: [signals.descriptor], until: .zero) == [[]])
         #expect(signals.next() == nil)
         try ProcessID.current.send(.resume)
         #expect(try waitUntilReadable(signals.descriptor))
         #expect(signals.next() == .resume)
         #expect(signals.next() == nil)
-        #expect(try Poll.wait(for: [signals.descriptor], until: 0) == [[]])
+        #expect(try Poll.wait(for: [signals.descriptor], until: .zero) == [[]])
     }
 
     @Test("each kind of pending signal is delivered once")
@@ -56,9 +57,9 @@ struct SignalPipeTests {
         let script = "for i in $(seq 400); do kill -CONT \(thread); sleep 0.02; done"
         var child = try ChildProcess(Launch("sh", ["-c", script]))
         #expect(try waitUntilReadable(signals.descriptor))
-        let deadline = MonotonicClock.now + 100_000
+        let deadline = Instant.now + .milliseconds(100)
         #expect(try Poll.wait(for: [socket.descriptor], until: deadline) == [[]])
-        #expect(MonotonicClock.now >= deadline)
+        #expect(Instant.now >= deadline)
         #expect(try child.reap() == nil)
     }
 

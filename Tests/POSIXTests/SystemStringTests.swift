@@ -1,4 +1,5 @@
 import Glibc
+import Raft
 import Testing
 
 @testable import POSIX
@@ -55,11 +56,11 @@ struct HangUpTests {
         var pipe = try Pipe()
         let writer = pipe.takeWriter()
         let reader = pipe.takeReader()
-        let before = try Poll.wait(for: [], hangUpOf: writer.rawValue, until: 0)
+        let before = try Poll.wait(for: [], hangUpOf: writer.rawValue, until: .zero)
         #expect(before == [[]])
         consume(reader)
         let after = try Poll.wait(
-            for: [], hangUpOf: writer.rawValue, until: MonotonicClock.now + 5_000_000)
+            for: [], hangUpOf: writer.rawValue, until: .now + .seconds(5))
         #expect(after == [.failed])
     }
 
@@ -68,6 +69,6 @@ struct HangUpTests {
     @Test("a file never hangs up, and is never reported as readable")
     func file() throws {
         let file = FileDescriptor(owning: unsafe open("/dev/zero", O_RDONLY | O_CLOEXEC))
-        #expect(try Poll.wait(for: [], hangUpOf: file.rawValue, until: 0) == [[]])
+        #expect(try Poll.wait(for: [], hangUpOf: file.rawValue, until: .zero) == [[]])
     }
 }

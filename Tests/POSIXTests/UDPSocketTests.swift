@@ -1,4 +1,5 @@
 import Glibc
+import Raft
 import Testing
 
 @testable import POSIX
@@ -163,7 +164,7 @@ struct UDPSocketTests {
         #expect(try ofOther.receive(maximumBytes: 9)?.bytes == [2])
         #expect(try first.receive(maximumBytes: 9)?.bytes == [3])
         for socket in [ofOne.descriptor, ofOther.descriptor, first.descriptor] {
-            #expect(try Poll.wait(for: [socket], until: MonotonicClock.now) == [[]])
+            #expect(try Poll.wait(for: [socket], until: .now) == [[]])
         }
         // Outgoing datagrams have the shared address as their source.
         #expect(ofOne.send([4], to: one.localAddress) == .sent)

@@ -1,4 +1,5 @@
 import POSIX
+import Raft
 import Testing
 
 @Suite("A worker")
@@ -8,14 +9,14 @@ struct WorkerTests {
         SignalPipe.ignoreBrokenPipes()
         var done: [Int] = []
         let worker = try Worker { (job: Int) in
-            Poll.pause(microseconds: 100)
+            Poll.pause(for: .microseconds(100))
             done.append(job)
             return done
         }
         for job in 1...20 { try worker.give(job) }
         var answers: [[Int]] = []
         while answers.count < 20 {
-            _ = try Poll.wait(for: [worker.descriptor], until: MonotonicClock.now + 20_000_000)
+            _ = try Poll.wait(for: [worker.descriptor], until: .now + .seconds(20))
             while let answer = try worker.answer() { answers.append(answer) }
         }
         #expect(answers == (1...20).map { Array(1...$0) })
@@ -34,7 +35,7 @@ struct WorkerTests {
         try worker?.give(0)
         worker = nil
         let states = try Poll.wait(
-            for: [reader.rawValue], until: MonotonicClock.now + 20_000_000)
+            for: [reader.rawValue], until: .now + .seconds(20))
         #expect(states.first?.isEmpty == false)
         #expect(try reader.read(maximumBytes: 1) == .ended)
     }

@@ -26,16 +26,16 @@ struct ClientTransportTests {
 
         /// The next query that the peer receives, and its sender.
         func query() throws -> (content: RaftWire.Datagram, length: Int, from: SocketAddress) {
-            _ = try Poll.wait(for: [peer.descriptor], until: MonotonicClock.now + 5_000_000)
+            _ = try Poll.wait(for: [peer.descriptor], until: .now + .seconds(5))
             let datagram = try #require(try peer.receive(maximumBytes: Limits.datagramBytes))
             let client = SocketAddress.loopback(.ipv4, port: datagram.source.port)
             return (try codec.decode(datagram.bytes), datagram.bytes.count, client)
         }
 
         mutating func events(within milliseconds: Int = 5_000) throws -> [PeerQuery.Event] {
-            let end = Instant(microseconds: MonotonicClock.now) + .milliseconds(milliseconds)
+            let end = Instant.now + .milliseconds(milliseconds)
             var events: [PeerQuery.Event] = []
-            while events.isEmpty, MonotonicClock.now < end.microseconds {
+            while events.isEmpty, Instant.now < end {
                 events = try transport.receive(until: end)
             }
             return events
@@ -117,7 +117,7 @@ struct ClientTransportTests {
             ClusterConfiguration(json: Array(json.utf8), fileName: "test"))
         try transport.send(request)
         let events = try transport.receive(
-            until: Instant(microseconds: MonotonicClock.now + 5_000_000))
+            until: .now + .seconds(5))
         #expect(events == [.unreachable(.refused, 0)])
     }
 

@@ -195,8 +195,8 @@ struct CommandTests {
             let before = WallClock.timestamp(millisecondsAgo: 61_000)
             let after = WallClock.timestamp(millisecondsAgo: 59_000)
             func lines(_ count: Int) throws -> [Substring] {
-                let end = MonotonicClock.now + 5_000_000
-                while paper.text.split(separator: "\n").count < count, MonotonicClock.now < end {
+                let end = Instant.now + .seconds(5)
+                while paper.text.split(separator: "\n").count < count, Instant.now < end {
                     try watch.advance(or: pipe.descriptor)
                 }
                 return paper.text.split(separator: "\n")
@@ -219,8 +219,8 @@ struct CommandTests {
             var watch = try ClusterWatch(context)
             let pipe = try SilentPipe()
             func shows(_ text: String) throws -> Bool {
-                let end = MonotonicClock.now + 5_000_000
-                while !paper.text.contains(text), MonotonicClock.now < end {
+                let end = Instant.now + .seconds(5)
+                while !paper.text.contains(text), Instant.now < end {
                     try watch.advance(or: pipe.descriptor)
                 }
                 return paper.text.contains(text)
@@ -240,7 +240,7 @@ struct CommandTests {
             }
             Thread.detachNewThread {
                 // This is longer than the usual timeout.
-                Poll.pause(microseconds: 1_200_000)
+                Poll.pause(for: .milliseconds(1_200))
                 peers.change { ($0.leader, $0.term) = (3, 5) }
             }
             #expect(peers.run("transfer").text.hasPrefix("peer 3 leads term 5; peer 1 handed over"))

@@ -95,7 +95,7 @@ final class FakePeers: Sendable {
         var answers: [Question: [UInt8]] = [:]
         while !isOver.withLock({ $0 }) {
             _ = try? Poll.wait(
-                for: peers.map { $0.socket.descriptor }, until: MonotonicClock.now + 50_000)
+                for: peers.map { $0.socket.descriptor }, until: .now + .milliseconds(50))
             for peer in peers {
                 while let datagram = try? peer.socket.receive(maximumBytes: Limits.datagramBytes) {
                     guard case .query(let query, let sequence)? = try? codec.decode(datagram.bytes)

@@ -17,13 +17,13 @@ private final class FakeSocket: Sendable {
 
     init(_ answers: [String]) throws {
         let listener = try LocalListener(at: path)
-        let end = MonotonicClock.now + 20_000_000
+        let end = Instant.now + .seconds(20)
         Thread.detachNewThread { [self] in
             for answer in answers {
                 _ = try? Poll.wait(for: [listener.descriptor], until: end)
                 guard let client = try? listener.accept() else { return }
                 var request = ""
-                while !Self.isComplete(request), MonotonicClock.now < end {
+                while !Self.isComplete(request), Instant.now < end {
                     _ = try? Poll.wait(for: [client.rawValue], until: end)
                     guard case .bytes(let bytes)? = try? client.read(maximumBytes: 1 << 16) else {
                         break

@@ -265,10 +265,10 @@ struct StoreCommandTests {
             _ = peers.run("put a 1")
             let paper = Paper()
             Thread.detachNewThread {
-                let end = MonotonicClock.now + 20_000_000
+                let end = Instant.now + .seconds(20)
                 func waits(for text: String) {
-                    while paper.text != text, MonotonicClock.now < end {
-                        Poll.pause(microseconds: 1_000)
+                    while paper.text != text, Instant.now < end {
+                        Poll.pause(for: .milliseconds(1))
                     }
                 }
                 waits(for: "1\n")

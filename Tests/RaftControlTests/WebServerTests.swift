@@ -89,8 +89,8 @@ private final class Site: Sendable {
 
     func read(_ connection: Int32, until text: String?) throws -> String {
         var (answer, buffer) = ("", [UInt8](repeating: 0, count: 65_536))
-        let end = MonotonicClock.now + 5_000_000
-        while MonotonicClock.now < end {
+        let end = Instant.now + .seconds(5)
+        while Instant.now < end {
             let ready = try Poll.wait(for: [connection], until: end)
             guard ready[0].contains(.readable) else { continue }
             let count = unsafe Glibc.read(connection, &buffer, buffer.count)

@@ -46,7 +46,7 @@ private final class ScriptedGuard {
         while Instant.now < end {
             _ = try Poll.wait(
                 for: door.descriptor.map { [$0] } ?? [],
-                until: end.orEarlier(door.deadline).microseconds)
+                until: end.orEarlier(door.deadline))
             let news = door.advance(sparing: nil)
             if !news.isEmpty { return news }
         }
@@ -96,7 +96,7 @@ struct GuardDoorTests {
             let (news, descriptor) = (stage.door.advance(sparing: nil), stage.door.descriptor)
             #expect(news == [] && descriptor != nil)
             let limit = Instant.now + .seconds(20)
-            #expect(try Poll.wait(for: [watch.descriptor], until: limit.microseconds) != [[]])
+            #expect(try Poll.wait(for: [watch.descriptor], until: limit) != [[]])
         }
     }
 
@@ -135,7 +135,7 @@ struct GuardDoorTests {
             let stage = try ScriptedGuard(after: "exec sleep 1000")
             for isSpared in [false, true] {
                 let child = try Launch.shell("true").start()
-                while child.state != .ended { Poll.pause(microseconds: 1_000) }
+                while child.state != .ended { Poll.pause(for: .milliseconds(1)) }
                 stage.door.reapOrphans(sparing: isSpared ? child : nil)
                 #expect(child.state == (isSpared ? .ended : nil))
             }

@@ -43,7 +43,7 @@ struct GuardTasksTests {
                 inputs.append(input)
                 if input == .descendantsGone { break }
             }
-            Poll.pause(microseconds: 1_000)
+            Poll.pause(for: .milliseconds(1))
         }
         _ = tasks.killAll()
         return inputs
@@ -52,7 +52,7 @@ struct GuardTasksTests {
     /// Waits until a script has written this file.
     private static func wait(for name: String, in directory: DaemonDirectory) -> Bool {
         let end = Instant.now + .seconds(20)
-        while !directory.has(name), Instant.now < end { Poll.pause(microseconds: 1_000) }
+        while !directory.has(name), Instant.now < end { Poll.pause(for: .milliseconds(1)) }
         return directory.has(name)
     }
 
@@ -179,10 +179,10 @@ struct GuardTasksTests {
                 let command = ProcessID(rawValue: CInt(number))
             else { throw Unexpected() }
             try command.send(.stop)
-            while command.state != .stopped { Poll.pause(microseconds: 1_000) }
+            while command.state != .stopped { Poll.pause(for: .milliseconds(1)) }
             tasks.terminateAll()
             let end = Instant.now + .seconds(20)
-            while command.state != .ended, Instant.now < end { Poll.pause(microseconds: 1_000) }
+            while command.state != .ended, Instant.now < end { Poll.pause(for: .milliseconds(1)) }
             #expect(try tasks.next() == .taskEnded(.command, .signal(15)))
             tasks.kill(.check)
             #expect(try Self.ends(&tasks) == [.taskEnded(.check, .signal(9)), .descendantsGone])
@@ -198,7 +198,7 @@ struct GuardTasksTests {
             guard case .spawned = tasks.spawn(.command, in: Term(1)),
                 Self.wait(for: "service", in: directory)
             else { throw Unexpected() }
-            while directory.read("service").isEmpty { Poll.pause(microseconds: 1_000) }
+            while directory.read("service").isEmpty { Poll.pause(for: .milliseconds(1)) }
             let number = CInt(directory.read("service").dropLast())
             let service = try #require(number.flatMap(ProcessID.init))
             #expect(tasks.stopped == nil)
@@ -252,7 +252,7 @@ struct GuardTasksTests {
             let hook = try shell("sleep 1000; true").start()
             let leftovers = Leftovers(sparing: [hook])
             let end = Instant.now + .seconds(20)
-            while leftovers.clear().isEmpty, Instant.now < end { Poll.pause(microseconds: 1_000) }
+            while leftovers.clear().isEmpty, Instant.now < end { Poll.pause(for: .milliseconds(1)) }
             #expect(ProcessID.current.children == [hook] && hook.state != .ended)
             hook.sendToGroup(.kill)
         }

@@ -44,7 +44,7 @@ struct HookTests {
         let hasEnded = hook.reap()
         #expect(!hasEnded)
         hook.kill()
-        let limit = MonotonicClock.now + 20_000_000
+        let limit = Instant.now + .seconds(20)
         #expect(try Poll.wait(for: [watch.descriptor], until: limit) == [.readable])
         try? child.send(.kill)
         try wait { hook.reap() }
@@ -54,7 +54,7 @@ struct HookTests {
         let end = Instant.now + .seconds(20)
         while try !isTrue() {
             try #require(Instant.now < end)
-            Poll.pause(microseconds: 1_000)
+            Poll.pause(for: .milliseconds(1))
         }
     }
 }

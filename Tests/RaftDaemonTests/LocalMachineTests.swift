@@ -158,7 +158,7 @@ struct LocalMachineTests {
             }
             #expect(machine.perform(actions) == [.undelivered(.tooLong)])
             let end = Instant.now + .seconds(20)
-            _ = try Poll.wait(for: [peer.descriptor], until: end.microseconds)
+            _ = try Poll.wait(for: [peer.descriptor], until: end)
             let sent = try #require(try peer.receive(maximumBytes: 9))
             #expect(sent.bytes == [7] && peer.send([8], to: sent.source) == .sent)
             try machine.wait(until: end)
@@ -191,7 +191,7 @@ struct LocalMachineTests {
             try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json"))
         #expect(lookups.start(NodeID(4)) == nil)
         let limit = Instant.now + .seconds(20)
-        _ = try Poll.wait(for: lookups.descriptors, until: limit.microseconds)
+        _ = try Poll.wait(for: lookups.descriptors, until: limit)
         let answers = lookups.answers()
         guard case .resolved(NodeID(4), let endpoints)? = answers.first else {
             return #expect(Bool(false), "\(answers)")

@@ -14,7 +14,7 @@ extension PeerSocketsTests {
         var sockets = PeerSockets(common)
         for _ in 1...2 { _ = sockets.send(datagram(to: other.localAddress)) }
         for _ in 1...2 {
-            _ = try Poll.wait(for: [other.descriptor], until: MonotonicClock.now + 5_000_000)
+            _ = try Poll.wait(for: [other.descriptor], until: .now + .seconds(5))
             let received = try other.receive(maximumBytes: 10)
             #expect(received?.source == address)
         }
@@ -35,7 +35,7 @@ extension PeerSocketsTests {
                     bytes: [2], destination: stranger.localAddress, envelope: nil)
                 let outcome = sockets.send(reply)
                 #expect(outcome == .sent)
-                _ = try Poll.wait(for: [stranger.descriptor], until: MonotonicClock.now + 5_000_000)
+                _ = try Poll.wait(for: [stranger.descriptor], until: .now + .seconds(5))
                 #expect(try stranger.receive(maximumBytes: 9)?.source == address)
             }
         }
@@ -54,7 +54,7 @@ extension PeerSocketsTests {
         let reply = OutgoingDatagram(bytes: [2], destination: stranger.localAddress, envelope: nil)
         let outcome = sockets.send(reply)
         #expect(outcome == .sent)
-        _ = try Poll.wait(for: [stranger.descriptor], until: MonotonicClock.now + 5_000_000)
+        _ = try Poll.wait(for: [stranger.descriptor], until: .now + .seconds(5))
         #expect(try stranger.receive(maximumBytes: 9)?.source == asked)
     }
 
@@ -84,7 +84,7 @@ extension PeerSocketsTests {
         _ = try sources(&sockets, atMost: 1)
         _ = sockets.send(datagram(to: other.localAddress))
         for address in [second.withPort(second.port), second] {
-            _ = try Poll.wait(for: [other.descriptor], until: MonotonicClock.now + 5_000_000)
+            _ = try Poll.wait(for: [other.descriptor], until: .now + .seconds(5))
             let source = try other.receive(maximumBytes: 9)?.source
             if source == address { return }
         }
@@ -123,7 +123,7 @@ extension PeerSocketsTests {
         var sockets = PeerSockets(common, and: [second])
         let address = stranger.localAddress
         _ = sockets.send(OutgoingDatagram(bytes: [1], destination: address, envelope: nil))
-        _ = try Poll.wait(for: [stranger.descriptor], until: MonotonicClock.now + 5_000_000)
+        _ = try Poll.wait(for: [stranger.descriptor], until: .now + .seconds(5))
         #expect(try stranger.receive(maximumBytes: 9)?.source == first)
     }
 

@@ -35,7 +35,7 @@ final class PeerSocketsTests {
     /// Sends a datagram to the other peer, and returns the source address that this peer sees.
     func origin(of sockets: inout PeerSockets) throws -> SocketAddress? {
         _ = sockets.send(datagram(to: other.localAddress))
-        _ = try Poll.wait(for: [other.descriptor], until: MonotonicClock.now + 5_000_000)
+        _ = try Poll.wait(for: [other.descriptor], until: .now + .seconds(5))
         return try other.receive(maximumBytes: 9)?.source
     }
 
@@ -66,7 +66,7 @@ final class PeerSocketsTests {
         #expect(count == 2)
         _ = stranger.send([3], to: address)
         let states = try Poll.wait(
-            for: sockets.descriptors, until: MonotonicClock.now + 5_000_000)
+            for: sockets.descriptors, until: .now + .seconds(5))
         #expect(states.map(\.isEmpty) == [true, false])
         try waitForSockets(2, at: address.port)
         _ = other.send([3], to: address)
@@ -151,7 +151,7 @@ final class PeerSocketsTests {
     }
 
     private func pause(milliseconds: UInt64) throws {
-        Poll.pause(microseconds: milliseconds * 1_000)
+        Poll.pause(for: .milliseconds(milliseconds))
     }
 
     /// Gives the other peer a socket, and replaces that by a file that is always readable.
@@ -206,7 +206,7 @@ final class PeerSocketsTests {
     func refusalAndDatagram() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         #expect(stranger.send([2], to: common.localAddress) == .sent)
-        _ = try Poll.wait(for: [common.descriptor], until: MonotonicClock.now + 5_000_000)
+        _ = try Poll.wait(for: [common.descriptor], until: .now + .seconds(5))
         var sockets = PeerSockets(common)
         let gone = SocketAddress.loopback(.ipv4, port: 1)
         _ = sockets.send(OutgoingDatagram(bytes: [1], destination: gone, envelope: nil))
@@ -263,7 +263,7 @@ extension PeerSockets {
     func wait() throws -> PollList {
         var list = PollList()
         add(to: &list)
-        try list.wait(until: MonotonicClock.now + 5_000_000)
+        try list.wait(until: .now + .seconds(5))
         return list
     }
 }

@@ -108,7 +108,7 @@ struct StoreDoorTests {
             #expect(jobs.start(.snapshot(source)) == nil)
             let descriptor = try #require(jobs.descriptor)
             let limit = Instant.now + Self.patience
-            #expect(try Poll.wait(for: [descriptor], until: limit.microseconds) == [.readable])
+            #expect(try Poll.wait(for: [descriptor], until: limit) == [.readable])
             #expect(jobs.next() == .event(.snapshotTaken(source.snapshot())))
             #expect(jobs.next() == nil)
         }

@@ -13,7 +13,7 @@ struct StoreSocketTests {
     private static func hear(_ socket: StoreSocket) throws -> [ServerInput] {
         let end = Instant.now + .seconds(20)
         while Instant.now < end {
-            _ = try Poll.wait(for: [socket.descriptor], until: end.microseconds)
+            _ = try Poll.wait(for: [socket.descriptor], until: end)
             let inputs = try socket.receive(from: { _ in true }, at: .now)
             if !inputs.isEmpty { return inputs }
         }
@@ -22,7 +22,7 @@ struct StoreSocketTests {
 
     /// The status line that a client receives.
     static func status(_ client: borrowing FileDescriptor) throws -> String? {
-        _ = try Poll.wait(for: [client.rawValue], until: (Instant.now + .seconds(20)).microseconds)
+        _ = try Poll.wait(for: [client.rawValue], until: .now + .seconds(20))
         guard case .bytes(let bytes) = try client.read(maximumBytes: 4_096) else { return nil }
         return String(String(decoding: bytes, as: UTF8.self).prefix { $0 != "\r\n" })
     }
@@ -43,7 +43,7 @@ struct StoreSocketTests {
         var received: [UInt8] = []
         let end = Instant.now + .seconds(20)
         while Instant.now < end {
-            _ = try Poll.wait(for: [socket.descriptor, client.rawValue], until: end.microseconds)
+            _ = try Poll.wait(for: [socket.descriptor, client.rawValue], until: end)
             _ = try socket.receive(from: { _ in true }, at: .now)
             switch try client.read(maximumBytes: 1 << 16) {
             case .bytes(let bytes): received += bytes
@@ -80,7 +80,7 @@ struct StoreSocketTests {
         socket = nil
         #expect(try Self.status(client) == "HTTP/1.1 504 Gateway Timeout")
         // A child that another test is starting may hold the connection for a moment.
-        _ = try Poll.wait(for: [client.rawValue], until: MonotonicClock.now + 20_000_000)
+        _ = try Poll.wait(for: [client.rawValue], until: .now + .seconds(20))
         #expect(try client.read(maximumBytes: 1) == .ended)
         #expect(throws: SystemError.self) { _ = try FileDescriptor(connectedTo: path) }
     }
@@ -142,7 +142,7 @@ struct StoreSocketTests {
             [ClientAnswer(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
         #expect(try client.read(maximumBytes: 1) == .wouldBlock)
         _ = try Poll.wait(
-            for: [socket.descriptor], until: (Instant.now + .seconds(20)).microseconds)
+            for: [socket.descriptor], until: .now + .seconds(20))
         _ = try socket.receive(from: { _ in true }, at: .now)
         #expect(try Self.status(client) == "HTTP/1.1 200 OK")
     }
@@ -182,7 +182,7 @@ struct StoreSocketTests {
             #expect(inputs == [])
             let deadline = try #require(socket.deadline)
             #expect(deadline > now)
-            #expect(try Poll.wait(for: [socket.descriptor], until: now.microseconds) == [[]])
+            #expect(try Poll.wait(for: [socket.descriptor], until: now) == [[]])
             _ = try socket.receive(from: { _ in true }, at: deadline)
             #expect(socket.deadline != deadline)
             #expect(try Self.hear(socket).count == 1)
@@ -200,7 +200,7 @@ struct StoreSocketTests {
             return #expect(Bool(false), "a read is what was asked for")
         }
         _ = try socket.receive(from: { _ in true }, at: .now)
-        #expect(try Poll.wait(for: [socket.descriptor], until: 0) == [[]])
+        #expect(try Poll.wait(for: [socket.descriptor], until: .zero) == [[]])
         try socket.take(
             [ClientAnswer(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
         let answer = try Self.everything(for: client, from: socket)
@@ -233,10 +233,10 @@ struct StoreSocketTests {
         }
         let end = Instant.now + .seconds(20)
         while socket.deadline != nil, Instant.now < end {
-            _ = try Poll.wait(for: [socket.descriptor], until: end.microseconds)
+            _ = try Poll.wait(for: [socket.descriptor], until: end)
             _ = try socket.receive(from: { _ in true }, at: .now)
         }
         #expect(socket.deadline == nil)
-        #expect(try Poll.wait(for: [socket.descriptor], until: Instant.now.microseconds) == [[]])
+        #expect(try Poll.wait(for: [socket.descriptor], until: Instant.now) == [[]])
     }
 }

@@ -99,7 +99,7 @@ final class RealDiskTests {
 /// A child that a parallel test forks holds a copy of every lock until it calls exec. A lock that
 /// was just released can therefore stay held for a moment.
 func openStorage(
-    _ directory: String, until end: UInt64 = MonotonicClock.now + 10_000_000
+    _ directory: String, until end: Instant = Instant.now + .seconds(10)
 ) throws -> Storage {
     let failure: StorageError
     do throws(StorageError) {
@@ -107,7 +107,7 @@ func openStorage(
     } catch {
         failure = error
     }
-    guard case .locked = failure, MonotonicClock.now < end else { throw failure }
-    Poll.pause(microseconds: 1_000)
+    guard case .locked = failure, Instant.now < end else { throw failure }
+    Poll.pause(for: .milliseconds(1))
     return try openStorage(directory, until: end)
 }

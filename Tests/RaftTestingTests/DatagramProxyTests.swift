@@ -40,16 +40,16 @@ struct DatagramProxyTests {
 
         /// Lets the proxy read its pending datagrams.
         borrowing func serve() throws {
-            try proxy.serve(Poll.wait(for: proxy.descriptors, until: MonotonicClock.now + 100_000))
+            try proxy.serve(Poll.wait(for: proxy.descriptors, until: .now + .milliseconds(100)))
         }
 
         /// The next datagram that reaches the second peer within `span` microseconds.
-        borrowing func arrival(within span: UInt64) throws -> POSIX.Datagram? {
-            let end = MonotonicClock.now + span
-            while MonotonicClock.now < end {
-                let next = proxy.nextDelivery?.microseconds ?? end
+        borrowing func arrival(within span: Duration) throws -> POSIX.Datagram? {
+            let end = Instant.now + span
+            while Instant.now < end {
+                let next = proxy.nextDelivery ?? end
                 _ = try Poll.wait(for: [two.descriptor], until: min(next, end))
-                try proxy.serve(Poll.wait(for: proxy.descriptors, until: 0))
+                try proxy.serve(Poll.wait(for: proxy.descriptors, until: .zero))
                 if let datagram = try two.receive(maximumBytes: 2_000) { return datagram }
             }
             return nil
@@ -60,7 +60,7 @@ struct DatagramProxyTests {
     func forwards() throws {
         let stage = try Stage()
         try stage.send(term: 3)
-        let arrived = try #require(try stage.arrival(within: 5_000_000))
+        let arrived = try #require(try stage.arrival(within: .seconds(5)))
         #expect(arrived.bytes == (try stage.bytes(term: 3)))
         #expect(arrived.source == stage.proxy.addresses(seenBy: NodeID(2))[0])
         let captured = stage.proxy.takeCaptured()
@@ -74,12 +74,12 @@ struct DatagramProxyTests {
         let stage = try Stage()
         stage.proxy.isolate([NodeID(2)])
         try stage.send(term: 3)
-        #expect(try stage.arrival(within: 20_000) == nil)
+        #expect(try stage.arrival(within: .milliseconds(20)) == nil)
         #expect(stage.proxy.captured.map(\.isForwarded) == [false])
         #expect(stage.proxy.captured.map(\.bytes) == [try stage.bytes(term: 3)])
         stage.proxy.isolate([])
         try stage.send(term: 4)
-        #expect(try stage.arrival(within: 5_000_000)?.bytes == stage.bytes(term: 4))
+        #expect(try stage.arrival(within: .seconds(5))?.bytes == stage.bytes(term: 4))
     }
 
     @Test("a delayed datagram does not arrive early")
@@ -87,11 +87,11 @@ struct DatagramProxyTests {
         let stage = try Stage()
         let span = Duration.milliseconds(30)
         stage.proxy[Stage.way] = LinkQuality(delay: span...span)
-        let began = MonotonicClock.now
+        let began = Instant.now
         try stage.send(term: 3)
-        #expect(stage.proxy.nextDelivery.map { $0.microseconds >= began + 30_000 } == true)
-        #expect(try stage.arrival(within: 5_000_000) != nil)
-        #expect(MonotonicClock.now >= began + 30_000)
+        #expect(stage.proxy.nextDelivery.map { $0 >= began + .milliseconds(30) } == true)
+        #expect(try stage.arrival(within: .seconds(5)) != nil)
+        #expect(Instant.now >= began + .milliseconds(30))
     }
 
     @Test("a datagram from a stranger is not forwarded")
@@ -100,7 +100,7 @@ struct DatagramProxyTests {
         let stranger = try UDPSocket(boundTo: stage.one.localAddress.withPort(0))
         _ = stranger.send(try stage.bytes(term: 3), to: stage.proxy.addresses(seenBy: NodeID(1))[1])
         try stage.serve()
-        #expect(try stage.arrival(within: 20_000) == nil)
+        #expect(try stage.arrival(within: .milliseconds(20)) == nil)
         #expect(stage.proxy.captured == [])
     }
 }

@@ -47,7 +47,7 @@ private struct FuzzingClient {
 extension StoreDesk {
     /// Advances the clock, reads all responses, and returns their statuses.
     fileprivate mutating func pass(_ span: Duration) -> Set<Int> {
-        now += span
+        now = now + span
         service.advance(to: now)
         var statuses: Set<Int> = []
         for number in service.server.numbers {

@@ -9,7 +9,7 @@ import RaftStore
 struct StoreDesk {
     var service = StoreService(in: Term(3))
     var store = Store()
-    var now = Duration.zero
+    var now = Instant.zero
     /// The requests that the leader has not answered yet.
     var unanswered: [ServerInput] = []
     /// The term of the entries that the leader appends.
@@ -105,4 +105,9 @@ extension StoreDesk.Answer {
     var error: String {
         String(body.prefix { $0 != "," }.dropFirst(#"{"error":""#.count).dropLast())
     }
+}
+
+extension Instant {
+    static func seconds(_ count: Int) -> Instant { .zero + .seconds(count) }
+    static func milliseconds(_ count: Int) -> Instant { .zero + .milliseconds(count) }
 }

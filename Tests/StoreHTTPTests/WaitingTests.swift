@@ -48,13 +48,13 @@ struct WaitingTests {
         let brief = desk.send("GET /store?after=1&wait=0.5")
         let hasty = desk.send("GET /store/a?after=1&wait=0")
         desk.answer()
-        for (span, answers) in [
-            (Duration.zero, [nil, nil, 304]), (.milliseconds(500), [nil, 304, nil]),
+        for (now, answers) in [
+            (Instant.zero, [nil, nil, 304]), (.milliseconds(500), [nil, 304, nil]),
             (.milliseconds(29_999), [nil, nil, nil]), (.seconds(30), [304, nil, nil]),
-        ] as [(Duration, [Int?])] {
-            desk.now = span
-            desk.service.advance(to: span)
-            desk.unanswered += desk.service.takeRequests(at: span)
+        ] as [(Instant, [Int?])] {
+            desk.now = now
+            desk.service.advance(to: now)
+            desk.unanswered += desk.service.takeRequests(at: now)
             desk.answer()
             #expect([patient, brief, hasty].map { desk.response($0)?.status } == answers)
         }

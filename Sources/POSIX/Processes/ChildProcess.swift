@@ -1,5 +1,6 @@
 import CSystem
 import Glibc
+internal import Raft
 
 /// How a program ended.
 package enum ChildExit: Hashable, Sendable {
@@ -81,14 +82,14 @@ package struct ChildProcess: ~Copyable {
     deinit {
         guard reapedExit == nil else { return }
         _ = kill(-id.rawValue, SIGKILL)
-        Self.reap(id, until: MonotonicClock.now + 1_000_000)
+        Self.reap(id, until: .now + .seconds(1))
     }
 
     /// Waits for the end of a killed program, up to a limit: it may be waiting for a disk.
-    private static func reap(_ id: ProcessID, until limit: UInt64) {
+    private static func reap(_ id: ProcessID, until limit: Instant) {
         do throws(SystemError) {
-            while try reap(id, wait: false) == nil, MonotonicClock.now < limit {
-                Poll.pause(microseconds: 100)
+            while try reap(id, wait: false) == nil, Instant.now < limit {
+                Poll.pause(for: .microseconds(100))
             }
         } catch {}
     }
@@ -119,6 +120,6 @@ package final class ProcessWatch {
     /// Whether it has ended.
     package func hasEnded() -> Bool {
         // Newer kernels also set other bits once the process is reaped.
-        (try? Poll.wait(for: [descriptor], until: 0))?.first?.contains(.readable) ?? false
+        (try? Poll.wait(for: [descriptor], until: .zero))?.first?.contains(.readable) ?? false
     }
 }

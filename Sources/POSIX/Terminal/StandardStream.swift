@@ -1,5 +1,6 @@
 import CSystem
 import Glibc
+internal import Raft
 
 /// The two output streams of a program.
 package enum StandardStream: Hashable, Sendable {
@@ -52,7 +53,7 @@ package enum StandardStream: Hashable, Sendable {
 
     /// Whether the output may still be read: not if a pipe has lost its reader.
     package var hasReader: Bool {
-        let state = try? Poll.wait(for: [], hangUpOf: descriptor, until: 0).last
+        let state = try? Poll.wait(for: [], hangUpOf: descriptor, until: .zero).last
         return state?.isDisjoint(with: [.failed, .hungUp]) ?? true
     }
 
@@ -90,7 +91,7 @@ package enum StandardStream: Hashable, Sendable {
     /// - Returns: Whether the reader accepted everything. A pipe accepts a text of up to 4096 bytes
     ///   as a whole or not at all.
     package func offer(_ text: String, for patience: Duration = .zero) -> Bool {
-        let deadline = MonotonicClock.now + UInt64(patience / .microseconds(1))
+        let deadline = Instant.now + patience
         var rest = Array(text.utf8)[...]
         while !rest.isEmpty {
             guard Poll.isWritable(descriptor, until: deadline),

@@ -1,5 +1,6 @@
 import CSystem
 import Glibc
+package import Raft
 
 /// The state of a descriptor.
 package struct Readiness: OptionSet, Hashable, Sendable {
@@ -33,12 +34,12 @@ package enum Poll {
     /// - Parameters:
     ///   - descriptors: open descriptors to read from.
     ///   - output: an open descriptor to write to; the wait ends as soon as its reader is gone.
-    ///   - deadline: a time of ``MonotonicClock``, in microseconds; `nil` is never.
+    ///   - deadline: when to stop waiting; `nil` is never.
     /// - Returns: one state for each descriptor, in their order, and the state of the output last;
     ///   all empty if the time is up.
     /// - Throws: ``SystemError``, if the system has no memory left.
     package static func wait(
-        for descriptors: [CInt], hangUpOf output: CInt? = nil, until deadline: UInt64?
+        for descriptors: [CInt], hangUpOf output: CInt? = nil, until deadline: Instant?
     ) throws(SystemError) -> [Readiness] {
         var entries = descriptors.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
         // The system reports a lost reader even if no events are asked for.
@@ -47,20 +48,17 @@ package enum Poll {
         return entries.map { Readiness(rawValue: $0.revents) }
     }
 
-    /// Waits for this many microseconds.
-    package static func pause(microseconds: UInt64) {
-        _ = try? wait(for: [], until: MonotonicClock.now + microseconds)
-    }
+    package static func pause(for span: Duration) { _ = try? wait(for: [], until: .now + span) }
 
     /// Whether a write would not block; waits for that until the deadline.
-    static func isWritable(_ descriptor: CInt, until deadline: UInt64?) -> Bool {
+    static func isWritable(_ descriptor: CInt, until deadline: Instant?) -> Bool {
         var entries = [pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)]
         try? wait(for: &entries, until: deadline)
         return entries[0].revents & Int16(POLLOUT) != 0
     }
 
     fileprivate static func wait(
-        for entries: inout [pollfd], until deadline: UInt64?
+        for entries: inout [pollfd], until deadline: Instant?
     ) throws(SystemError) {
         let count = entries.count
         var ready: CInt
@@ -69,17 +67,15 @@ package enum Poll {
                 unsafe csystem_poll(&entries, count, nanoseconds(until: deadline))
             }
             // The system measures the wait with another clock, which may be faster than ours.
-        } while ready == 0 && deadline.map { MonotonicClock.now < $0 } ?? true
+        } while ready == 0 && deadline.map { .now < $0 } ?? true
         let isClosed = entries.contains { $0.revents & Int16(POLLNVAL) != 0 }
         precondition(!isClosed, "waiting on a descriptor that is not open")
     }
 
     /// The rest of the wait, computed anew after each interruption; negative for no limit.
-    private static func nanoseconds(until deadline: UInt64?) -> Int64 {
+    private static func nanoseconds(until deadline: Instant?) -> Int64 {
         guard let deadline else { return -1 }
-        let now = MonotonicClock.now
-        let (rest, overflow) = (deadline > now ? deadline - now : 0)
-            .multipliedReportingOverflow(by: 1_000)
+        let (rest, overflow) = deadline.microsecondsLeft.multipliedReportingOverflow(by: 1_000)
         return overflow ? .max : Int64(clamping: rest)
     }
 }
@@ -99,7 +95,7 @@ package struct PollList: Sendable {
     }
 
     /// Waits as ``Poll`` does.
-    package mutating func wait(until deadline: UInt64?) throws(SystemError) {
+    package mutating func wait(until deadline: Instant?) throws(SystemError) {
         try Poll.wait(for: &entries, until: deadline)
     }
 
@@ -117,7 +113,7 @@ package struct PollList: Sendable {
     }
 }
 
-/// Something to wait on with ``Poll`` that is ready when ``MonotonicClock`` has reached an instant.
+/// Something to wait on with ``Poll`` that is ready from an instant on.
 ///
 /// Unlike the deadline of ``Poll``, it counts the time that the machine sleeps: if its own deadline
 /// passes meanwhile, it is ready as soon as the machine wakes up.
@@ -134,24 +130,28 @@ package struct WakeTimer: ~Copyable {
         owner = try FileDescriptor("timerfd_create") { csystem_timer() }
     }
 
-    /// Sets the timer to a time of ``MonotonicClock``, in microseconds; `nil` is never.
+    /// Sets the timer; `nil` is never.
     ///
     /// The system's timers use a clock whose rate a time service may change by 10 %. So the timer
     /// is set an eighth of the remaining time too early, and is never late for that reason. When it
     /// is ready, look at the clock, and set the timer again if necessary.
-    package borrowing func set(to deadline: UInt64?) {
+    package borrowing func set(to deadline: Instant?) {
         let result = csystem_set_timer(descriptor, deadline.map(Self.systemTime) ?? 0)
         precondition(result == 0, "timerfd_settime: \(ErrorNumber.last)")
     }
 
     /// The time of the system's clock, in nanoseconds, at which the timer has to be ready.
-    static func systemTime(of deadline: UInt64) -> Int64 {
-        let now = MonotonicClock.now
-        let left = deadline > now ? deadline - now : 0
+    static func systemTime(of deadline: Instant) -> Int64 {
+        let left = deadline.microsecondsLeft
         let wait = (left - left / 8).multipliedReportingOverflow(by: 1_000)
         guard !wait.overflow else { return .max }
         let (time, overflow) = SystemClock.sinceBoot.nanoseconds
             .addingReportingOverflow(wait.partialValue)
         return overflow ? .max : Int64(clamping: time)
     }
+}
+
+extension Instant {
+    /// The time until this instant; 0 if it has passed.
+    fileprivate var microsecondsLeft: UInt64 { microseconds - min(self, .now).microseconds }
 }

@@ -66,7 +66,7 @@ extension CommandContext {
             }
             _ = try Poll.wait(
                 for: [signals.descriptor], hangUpOf: StandardStream.output.descriptor,
-                until: (Instant.now + Self.interval).microseconds)
+                until: .now + Self.interval)
         }
         return .done
     }

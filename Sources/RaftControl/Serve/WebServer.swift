@@ -39,7 +39,7 @@ struct WebServer: ~Copyable {
             try sockets.receive(into: &service.server, at: .now)
             let now = Instant.now
             answer(at: now)
-            service.server.advance(to: now.span)
+            service.server.advance(to: now)
             let seen = Set(service.server.waitingNumbers)
             try sockets.send(from: &service.server, at: now)
             // A second request in the same packet becomes visible only after the first one is
@@ -58,7 +58,7 @@ struct WebServer: ~Copyable {
         let kinds = questions.kinds
         var queries = kinds.compactMap { questions.rounds[$0]?.query }
         let limits = [
-            service.server.deadline?.instant, questions.deadline, sockets.deadline(at: now),
+            service.server.deadline, questions.deadline, sockets.deadline(at: now),
             waiting ? nil : now,
         ]
         try client.advance(
@@ -169,9 +169,4 @@ struct WebServer: ~Copyable {
         query.change(toFindLeader: view.agreement.leadership == nil, at: now)
         questions.update(.state, query)
     }
-}
-
-extension Duration {
-    /// The instant that is this span after the clock's zero.
-    fileprivate var instant: Instant { Instant(microseconds: UInt64(max(0, microseconds))) }
 }

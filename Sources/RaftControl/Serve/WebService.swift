@@ -77,7 +77,7 @@ struct WebService {
     ///
     /// - Returns: Whether the client began to watch.
     private mutating func beginWatching(_ number: Int, at now: Instant) -> Bool {
-        guard server.beginStream(to: number, at: now.span) else { return false }
+        guard server.beginStream(to: number, at: now) else { return false }
         // Without watching clients, the peers were not queried, so nothing is known of that time.
         if server.streams == 1 { watch = ServiceWatch(watch.machines) }
         newcomers.append(number)
@@ -86,7 +86,7 @@ struct WebService {
     }
 
     private mutating func respond(_ response: Response, to number: Int, at now: Instant) {
-        server.respond(response, to: number, at: now.span)
+        server.respond(response, to: number, at: now)
     }
 
     /// Answers all requests for a path.
@@ -145,8 +145,8 @@ extension WebService {
         _ name: String, _ data: String, to numbers: [Int]? = nil, at now: Instant
     ) {
         let event = ServerSentEvent.event(name, data: data)
-        guard let numbers else { return server.publish(event, at: now.span) }
-        for number in numbers { server.publish(event, to: number, at: now.span) }
+        guard let numbers else { return server.publish(event, at: now) }
+        for number in numbers { server.publish(event, to: number, at: now) }
     }
 
     /// Sends the election timers once per heartbeat, and the verdict if its text has changed.
@@ -189,9 +189,4 @@ extension WebService {
     mutating func publish(history changes: String, time: UInt64, at now: Instant) {
         publish("history", #"{"now":\#(time),"changes":\#(changes)}"#, at: now)
     }
-}
-
-extension Instant {
-    /// The time as a span since the clock's zero.
-    var span: Duration { .microseconds(Int64(microseconds)) }
 }

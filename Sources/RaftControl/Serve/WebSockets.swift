@@ -63,7 +63,7 @@ struct WebSockets: ~Copyable {
                 let owner = Owner(stream)
                 try ready.add(owner.stream.descriptor, as: nextNumber)
                 owners[nextNumber] = owner
-                server.open(nextNumber, from: owner.stream.remoteHost.client, at: now.span)
+                server.open(nextNumber, from: owner.stream.remoteHost.client, at: now)
                 nextNumber += 1
             } catch {
                 // Out of resources: evict another connection, and try again in the next turn.
@@ -81,7 +81,7 @@ struct WebSockets: ~Copyable {
         // With no interest registered, an event can only mean that the connection has ended.
         guard !owner.interest.isEmpty else { return close(number, of: &server) }
         switch try? owner.stream.read(maximumBytes: Self.readBytes) {
-        case .bytes(let bytes): server.receive(bytes, from: number, at: now.span)
+        case .bytes(let bytes): server.receive(bytes, from: number, at: now)
         case .wouldBlock: return
         case .ended: server.end(number)
         case nil: close(number, of: &server)
@@ -111,7 +111,7 @@ struct WebSockets: ~Copyable {
         let output = server.output(of: number)
         if !output.isEmpty {
             switch try? owner.stream.write(output) {
-            case .written(let count): server.noteSent(count, to: number, at: now.span)
+            case .written(let count): server.noteSent(count, to: number, at: now)
             case .wouldBlock: break
             case .ended, nil: return close(number, of: &server)
             }

@@ -52,7 +52,7 @@ struct SocketStore: StoreAccess {
         while true {
             let response = try exchange(method, target, body, until: deadline)
             guard response.status == 503, .now < deadline else { return response }
-            Poll.pause(microseconds: 50_000)
+            Poll.pause(for: .milliseconds(50))
         }
     }
 
@@ -72,7 +72,7 @@ struct SocketStore: StoreAccess {
         while true {
             if let response = StoreResponse(received) { return response }
             let isReady = try Poll.wait(
-                for: [connection.rawValue], until: deadline.microseconds)[0]
+                for: [connection.rawValue], until: deadline)[0]
             guard !isReady.isEmpty,
                 case .bytes(let bytes) = try connection.read(maximumBytes: 1 << 16)
             else { throw method == "GET" ? Self.silent : Self.undecided }

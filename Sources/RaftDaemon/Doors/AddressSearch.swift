@@ -85,7 +85,7 @@ struct AddressSearch {
             if signals.asksToStop() { return nil }
             let descriptors = lookups.values.map(\.descriptor)
             _ = try DaemonFailure.calling { () throws(SystemError) in
-                try Poll.wait(for: descriptors, until: MonotonicClock.now + 20_000)
+                try Poll.wait(for: descriptors, until: .now + .milliseconds(20))
             }
         }
     }

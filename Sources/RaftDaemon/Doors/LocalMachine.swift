@@ -40,7 +40,7 @@ struct LocalMachine: Machine, ~Copyable {
         sockets.add(to: &watched)
         due = deadline.orEarlier(guardDoor.deadline).orEarlier(storeDoor.deadline)
         try DaemonFailure.calling { () throws(SystemError) in
-            try watched.wait(until: due.microseconds)
+            try watched.wait(until: due)
         }
     }
 

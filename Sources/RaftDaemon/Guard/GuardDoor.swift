@@ -183,7 +183,7 @@ struct GuardDoor: ~Copyable {
     @inline(never)
     private borrowing func wait() {
         _ = try? Poll.wait(
-            for: descriptor.map { [$0] } ?? [], until: supervisor.deadline?.microseconds)
+            for: descriptor.map { [$0] } ?? [], until: supervisor.deadline)
     }
 
     /// Ends the guard, and returns when it is gone; before that, it has ended the command and sent

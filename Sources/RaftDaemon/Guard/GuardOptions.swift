@@ -67,7 +67,7 @@ extension GuardOptions {
                     return exit == .status(0) ? .done : .failed("\(ProcessEnd(exit))")
                 }
                 if signals.asksToStop() { return .stopped }
-                Poll.pause(microseconds: 1_000)
+                Poll.pause(for: .milliseconds(1))
             }
             return .failed("took too long")
         } catch {

@@ -98,12 +98,12 @@ package struct GuardProcess: ~Copyable {
         while Instant.now < limit {
             _ = tasks.killAll()
             while let input = try? tasks.next() { if input == .descendantsGone { return } }
-            Poll.pause(microseconds: 1_000)
+            Poll.pause(for: .milliseconds(1))
         }
     }
 
     private mutating func waitAndStep() throws(SystemError) -> Bool {
-        timer.set(to: subject.deadline?.microseconds)
+        timer.set(to: subject.deadline)
         _ = try Poll.wait(for: descriptors, until: nil)
         while signals.next() != nil {}
         return try step()

@@ -64,7 +64,7 @@ final class StoreSocket {
 
     /// When to call ``receive(from:at:)`` even if nothing comes in.
     var deadline: Instant? {
-        [service.deadline.map { Instant.zero + $0 }, acceptsFrom, strangers.first?.until]
+        [service.deadline, acceptsFrom, strangers.first?.until]
             .compactMap(\.self).min()
     }
 
@@ -82,7 +82,7 @@ final class StoreSocket {
         }
         strangers.removeAll { $0.until <= now }
         // Time may end any connection, and so may a newcomer that needs its place.
-        let isDue = service.server.deadline.map { $0 <= now.span } ?? false
+        let isDue = service.server.deadline.map { $0 <= now } ?? false
         var concerned: [Int] = isDue ? service.server.numbers : []
         for member in try ready.next() {
             switch member.number {
@@ -95,8 +95,8 @@ final class StoreSocket {
                 concerned.append(number)
             }
         }
-        service.advance(to: now.span)
-        let inputs = service.takeRequests(at: now.span)
+        service.advance(to: now)
+        let inputs = service.takeRequests(at: now)
         for number in concerned + service.takeAnswered() { try send(to: number, at: now) }
         return inputs
     }
@@ -115,7 +115,7 @@ final class StoreSocket {
                 let connection = Connection(stream)
                 try ready.add(connection.stream.rawValue, as: lastNumber)
                 connections[lastNumber] = connection
-                service.server.open(lastNumber, at: now.span)
+                service.server.open(lastNumber, at: now)
             } catch {
                 // The system has no room: evict another connection, and try again in the next turn.
                 if service.server.makeRoom() { return }
@@ -141,7 +141,7 @@ final class StoreSocket {
         // If nothing is waited for, this event is the end of the connection.
         guard !connection.interest.isEmpty else { return close(number) }
         switch try? connection.stream.read(maximumBytes: Self.readBytes) {
-        case .bytes(let bytes): service.server.receive(bytes, from: number, at: now.span)
+        case .bytes(let bytes): service.server.receive(bytes, from: number, at: now)
         case .wouldBlock: return
         case .ended: service.server.end(number)
         case nil: close(number)
@@ -156,7 +156,7 @@ final class StoreSocket {
     // MARK: Sending
 
     func take(_ answers: [ClientAnswer], from store: Store, at now: Instant) throws(SystemError) {
-        if let job = service.take(answers, from: store, at: now.span) { try list(job) }
+        if let job = service.take(answers, from: store, at: now) { try list(job) }
         for number in service.takeAnswered() { try send(to: number, at: now) }
     }
 
@@ -172,13 +172,13 @@ final class StoreSocket {
 
     private func takeListing(at now: Instant) throws(SystemError) {
         guard let listing = try lister?.answer() else { return }
-        service.finish(listing, for: listed, at: now.span)
+        service.finish(listing, for: listed, at: now)
     }
 
     /// Ends all requests because the leadership is over, and sends as much as the clients accept at
     /// once.
     func end(at now: Instant) {
-        service.end(at: now.span)
+        service.end(at: now)
         for number in service.server.numbers { try? send(to: number, at: now) }
     }
 
@@ -189,7 +189,7 @@ final class StoreSocket {
         while !isFull, case let output = service.server.output(of: number), !output.isEmpty {
             switch try? connection.stream.write(output) {
             case .written(let count):
-                service.server.noteSent(count, to: number, at: now.span)
+                service.server.noteSent(count, to: number, at: now)
                 isFull = count < output.count
             case .wouldBlock: isFull = true
             case .ended, nil: return close(number)
@@ -203,9 +203,4 @@ final class StoreSocket {
         connection.interest = interest
         try ready.change(connection.stream.rawValue, as: number, to: interest)
     }
-}
-
-extension Instant {
-    /// The span since the clock's zero.
-    fileprivate var span: Duration { .microseconds(Int64(microseconds)) }
 }

@@ -37,7 +37,7 @@ extension SimulatedCluster {
                 $0.deliver(request, on: connection, of: client, to: home)
             }
         }
-        let time = span(index)
+        let time = clock(index)
         peers[index].storeService?.server.open(connection, at: time)
         peers[index].storeService?.server.receive(request, from: connection, at: time)
         let inputs = peers[index].storeService?.takeRequests(at: time) ?? []
@@ -46,14 +46,11 @@ extension SimulatedCluster {
         sendResponses(at: index)
         // Time out requests that are still unanswered by then.
         plan(inLifeOf: index, after: 10_200_000) { cluster in
-            let time = cluster.span(index)
+            let time = cluster.clock(index)
             cluster.peers[index].storeService?.advance(to: time)
             cluster.sendResponses(at: index)
         }
     }
-
-    /// A peer's clock reading, in the form that the service expects.
-    private func span(_ index: Int) -> Duration { clock(index) - .zero }
 
     /// Makes a client stop waiting for the response on a connection.
     private mutating func hangUp(_ client: Int, _ connection: Int) {
@@ -65,7 +62,7 @@ extension SimulatedCluster {
         guard !clients.isEmpty, let store = look(at: index, { $0.server.machine }) as? Store else {
             return
         }
-        let (node, time) = (peers[index].node, span(index))
+        let (node, time) = (peers[index].node, clock(index))
         _ = peers[index].storeService?.take(answers, from: store, at: time)
         let isOver = !node.isLeader || peers[index].storeService?.term != node.durable.term
         if isOver { peers[index].storeService?.end(at: time) }
@@ -76,7 +73,7 @@ extension SimulatedCluster {
 
     /// Delivers responses to the clients, which then close their connections.
     private mutating func sendResponses(at index: Int) {
-        let time = span(index)
+        let time = clock(index)
         for number in look(at: index, { $0.storeService?.server.numbers }) ?? [] {
             var response: [UInt8] = []
             while let output = peers[index].storeService?.server.output(of: number),

@@ -2,49 +2,30 @@ import Glibc
 package import Raft
 import Synchronization
 
-/// The time since this machine was started, which never goes back, never jumps, and keeps the rate
-/// of the hardware.
-///
-/// A lease needs such a clock, and the system has none:
-///
-/// - `CLOCK_MONOTONIC` stops while the machine sleeps. A leader that wakes up after an hour would
-///   believe that its lease has some time left. A time service may also change the clock's rate:
-///   `chronyd` by 8 %, and the kernel allows 10 % and more.
-/// - `CLOCK_BOOTTIME` goes on while the machine sleeps, but its rate may change in the same way.
-/// - `CLOCK_MONOTONIC_RAW` keeps its rate, but stops while the machine sleeps.
-///
-/// The first two always have the same rate, so their difference is the time that the machine has
-/// slept. This clock is the third one plus that difference.
-///
-/// Setting the wall clock changes nothing. A virtual machine that is paused from outside may not
-/// notice the pause, because none of its own clocks shows it.
-package enum MonotonicClock {
-    /// Whole microseconds since the machine was started.
-    package static var now: UInt64 {
-        let slept = slept()
-        return (SystemClock.monotonicRaw.nanoseconds + slept) / 1_000
-    }
-
-    private static let longestSleep = Atomic<UInt64>(0)
-
-    /// The nanoseconds that the machine has slept so far.
-    ///
-    /// Two clocks cannot be read at the same instant. `CLOCK_MONOTONIC` is read last, so that the
-    /// difference is never too long. The longest difference counts, so that this clock never goes back.
-    private static func slept() -> UInt64 {
-        let everything = SystemClock.sinceBoot.nanoseconds
-        let awake = SystemClock.monotonic.nanoseconds
-        let slept = everything > awake ? everything - awake : 0
-        return longestSleep.max(slept, ordering: .relaxed).newValue
-    }
-}
-
 extension Instant {
-    /// The time of ``MonotonicClock``, which all processes of this machine share.
-    package static var now: Instant { Instant(microseconds: MonotonicClock.now) }
+    /// The time since this machine was started, the same in all its processes.
+    ///
+    /// A lease needs a clock that never goes back, never jumps, and keeps the rate of the hardware.
+    /// The system has none:
+    ///
+    /// - `CLOCK_MONOTONIC` stops while the machine sleeps. A leader that wakes up after an hour
+    ///   would believe that its lease has some time left. A time service may also change the clock's
+    ///   rate: `chronyd` by 8 %, and the kernel allows 10 % and more.
+    /// - `CLOCK_BOOTTIME` goes on while the machine sleeps, but its rate may change in the same way.
+    /// - `CLOCK_MONOTONIC_RAW` keeps its rate, but stops while the machine sleeps.
+    ///
+    /// The first two always have the same rate, so their difference is the time that the machine
+    /// has slept. This clock is the third one plus that difference.
+    ///
+    /// Setting the wall clock changes nothing. A virtual machine that is paused from outside may
+    /// not notice the pause, because none of its own clocks shows it.
+    package static var now: Instant {
+        let slept = SystemClock.slept()
+        return Instant(microseconds: (SystemClock.monotonicRaw.nanoseconds + slept) / 1_000)
+    }
 }
 
-/// A clock of the system that cannot be set; ``MonotonicClock`` says how they differ.
+/// A clock of the system that cannot be set; `Instant.now` says how they differ.
 struct SystemClock {
     static let monotonic = SystemClock(id: CLOCK_MONOTONIC)
     static let sinceBoot = SystemClock(id: CLOCK_BOOTTIME)
@@ -59,6 +40,19 @@ struct SystemClock {
         // The call can only fail on Linux before 2.6.39, which lacks some of these clocks.
         precondition(result == 0, "clock_gettime: \(ErrorNumber.last)")
         return UInt64(time.tv_sec) * 1_000_000_000 + UInt64(time.tv_nsec)
+    }
+
+    private static let longestSleep = Atomic<UInt64>(0)
+
+    /// The nanoseconds that the machine has slept so far.
+    ///
+    /// Two clocks cannot be read at the same instant. `CLOCK_MONOTONIC` is read last, so that the
+    /// difference is never too long. The longest difference counts, so that time never goes back.
+    fileprivate static func slept() -> UInt64 {
+        let everything = sinceBoot.nanoseconds
+        let awake = monotonic.nanoseconds
+        let slept = everything > awake ? everything - awake : 0
+        return longestSleep.max(slept, ordering: .relaxed).newValue
     }
 }
 
