@@ -55,11 +55,12 @@ let package = Package(
         module(
             "RaftServer", "Raft", "Address", "Authentication", "RaftWire", "RaftGuard", "RaftStore"),
         module("HTTP", "Raft"),
+        module("HTTPSockets", "Raft", "POSIX", "HTTP"),
         module("StoreHTTP", "Raft", "JSON", "RaftStore", "HTTP", "RaftServer"),
         module(
             "RaftDaemon", "Raft", "Authentication", "JSON", "RaftWire", "RaftConfiguration",
             "POSIX", "RaftStorage", "RaftGuard", "RaftServer", "RaftStore", "HTTP",
-            "StoreHTTP", "CommandLine"),
+            "HTTPSockets", "StoreHTTP", "CommandLine"),
         .target(name: "CRaftPage", exclude: ["Source"], swiftSettings: strict),
         module("RaftPage", "CRaftPage", "Authentication", "JSON"),
         module("RaftExploration", "Raft", "RaftWire"),
@@ -72,7 +73,8 @@ let package = Package(
             "RaftServer", "RaftStore", "HTTP", "StoreHTTP", "RaftClient", "SafetyChecker"),
         module(
             "RaftControl", "Raft", "Authentication", "JSON", "RaftWire", "RaftConfiguration",
-            "POSIX", "RaftGuard", "RaftStore", "RaftClient", "CommandLine", "HTTP", "RaftPage"),
+            "POSIX", "RaftGuard", "RaftStore", "RaftClient", "CommandLine", "HTTP", "HTTPSockets",
+            "RaftPage"),
         module(
             "RaftTesting", "Raft", "JSON", "SafetyChecker", "RaftWire", "RaftConfiguration",
             "RaftClient", "POSIX", "CommandLine"),
@@ -108,6 +110,7 @@ let package = Package(
             "RaftGuard", "RaftServer", "RaftStore", "RaftDaemon"),
         tests(of: "RaftPage", "RaftPage", "POSIX"),
         tests(of: "HTTP", "Raft", "HTTP"),
+        tests(of: "HTTPSockets", "Raft", "POSIX", "HTTP", "HTTPSockets"),
         tests(of: "RaftExploration", "Raft", "RaftExploration"),
         tests(of: "SafetyChecker", "Raft", "SafetyChecker"),
         tests(

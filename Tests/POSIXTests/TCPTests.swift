@@ -4,7 +4,7 @@ import Testing
 @testable import POSIX
 
 /// Connects to a listener, and returns the client's end.
-private func connect(to address: SocketAddress) throws -> TCPStream {
+private func connect(to address: SocketAddress) throws -> FileDescriptor {
     let kind = CInt(bitPattern: SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
     let owner = FileDescriptor(owning: socket(address.family.number, kind, 0))
     try retrying("connect") {
@@ -13,10 +13,10 @@ private func connect(to address: SocketAddress) throws -> TCPStream {
         }
     }
     _ = fcntl(owner.rawValue, F_SETFL, O_NONBLOCK)
-    return try TCPStream(owning: owner)
+    return owner
 }
 
-private func accept(from listener: borrowing TCPListener) throws -> TCPStream {
+private func accept(from listener: borrowing TCPListener) throws -> FileDescriptor {
     while true {
         if let stream = try listener.accept() { return stream }
         _ = try Poll.wait(for: [listener.descriptor], until: patience())
@@ -51,16 +51,16 @@ struct TCPTests {
     func bothWays(family: SocketAddress.Family) throws {
         let listener = try TCPListener(boundTo: .loopback(family, port: 0))
         #expect(listener.localAddress.port != 0)
-        var client: TCPStream? = try connect(to: listener.localAddress)
+        var client: FileDescriptor? = try connect(to: listener.localAddress)
         let server = try accept(from: listener)
         #expect(try server.read(maximumBytes: 10) == .wouldBlock)
         let taken = try client?.write([1, 2, 3])
         #expect(taken == .written(3))
-        #expect(try waitUntilReadable(server.descriptor))
+        #expect(try waitUntilReadable(server.rawValue))
         #expect(try server.read(maximumBytes: 10) == .bytes([1, 2, 3]))
         #expect(try server.write([4]) == .written(1))
         client = nil
-        #expect(try waitUntilReadable(server.descriptor))
+        #expect(try waitUntilReadable(server.rawValue))
         #expect(try server.read(maximumBytes: 10) == .ended, "also if what was sent was not read")
     }
 
@@ -85,7 +85,7 @@ struct TCPTests {
             let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
             let client = try connect(to: listener.localAddress)
             do { _ = try accept(from: listener) }
-            #expect(try waitUntilReadable(client.descriptor))
+            #expect(try waitUntilReadable(client.rawValue))
             #expect(try client.read(maximumBytes: 1) == .ended)
             return listener.localAddress
         }
@@ -99,7 +99,7 @@ struct TCPTests {
         let client = try connect(to: listener.localAddress)
         let server = try accept(from: listener)
         let set = try ReadySet()
-        try set.add(server.descriptor, as: 7, for: .writing)
+        try set.add(server.rawValue, as: 7, for: .writing)
         let block = ArraySlice(repeating: UInt8(1), count: 1 << 16)
         while case .written = try server.write(block) {}
         #expect(try set.next() == [])
@@ -117,12 +117,12 @@ struct TCPTests {
         #expect(try waitUntilReadable(set.descriptor))
         #expect(try set.next() == [ReadySet.Member(number: 0, canRead: true)])
         let server = try accept(from: listener)
-        try set.add(server.descriptor, as: 5)
+        try set.add(server.rawValue, as: 5)
         #expect(try set.next() == [])
         #expect(try one.write([9]) == .written(1))
         #expect(try waitUntilReadable(set.descriptor))
         #expect(try set.next().map(\.number) == [5])
-        try set.change(server.descriptor, as: 5, to: [])
+        try set.change(server.rawValue, as: 5, to: [])
         #expect(try set.next() == [])
     }
 }

@@ -67,9 +67,14 @@ package struct TCPListener: ~Copyable, Sendable {
     ///
     /// - Throws: ``SystemError``; its number is ``ErrorNumber/tooManyOpenFiles`` if this process
     ///   has no room for another connection. The client then goes on waiting.
-    package borrowing func accept() throws(SystemError) -> TCPStream? {
+    package borrowing func accept() throws(SystemError) -> FileDescriptor? {
         let number = uninterrupted { csystem_accept(owner.rawValue) }
-        if number >= 0 { return try TCPStream(owning: FileDescriptor(owning: number)) }
+        if number >= 0 {
+            let connection = FileDescriptor(owning: number)
+            // Small responses leave at once instead of waiting for more data.
+            try setOption(CInt(IPPROTO_TCP), TCP_NODELAY, "TCP_NODELAY", to: 1, of: number)
+            return connection
+        }
         let error = ErrorNumber.last
         // No connection is waiting (`EAGAIN`), or the new one has already failed: see `accept(2)`.
         switch error.rawValue {
@@ -81,57 +86,12 @@ package struct TCPListener: ~Copyable, Sendable {
     }
 }
 
-/// A nonblocking TCP connection.
-package struct TCPStream: ~Copyable, Sendable {
-    private let owner: FileDescriptor
-
-    /// The descriptor to wait on; valid as long as the stream lives.
-    package var descriptor: CInt { owner.rawValue }
-
-    /// The address of the other end; `nil` if the connection is gone already.
+extension FileDescriptor {
+    /// The address of a connection's other end; `nil` if that is gone, or is a socket at a path.
     package var remoteHost: SocketAddress.Host? {
         let (result, address) = unsafe readingAddress { pointer, length in
-            unsafe getpeername(owner.rawValue, pointer, length)
+            unsafe getpeername(rawValue, pointer, length)
         }
         return result == 0 ? address?.host : nil
-    }
-
-    init(owning owner: consuming FileDescriptor) throws(SystemError) {
-        // Small responses leave at once instead of waiting for more data.
-        try setOption(CInt(IPPROTO_TCP), TCP_NODELAY, "TCP_NODELAY", to: 1, of: owner.rawValue)
-        self.owner = owner
-    }
-
-    /// Reads the next bytes, at most this many; a broken connection counts as ended.
-    package borrowing func read(maximumBytes: Int) throws(SystemError) -> StreamRead {
-        do throws(SystemError) {
-            return try owner.read(maximumBytes: maximumBytes)
-        } catch let error where error.isBrokenConnection {
-            return .ended
-        }
-    }
-
-    /// Writes as many of the bytes as the system accepts; a broken connection counts as ended.
-    ///
-    /// Call ``SignalPipe/ignoreBrokenPipes()`` before.
-    package borrowing func write(_ bytes: ArraySlice<UInt8>) throws(SystemError) -> StreamWrite {
-        do throws(SystemError) {
-            return try owner.write(bytes)
-        } catch let error where error.isBrokenConnection {
-            return .ended
-        }
-    }
-
-    /// Closes the writing side; the other end can still send.
-    package borrowing func endWriting() { owner.endWriting() }
-}
-
-extension SystemError {
-    /// Whether the other end, or the route to it, is gone.
-    fileprivate var isBrokenConnection: Bool {
-        switch number.rawValue {
-        case ECONNRESET, ETIMEDOUT, EHOSTUNREACH, ENETUNREACH, ENOTCONN: true
-        default: false
-        }
     }
 }

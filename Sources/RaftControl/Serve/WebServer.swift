@@ -1,4 +1,5 @@
 internal import HTTP
+internal import HTTPSockets
 internal import POSIX
 internal import Raft
 internal import RaftClient
@@ -10,7 +11,8 @@ struct WebServer: ~Copyable {
     private static let pause = Duration.seconds(1)
 
     private let client: ClusterClient
-    private var sockets: WebSockets
+    private let listener: TCPListener
+    private var sockets: HTTPSockets
     private var service: WebService
     private var questions: Questions
     private var foundPeersHereAt: Instant?
@@ -22,10 +24,12 @@ struct WebServer: ~Copyable {
         _ client: ClusterClient, _ listener: consuming TCPListener, hosts: HostNames,
         timeout: Duration
     ) throws(SystemError) {
-        let sockets = try WebSockets(listener)
+        let sockets = try HTTPSockets(
+            listener: listener.descriptor, readBytes: 4_096, acceptances: 64)
         service = WebService(client.configuration, hosts: hosts)
         questions = Questions(freshness: service.freshness, timeout: timeout)
         self.client = client
+        self.listener = listener
         self.sockets = sockets
     }
 
@@ -36,12 +40,16 @@ struct WebServer: ~Copyable {
             try ask(waiting: !hasUnseenRequests, wakingOn: descriptor)
             if isOver() { return }
             service.server.date = WallClock.httpDate
-            try sockets.receive(into: &service.server, at: .now)
+            _ = try sockets.receive(into: &service.server, at: .now) { () throws(SystemError) in
+                try listener.accept()
+            }
             let now = Instant.now
             answer(at: now)
             service.server.advance(to: now)
             let seen = Set(service.server.waitingNumbers)
-            try sockets.send(from: &service.server, at: now)
+            for number in service.server.numbers {
+                try sockets.send(to: number, from: &service.server, at: now)
+            }
             // A second request in the same packet becomes visible only after the first one is
             // answered.
             hasUnseenRequests = service.server.waitingNumbers.contains { !seen.contains($0) }
@@ -58,7 +66,7 @@ struct WebServer: ~Copyable {
         let kinds = questions.kinds
         var queries = kinds.compactMap { questions.rounds[$0]?.query }
         let limits = [
-            service.server.deadline, questions.deadline, sockets.deadline(at: now),
+            service.server.deadline, questions.deadline, sockets.deadline,
             waiting ? nil : now,
         ]
         try client.advance(

@@ -1,14 +1,14 @@
+import HTTPSockets
 import POSIX
 import Testing
 
 @testable import HTTP
-@testable import RaftControl
 
-@Suite("How raftctl serve identifies clients")
-struct WebClientTests {
+@Suite("Who counts as one client")
+struct ClientTests {
     private func client(_ address: String) throws -> Client {
         let address = try #require(SocketAddress(host: address, port: 0))
-        return Optional(address.host).client
+        return Client(address.host)
     }
 
     @Test(
