@@ -95,6 +95,19 @@ struct SocketStoreTests {
         #expect(requests.count == 3)
     }
 
+    @Test(
+        "A change is not sent again if there is no time left to hear its outcome",
+        arguments: [11, 21])
+    func busyUntilTheEnd(pause: Int) throws {
+        let busy = FakeSocket.answer(503, #"{"error":"busy","message":"try again"}"#)
+        let socket = try FakeSocket([busy, ""])
+        let store = SocketStore(path: socket.path, patience: .seconds(20), pause: .seconds(pause))
+        let problem = #expect(throws: StoreProblem.self) {
+            _ = try store.change(if: [], [.delete(key)])
+        }
+        #expect(problem?.kind == .busy && socket.requests.count == 1)
+    }
+
     @Test("A listing has the keys with their revisions, and their values if they are wanted")
     func listing() throws {
         let json = """

@@ -11,6 +11,9 @@ struct SocketStore: StoreAccess {
     /// How long to wait for an answer.
     let patience: Duration
 
+    /// How long to wait before a busy leader is asked again.
+    var pause = Duration.milliseconds(50)
+
     func ask(_ question: StoreQuestion) throws -> StoreAnswer {
         switch question {
         case .value(let key, let revision):
@@ -45,14 +48,16 @@ struct SocketStore: StoreAccess {
     }
 
     /// Sends a request, and repeats it while the leader is busy.
+    ///
+    /// It is not repeated without time for an answer: "nothing was done" would turn into "unknown".
     private func answer(
         to method: String, _ target: String, _ body: [UInt8] = []
     ) throws -> StoreResponse {
         let deadline = Instant.now + patience
         while true {
             let response = try exchange(method, target, body, until: deadline)
-            guard response.status == 503, .now < deadline else { return response }
-            Poll.pause(for: .milliseconds(50))
+            guard response.status == 503, .now + pause * 2 < deadline else { return response }
+            Poll.pause(for: pause)
         }
     }
 
