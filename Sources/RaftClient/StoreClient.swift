@@ -6,14 +6,6 @@ package import RaftWire
 
 /// Reads and changes the store of a cluster; finds the leader by itself.
 package struct StoreClient {
-    /// Why there is no answer.
-    package enum Failure: Error, Hashable, Sendable {
-        /// The peers reject the question.
-        case refused(StoreReply)
-        /// The time is up; if `isUndecided`, a change may have taken effect, or may still do so.
-        case noAnswer(isUndecided: Bool)
-    }
-
     package let client: ClusterClient
 
     /// How long to wait for an answer, or for the next piece of a long one.
@@ -42,7 +34,7 @@ package struct StoreClient {
         try reach(.change(in: term, if: conditions, changes))
     }
 
-    /// - Throws: ``Failure``, or `SystemError` if a socket can no longer be used.
+    /// - Throws: ``StoreExchange/Failure``, or `SystemError` if a socket can no longer be used.
     package mutating func reach(_ goal: StoreExchange.Goal) throws -> StoreAnswer {
         var exchange = StoreExchange(
             goal, of: client.configuration.peers.count, leader: leader, patience: patience,
@@ -50,14 +42,9 @@ package struct StoreClient {
         defer { leader = exchange.leader }
         while true {
             for request in exchange.requests(at: .now) { try client.transport.send(request) }
-            switch exchange.end {
-            case .answer(let answer): return answer
-            case .refused(let report): throw Failure.refused(report)
-            case .noAnswer(let isUndecided): throw Failure.noAnswer(isUndecided: isUndecided)
-            case nil:
-                let events = try client.transport.receive(until: exchange.deadline)
-                for event in events { exchange.handle(event, at: .now) }
-            }
+            if let end = exchange.end { return try end.get() }
+            let events = try client.transport.receive(until: exchange.deadline)
+            for event in events { exchange.handle(event, at: .now) }
         }
     }
 }

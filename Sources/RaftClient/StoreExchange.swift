@@ -16,8 +16,8 @@ package struct StoreExchange: Sendable {
         case change(in: Term?, if: [StoreCondition], [StoreChange])
     }
 
-    package enum End: Hashable, Sendable {
-        case answer(StoreAnswer)
+    /// Why there is no answer.
+    package enum Failure: Error, Hashable, Sendable {
         /// The peers reject the request.
         case refused(StoreReply)
         /// The time is up; if `isUndecided`, a change may have taken effect, or may still do so.
@@ -48,7 +48,7 @@ package struct StoreExchange: Sendable {
     package private(set) var leader: Int?
 
     /// The result; `nil` while in progress.
-    package private(set) var end: End?
+    package private(set) var end: Result<StoreAnswer, Failure>?
 
     /// Starts an exchange with this many peers; `leader` is the index of the one that answered last.
     ///
@@ -114,7 +114,7 @@ package struct StoreExchange: Sendable {
         switch conversation.end {
         case .answer(let bytes): take(StoreAnswer(bytes) ?? .notUnderstood)
         case .refused(let report):
-            end = isUndecided ? .noAnswer(isUndecided: true) : .refused(report)
+            end = .failure(isUndecided ? .noAnswer(isUndecided: true) : .refused(report))
         case .declined, nil:
             leader = nil
             // Even a refusal proves nothing: the network may deliver a copy when that peer leads.
@@ -123,7 +123,8 @@ package struct StoreExchange: Sendable {
         guard end == nil else { return }
         guard now < limit else {
             let isForbidden = conversation.isForbidden && !isUndecided
-            return end = isForbidden ? .refused(.forbidden) : .noAnswer(isUndecided: isUndecided)
+            return end = .failure(
+                isForbidden ? .refused(.forbidden) : .noAnswer(isUndecided: isUndecided))
         }
         silenceEnd = leader == nil ? limit : min(limit, now + silence)
         (question, conversation) = Self.conversation(
@@ -132,13 +133,13 @@ package struct StoreExchange: Sendable {
 
     private mutating func take(_ answer: StoreAnswer) {
         switch goal {
-        case .answer(question): end = .answer(answer)
+        case .answer(question): end = .success(answer)
         case .answer: break
-        case .change where question.isChange: end = .answer(answer)
+        case .change where question.isChange: end = .success(answer)
         case .change(let term, let conditions, let changes):
             guard request == nil else { return }
             guard case .position(let position) = answer else {
-                return end = .answer(.notUnderstood)
+                return end = .success(.notUnderstood)
             }
             request = StoreRequest(
                 once: StoreRequest.Once(number: generator.next(), since: position), term: term,

@@ -43,7 +43,7 @@ struct StoreExchangeTests {
         #expect(change(in: request)?.once?.since == LogIndex(8))
         exchange.handle(answer(.outcome(.done(LogIndex(9))), to: request), at: instant(2))
         #expect(exchange.requests(at: instant(2)).isEmpty)
-        #expect(exchange.end == .answer(.outcome(.done(LogIndex(9)))))
+        #expect(exchange.end == .success(.outcome(.done(LogIndex(9)))))
         #expect(exchange.leader == 1)
     }
 
@@ -58,13 +58,13 @@ struct StoreExchangeTests {
         exchange.handle(
             .reply(.store(refusal), from: 1, sequence: request.sequence), at: instant(2))
         #expect(exchange.requests(at: instant(2_100)).isEmpty)
-        #expect(exchange.end == .noAnswer(isUndecided: true))
+        #expect(exchange.end == .failure(.noAnswer(isUndecided: true)))
     }
 
     @Test("a machine that a majority does not serve learns that, even while a peer is down")
     mutating func forbidden() throws {
         for (refusals, end) in [
-            (1, StoreExchange.End.noAnswer(isUndecided: false)), (2, .refused(.forbidden)),
+            (1, StoreExchange.Failure.noAnswer(isUndecided: false)), (2, .refused(.forbidden)),
         ] {
             var exchange = try change()
             for request in exchange.requests(at: instant(0)).prefix(refusals) {
@@ -73,7 +73,7 @@ struct StoreExchangeTests {
                     at: instant(1))
             }
             #expect(exchange.requests(at: instant(2_100)).isEmpty)
-            #expect(exchange.end == end)
+            #expect(exchange.end == .failure(end))
         }
     }
 
@@ -90,6 +90,6 @@ struct StoreExchangeTests {
         #expect(second.map(\.peerIndex) == [2])
         #expect(first != nil && change(in: second[0]) == first)
         #expect(exchange.requests(at: instant(2_100)).isEmpty)
-        #expect(exchange.end == .noAnswer(isUndecided: true))
+        #expect(exchange.end == .failure(.noAnswer(isUndecided: true)))
     }
 }

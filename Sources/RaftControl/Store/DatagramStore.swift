@@ -33,15 +33,15 @@ final class DatagramStore: StoreAccess {
     private func reach(_ goal: StoreExchange.Goal, changing key: StoreKey?) throws -> StoreAnswer {
         do {
             return try store.reach(goal)
-        } catch StoreClient.Failure.refused(.forbidden) {
+        } catch StoreExchange.Failure.refused(.forbidden) {
             throw StoreProblem(
                 .forbidden,
                 "without keys, the peers answer only programs on the peers' machines; run this there, or "
                     + "give the cluster a key file")
-        } catch StoreClient.Failure.refused {
+        } catch StoreExchange.Failure.refused {
             throw StoreProblem(
                 .busy, "the peers cannot read their store; install the same version everywhere")
-        } catch StoreClient.Failure.noAnswer(let isUndecided) {
+        } catch StoreExchange.Failure.noAnswer(let isUndecided) {
             guard isUndecided else {
                 throw try silence(key == nil ? "no answer" : "nothing was changed")
             }

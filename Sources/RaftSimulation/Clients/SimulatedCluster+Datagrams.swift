@@ -53,19 +53,21 @@ extension SimulatedCluster {
         advanceExchange(of: client)
     }
 
-    private mutating func outcome(of end: StoreExchange.End) -> StoreChecker.Outcome {
+    private mutating func outcome(of end: Result<StoreAnswer, StoreExchange.Failure>)
+        -> StoreChecker.Outcome
+    {
         switch end {
-        case .answer(.value(let entry)):
+        case .success(.value(let entry)):
             return .found(entry.map { .init($0.value, at: $0.revision) } ?? .missing)
-        case .answer(.outcome(.done(let revision))): return .done(revision)
-        case .answer(.outcome(.conflict(_, let revision))): return .conflict(revision)
-        case .answer(.outcome(.fenced)):
+        case .success(.outcome(.done(let revision))): return .done(revision)
+        case .success(.outcome(.conflict(_, let revision))): return .conflict(revision)
+        case .success(.outcome(.fenced)):
             statistics[.fencedOperations] += 1
             return .refused
-        case .answer(.outcome(.full)), .refused: return .refused
-        case .answer(.outcome(.forgotten)): return .unknown
-        case .noAnswer(let isUndecided): return isUndecided ? .unknown : .refused
-        case .answer(.position), .answer(.unchanged), .answer(.keys), .answer(.notUnderstood):
+        case .success(.outcome(.full)), .failure(.refused): return .refused
+        case .success(.outcome(.forgotten)): return .unknown
+        case .failure(.noAnswer(let isUndecided)): return isUndecided ? .unknown : .refused
+        case .success(.position), .success(.unchanged), .success(.keys), .success(.notUnderstood):
             report("raftctl gets the answer to a different question: \(end)")
             return .unknown
         }
