@@ -90,7 +90,7 @@ let package = Package(
             "raftlab", "Raft", "JSON", "RaftServer", "RaftStorage", "POSIX", "CommandLine"),
         program(
             "raftbench", "Raft", "Authentication", "JSON", "RaftWire", "RaftConfiguration", "POSIX",
-            "RaftStore", "RaftClient", "RaftTesting", "CommandLine"),
+            "RaftStore", "RaftClient", "RaftTesting", "CommandLine", "HTTP"),
 
         tests(of: "Raft", "Raft"),
         tests(of: "JSON", "JSON"),

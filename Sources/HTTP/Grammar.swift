@@ -11,7 +11,7 @@ extension UInt8 {
 
     var isLetterOrDigit: Bool { isDigit || UInt8(ascii: "a")...UInt8(ascii: "z") ~= lowercased }
 
-    fileprivate var lowercased: UInt8 {
+    var lowercased: UInt8 {
         UInt8(ascii: "A")...UInt8(ascii: "Z") ~= self ? self | 0x20 : self
     }
 

@@ -44,3 +44,14 @@ package struct Request: Hashable, Sendable {
         self.keepsAlive = keepsAlive
     }
 }
+
+extension Request.Method {
+    /// The bytes of a request to a socket on this machine, with these additional fields.
+    package func request(_ target: String, fields: [String] = [], content: [UInt8] = []) -> [UInt8]
+    {
+        let lines =
+            ["\(rawValue) \(target) HTTP/1.1", "Host: raft", "Content-Length: \(content.count)"]
+            + fields
+        return Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8) + content
+    }
+}

@@ -150,6 +150,18 @@ package enum JSONValue: Hashable, Sendable {
 
         package let value: JSONValue
     }
+
+    /// The first field with this name; `nil` if there is none, or if this is no object.
+    package subscript(name: String) -> JSONValue? {
+        guard case .object(let members) = self else { return nil }
+        return members.first { $0.key == name }?.value
+    }
+
+    /// The text; `nil` if this is no string.
+    package var text: String? { if case .string(let text) = self { text } else { nil } }
+
+    /// The whole number; `nil` if this is none, or a negative one.
+    package var number: UInt64? { if case .number(let text) = self { UInt64(text) } else { nil } }
 }
 
 extension JSONValue: CustomStringConvertible {

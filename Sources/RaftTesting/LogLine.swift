@@ -6,14 +6,14 @@ package struct LogLine: Sendable, CustomStringConvertible {
     /// The whole line.
     package let description: String
 
-    private let members: [JSONValue.Member]
+    private let object: JSONValue
 
     /// Parses a line; `nil` if it is something else, such as the output of a command.
     init?(_ bytes: some Collection<UInt8>) {
-        guard case .object(let members)? = try? JSONParser.value(of: Array(bytes)) else {
+        guard let object = try? JSONParser.value(of: Array(bytes)), case .object = object else {
             return nil
         }
-        self.members = members
+        self.object = object
         description = String(decoding: bytes, as: UTF8.self)
     }
 
@@ -29,18 +29,8 @@ package struct LogLine: Sendable, CustomStringConvertible {
     package var other: NodeID? { number("other").map { NodeID($0) } }
 
     /// The text of a field; `nil` if the field is missing or not a string.
-    package func text(_ name: String) -> String? {
-        guard case .string(let text)? = members.first(where: { $0.key == name })?.value else {
-            return nil
-        }
-        return text
-    }
+    package func text(_ name: String) -> String? { object[name]?.text }
 
     /// The number in a field; `nil` if the field is missing or not a whole number.
-    package func number(_ name: String) -> UInt64? {
-        guard case .number(let text)? = members.first(where: { $0.key == name })?.value else {
-            return nil
-        }
-        return UInt64(text)
-    }
+    package func number(_ name: String) -> UInt64? { object[name]?.number }
 }

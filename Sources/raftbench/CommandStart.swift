@@ -1,3 +1,4 @@
+import HTTP
 import POSIX
 import Raft
 import RaftTesting
@@ -22,7 +23,7 @@ struct CommandStart {
     static func tellAndWait(hasCursor: Bool) throws -> Never {
         let socket = Environment.inherited["RAFT_SOCKET"] ?? ""
         if hasCursor {
-            _ = try HTTPClient(at: socket).ask(HTTPClient.request("GET", "/store/cursor"))
+            _ = try HTTPClient(at: socket).ask(HTTPClient.request(.get, "/store/cursor"))
         }
         let now = Instant.now
         let term = Environment.inherited["RAFT_TERM"] ?? ""

@@ -1,3 +1,4 @@
+import HTTP
 import POSIX
 import Raft
 import RaftTesting
@@ -17,9 +18,9 @@ final class HTTPClient {
         try connection.makeBlocking()
     }
 
-    static func request(_ method: String, _ target: String, _ body: String = "") -> [UInt8] {
-        let length = "Content-Length: \(body.utf8.count)"
-        return Array("\(method) \(target) HTTP/1.1\r\nHost: raft\r\n\(length)\r\n\r\n\(body)".utf8)
+    static func request(_ method: Request.Method, _ target: String, _ text: String = "") -> [UInt8]
+    {
+        method.request(target, content: Array(text.utf8))
     }
 
     /// Sends a request, and returns the body of the response.
@@ -88,33 +89,14 @@ final class HTTPClient {
             throw Self.closed
         }
         received += bytes
-        let lineFeed = UInt8(ascii: "\n")
-        let end = received.indices.dropFirst(2).first {
-            received[$0] == lineFeed && received[$0 - 2] == lineFeed
-        }
-        guard let end else { return nil }
-        let head = received[...end]
-        guard received.count - head.count >= head.contentLength else { return nil }
+        guard let response = ReceivedResponse(received) else { return nil }
         defer { received = [] }
         // A missing key (404) is a valid result too.
-        let status = head.dropFirst("HTTP/1.1 ".utf8.count).prefix(3)
-        guard status.first == UInt8(ascii: "2") || status.elementsEqual("404".utf8) else {
+        guard 200..<300 ~= response.status || response.status == 404 else {
             throw Timeout("the answer is \(String(decoding: received, as: UTF8.self))")
         }
-        return (Array(received.dropFirst(head.count)), Instant.now - askedAt)
+        return (response.body, Instant.now - askedAt)
     }
 
     private static let closed = Timeout("the connection was closed")
-}
-
-extension ArraySlice<UInt8> {
-    /// The value of `Content-Length`; 0 if there is none.
-    fileprivate var contentLength: Int {
-        let name = Array("Content-Length: ".utf8)
-        let begin = indices.first { self[$0] == name[0] && self[$0...].starts(with: name) }
-        return begin.map { begin in
-            self[(begin + name.count)...].prefix { $0 >= UInt8(ascii: "0") }
-                .reduce(0) { $0 * 10 + Int($1 - UInt8(ascii: "0")) }
-        } ?? 0
-    }
 }

@@ -1,4 +1,5 @@
 import CommandLine
+import HTTP
 import JSON
 import POSIX
 import Raft
@@ -29,7 +30,7 @@ struct Log {
 
     /// A change whose command has 100 bytes, for each writer.
     private static let changes = (10..<10 + writers).map {
-        HTTPClient.request("PUT", "/store/k\($0)", String(repeating: "x", count: 48))
+        HTTPClient.request(.put, "/store/k\($0)", String(repeating: "x", count: 48))
     }
 
     /// The number of maximum-size values that fit into the store.
@@ -160,7 +161,7 @@ struct Log {
 
     private func fill(_ number: Int, _ client: HTTPClient) throws {
         let value = String(repeating: "x", count: 65_536)
-        _ = try client.ask(HTTPClient.request("PUT", "/store/s\(number)", value))
+        _ = try client.ask(HTTPClient.request(.put, "/store/s\(number)", value))
     }
 
     /// The total of late heartbeats that the running peers report.

@@ -1,4 +1,5 @@
 import CommandLine
+import HTTP
 import JSON
 import POSIX
 import Raft
@@ -67,8 +68,8 @@ private struct Contender {
         let path = try cluster.storeSocket()
         clients = try (0..<Self.clientCount).map { _ in try HTTPClient(at: path) }
         let value = String(repeating: "x", count: 100)
-        changes = clients.indices.map { HTTPClient.request("PUT", "/store/k\($0)", value) }
-        reads = clients.indices.map { HTTPClient.request("GET", "/store/k\($0)") }
+        changes = clients.indices.map { HTTPClient.request(.put, "/store/k\($0)", value) }
+        reads = clients.indices.map { HTTPClient.request(.get, "/store/k\($0)") }
     }
 
     init(_ etcd: Etcd) throws {
@@ -79,9 +80,9 @@ private struct Contender {
         let value = Base64.text(of: [UInt8](repeating: 0x78, count: 100))
         let keys = clients.indices.map { Base64.text(of: Array("k\($0)".utf8)) }
         changes = keys.map {
-            HTTPClient.request("POST", "/v3/kv/put", #"{"key":"\#($0)","value":"\#(value)"}"#)
+            HTTPClient.request(.post, "/v3/kv/put", #"{"key":"\#($0)","value":"\#(value)"}"#)
         }
-        reads = keys.map { HTTPClient.request("POST", "/v3/kv/range", #"{"key":"\#($0)"}"#) }
+        reads = keys.map { HTTPClient.request(.post, "/v3/kv/range", #"{"key":"\#($0)"}"#) }
     }
 
     mutating func perform() throws {
@@ -157,7 +158,7 @@ private final class Etcd {
             for number in 1...3 {
                 let path = directory.file("m\(number):1")
                 let status = try? HTTPClient(at: path).ask(
-                    HTTPClient.request("POST", "/v3/maintenance/status", "{}"))
+                    HTTPClient.request(.post, "/v3/maintenance/status", "{}"))
                 let words = String(decoding: status ?? [], as: UTF8.self)
                     .split(whereSeparator: #"{}:,""#.contains)
                 func value(_ name: String) -> Substring? {

@@ -14,8 +14,9 @@ enum Line {
 
     init(_ bytes: [UInt8]) throws {
         guard case .object(let members)? = try? JSONParser.value(of: bytes),
-            let member = members.first, members.count == 1, case .object(let fields) = member.value
+            let member = members.first, members.count == 1, case .object = member.value
         else { throw UnreadableLine(description: "expected an object with one key") }
+        let fields = member.value
         switch member.key {
         case "receive":
             self = .receive(
@@ -29,17 +30,15 @@ enum Line {
     }
 }
 
-extension [JSONValue.Member] {
+extension JSONValue {
     fileprivate func number(_ key: String) throws -> UInt64 {
-        guard case .number(let text)? = first(where: { $0.key == key })?.value,
-            let number = UInt64(text)
+        guard let number = self[key]?.number
         else { throw UnreadableLine(description: "\(key.quoted) has to be a number") }
         return number
     }
 
     fileprivate func bytes(_ key: String) throws -> [UInt8] {
-        guard case .string(let text)? = first(where: { $0.key == key })?.value,
-            let bytes = Base64.bytes(of: text)
+        guard let bytes = self[key]?.text.flatMap({ Base64.bytes(of: $0) })
         else { throw UnreadableLine(description: "\(key.quoted) has to be padded Base64") }
         return bytes
     }

@@ -166,11 +166,6 @@ private final class LabPeer {
 }
 
 extension JSONValue {
-    fileprivate subscript(_ key: String) -> JSONValue? {
-        guard case .object(let members) = self else { return nil }
-        return members.first { $0.key == key }?.value
-    }
-
     /// The index of an event, and its bytes as text.
     fileprivate func text(_ key: String) -> String {
         guard case .string(let text)? = self[key], case .number(let index)? = self["index"],

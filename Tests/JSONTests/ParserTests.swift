@@ -74,4 +74,12 @@ struct ParserTests {
         #expect(problem?.offset == 1)
         #expect(problem?.expected == "text in UTF-8")
     }
+
+    @Test("a field gives its first value, as a text or a whole number only if it is one")
+    func fields() throws {
+        let value = try JSONParser.value(of: Array(#"{"a":"1","b":2,"b":3,"c":-1}"#.utf8))
+        #expect(["a", "b", "c", "d"].map { value[$0]?.text } == ["1", nil, nil, nil])
+        #expect(["a", "b", "c", "d"].map { value[$0]?.number } == [nil, 2, nil, nil])
+        #expect(value["a"]?["a"] == nil)
+    }
 }

@@ -1,3 +1,4 @@
+internal import HTTP
 internal import JSON
 internal import POSIX
 internal import Raft
@@ -18,7 +19,7 @@ struct SocketStore: StoreAccess {
         switch question {
         case .value(let key, let revision):
             let known = revision.map { "?after=\($0)&wait=0" } ?? ""
-            let response = try answer(to: "GET", "/store/\(key.bytes.percentEncoded)\(known)")
+            let response = try answer(to: .get, "/store/\(key.bytes.percentEncoded)\(known)")
             switch response.status {
             case 200: return .value(Store.Entry(value: response.body, revision: response.revision))
             case 304: return .unchanged
@@ -28,7 +29,7 @@ struct SocketStore: StoreAccess {
         case .keys(let prefix, let hasValues):
             let values = hasValues ? "&values=1" : ""
             let target = "/store?prefix=\(prefix.bytes.percentEncoded)\(values)"
-            let response = try answer(to: "GET", target)
+            let response = try answer(to: .get, target)
             guard response.status == 200, let listing = StoreListing(json: response.body) else {
                 throw response.problem
             }
@@ -40,7 +41,7 @@ struct SocketStore: StoreAccess {
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex {
         let request = StoreRequest(term: nil, conditions: conditions, changes: changes)
         if let problem = request.problem { throw problem }
-        let response = try answer(to: "POST", "/store", request.json)
+        let response = try answer(to: .post, "/store", request.json)
         guard response.status == 200, let revision = try? JSONParser.value(of: response.body),
             let number = revision["revision"]?.number
         else { throw response.problem }
@@ -51,8 +52,8 @@ struct SocketStore: StoreAccess {
     ///
     /// It is not repeated without time for an answer: "nothing was done" would turn into "unknown".
     private func answer(
-        to method: String, _ target: String, _ body: [UInt8] = []
-    ) throws -> StoreResponse {
+        to method: Request.Method, _ target: String, _ body: [UInt8] = []
+    ) throws -> ReceivedResponse {
         let deadline = Instant.now + patience
         while true {
             let response = try exchange(method, target, body, until: deadline)
@@ -62,25 +63,22 @@ struct SocketStore: StoreAccess {
     }
 
     private func exchange(
-        _ method: String, _ target: String, _ body: [UInt8], until deadline: Instant
-    ) throws -> StoreResponse {
+        _ method: Request.Method, _ target: String, _ body: [UInt8], until deadline: Instant
+    ) throws -> ReceivedResponse {
         let connection = try connect()
-        let head =
-            "\(method) \(target) HTTP/1.1\r\nHost: raft\r\nContent-Length: \(body.count)\r\n"
-            + "Connection: close\r\n\r\n"
-        var rest = (Array(head.utf8) + body)[...]
+        var rest = method.request(target, fields: ["Connection: close"], content: body)[...]
         var received: [UInt8] = []
         // `raftd` may respond and close the connection before it has read the whole request.
         while !rest.isEmpty, case .written(let count) = try connection.write(rest) {
             rest.removeFirst(count)
         }
         while true {
-            if let response = StoreResponse(received) { return response }
+            if let response = ReceivedResponse(received) { return response }
             let isReady = try Poll.wait(
                 for: [connection.rawValue], until: deadline)[0]
             guard !isReady.isEmpty,
                 case .bytes(let bytes) = try connection.read(maximumBytes: 1 << 16)
-            else { throw method == "GET" ? Self.silent : Self.undecided }
+            else { throw method == .get ? Self.silent : Self.undecided }
             received += bytes
         }
     }

@@ -85,9 +85,9 @@ extension SimulatedCluster {
             guard !response.isEmpty else { continue }
             peers[index].storeService?.forget(number)
             guard let client = clients.firstIndex(where: { $0.connection == number }),
-                let operation = clients[client].operation
+                clients[client].operation != nil
             else { continue }
-            guard let outcome = operation.outcome(of: response) else {
+            guard let outcome = ReceivedResponse(response)?.outcome else {
                 report("a client of the socket gets a reply that it does not understand", by: index)
                 continue
             }
@@ -108,36 +108,30 @@ extension SimulatedCluster {
 extension SimulatedClient.Operation {
     /// The request as `curl` would send it.
     fileprivate var request: [UInt8] {
-        let (method, content): (String, String) =
-            switch effect {
-            case .none: ("GET", "")
-            case .value(let value?): ("PUT", value)
-            case .value(nil): ("DELETE", "")
-            }
-        var lines = ["\(method) /store/\(key) HTTP/1.1", "Host: raft"]
-        if let expected {
-            lines.append(
-                expected.revision == .zero
-                    ? "If-None-Match: *" : "If-Match: \"\(expected.revision)\"")
+        let fields = expected.map {
+            [$0.revision == .zero ? "If-None-Match: *" : "If-Match: \"\($0.revision)\""]
         }
-        if !content.isEmpty { lines.append("Content-Length: \(content.utf8.count)") }
-        return Array((lines.joined(separator: "\r\n") + "\r\n\r\n" + content).utf8)
+        let (method, content): (Request.Method, String) =
+            switch effect {
+            case .none: (.get, "")
+            case .value(let value?): (.put, value)
+            case .value(nil): (.delete, "")
+            }
+        return method.request("/store/\(key)", fields: fields ?? [], content: Array(content.utf8))
     }
+}
 
-    /// Parses the response to this operation; `nil` if it is not recognized.
-    fileprivate func outcome(of response: [UInt8]) -> StoreChecker.Outcome? {
-        let end = response.indices.first { response[$0...].starts(with: Array("\r\n\r\n".utf8)) }
-        guard let end else { return nil }
-        let lines = String(decoding: response[..<end], as: UTF8.self).split(separator: "\r\n")
-        let tag = lines.first { $0.hasPrefix("ETag: ") }?.split(separator: "\"").last
+extension ReceivedResponse {
+    /// What a client learns from it; `nil` if the status is not one of the store's.
+    fileprivate var outcome: StoreChecker.Outcome? {
         let revision = tag.flatMap { UInt64($0) }.map { LogIndex($0) }
-        return switch lines[0].split(separator: " ")[1] {
-        case "200": .found(.init(response[(end + 4)...], at: revision ?? .zero))
-        case "204": .done(revision)
-        case "404": .found(.missing)
-        case "412": .conflict(revision ?? .zero)
-        case "409", "503", "507": .refused
-        case "504": .unknown
+        return switch status {
+        case 200: .found(.init(body, at: revision ?? .zero))
+        case 204: .done(revision)
+        case 404: .found(.missing)
+        case 412: .conflict(revision ?? .zero)
+        case 409, 503, 507: .refused
+        case 504: .unknown
         case _: nil
         }
     }

@@ -1,38 +1,13 @@
+internal import HTTP
 internal import JSON
 internal import Raft
 internal import RaftStore
 
-/// A response of the store's socket.
-struct StoreResponse {
-    let status: Int
+// The content of the requests and responses on the store's socket.
 
+extension ReceivedResponse {
     /// The revision in `ETag`; zero if there is none.
-    let revision: LogIndex
-
-    let body: [UInt8]
-
-    /// Parses a response; `nil` if it is not complete.
-    init?(_ bytes: [UInt8]) {
-        let end = Array("\r\n\r\n".utf8)
-        guard
-            let head = bytes.indices.dropLast(end.count - 1).first(where: {
-                bytes[$0] == end[0] && bytes[$0...].starts(with: end)
-            })
-        else { return nil }
-        let lines = String(decoding: bytes[..<head], as: UTF8.self).split(separator: "\r\n")
-        let fields = lines.dropFirst().reduce(into: [String: String]()) { fields, line in
-            let parts = line.split(separator: ":", maxSplits: 1)
-            guard parts.count == 2 else { return }
-            fields[parts[0].lowercased()] = String(parts[1].drop { $0 == " " })
-        }
-        let code = lines.first?.split(separator: " ").dropFirst().first
-        let length = fields["content-length"].flatMap { Int($0) } ?? 0
-        let body = bytes[(head + end.count)...]
-        guard body.count >= length else { return nil }
-        status = code.flatMap { Int($0) } ?? 0
-        revision = LogIndex(fields["etag"].flatMap { UInt64($0.filter { $0 != "\"" }) } ?? 0)
-        self.body = Array(body.prefix(length))
-    }
+    var revision: LogIndex { LogIndex(tag.flatMap { UInt64($0) } ?? 0) }
 
     var problem: StoreProblem {
         let object = try? JSONParser.value(of: body)
@@ -48,16 +23,6 @@ struct StoreResponse {
 }
 
 extension JSONValue {
-    /// The first field with this name.
-    subscript(name: String) -> JSONValue? {
-        guard case .object(let members) = self else { return nil }
-        return members.first { $0.key == name }?.value
-    }
-
-    var text: String? { if case .string(let text) = self { text } else { nil } }
-
-    var number: UInt64? { if case .number(let spelling) = self { UInt64(spelling) } else { nil } }
-
     /// The value of a key, in `value` or `value64`.
     var storedValue: [UInt8]? {
         self["value"]?.text.map { Array($0.utf8) }
