@@ -137,3 +137,17 @@ extension Limits {
         return limits
     }()
 }
+
+/// A listing to make on another thread, because that takes long if the store is large.
+package struct StoreListingJob: Sendable {
+    /// The connection that has asked for it.
+    package let connection: Int
+
+    let store: Store
+    let question: StoreQuestion
+
+    package func run() -> [UInt8] {
+        guard case .keys(let listing) = store.answer(to: question) else { return [] }
+        return listing.object + [UInt8(ascii: "\n")]
+    }
+}

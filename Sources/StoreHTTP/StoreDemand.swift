@@ -158,3 +158,29 @@ extension StoreProblem {
             .methodNotAllowed, "\(request.method.rawValue) is not possible here: \(advice)")
     }
 }
+
+/// A request that is being answered.
+enum PendingRequest {
+    /// The command waits for its entry to be applied.
+    case change(StoreEdit.Style, ticket: UInt64, until: Instant)
+    /// The read waits until the leader allows it; `ticket` is `nil` if the leader was not asked
+    /// yet.
+    case read(StoreRead, ticket: UInt64?, until: Instant)
+    /// The client waits for a change.
+    case watch(StoreRead, until: Instant)
+    /// The listing is being made.
+    case listing
+
+    /// When the request has taken too long; `nil` while its listing is being made.
+    var until: Instant? {
+        switch self {
+        case .change(_, _, let until), .read(_, _, let until), .watch(_, let until): until
+        case .listing: nil
+        }
+    }
+
+    /// Whether it has to ask the leader again, after a wait or after an earlier listing.
+    var isUnasked: Bool {
+        if case .read(_, nil, _) = self { true } else { false }
+    }
+}

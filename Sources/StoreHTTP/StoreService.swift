@@ -18,7 +18,7 @@ package struct StoreService: Sendable {
     package let term: Term
 
     /// The requests that are being answered, by their connections.
-    var requests: [Int: Pending] = [:]
+    var requests: [Int: PendingRequest] = [:]
 
     /// The connections whose commands have no answer yet, by their tickets.
     private var commands: [UInt64: Int] = [:]
@@ -33,19 +33,6 @@ package struct StoreService: Sendable {
 
     /// Whether a listing is being made.
     var isListing = false
-
-    /// A request that is being answered.
-    enum Pending {
-        /// The command waits for its entry to be applied.
-        case change(StoreEdit.Style, ticket: UInt64, until: Instant)
-        /// The read waits until the leader allows it; `ticket` is `nil` if the leader was not asked
-        /// yet.
-        case read(StoreRead, ticket: UInt64?, until: Instant)
-        /// The client waits for a change.
-        case watch(StoreRead, until: Instant)
-        /// The listing is being made.
-        case listing
-    }
 
     /// How long the leader may take to answer.
     static let patience = Duration.seconds(10)
@@ -265,34 +252,5 @@ package struct StoreService: Sendable {
             case nil: respond(Response(.busy), to: number, at: now)
             }
         }
-    }
-}
-
-extension StoreService.Pending {
-    /// When the request has taken too long; `nil` while its listing is being made.
-    fileprivate var until: Instant? {
-        switch self {
-        case .change(_, _, let until), .read(_, _, let until), .watch(_, let until): until
-        case .listing: nil
-        }
-    }
-
-    /// Whether it has to ask the leader again, after a wait or after an earlier listing.
-    fileprivate var isUnasked: Bool {
-        if case .read(_, nil, _) = self { true } else { false }
-    }
-}
-
-/// A listing to make on another thread, because that takes long if the store is large.
-package struct StoreListingJob: Sendable {
-    /// The connection that has asked for it.
-    package let connection: Int
-
-    let store: Store
-    let question: StoreQuestion
-
-    package func run() -> [UInt8] {
-        guard case .keys(let listing) = store.answer(to: question) else { return [] }
-        return listing.object + [UInt8(ascii: "\n")]
     }
 }
