@@ -41,6 +41,17 @@ struct SystemStringTests {
         #expect(bytes == [0x66, 0xFF, 0xFE, 0x66, 0xFF, 0xFE])
     }
 
+    @Test("files are written, listed and removed in a directory whose name is not UTF-8")
+    func paths() throws {
+        let name = "raft-\(ProcessID.current)-" + String(systemBytes: [0xFF])
+        let directory = try #require(SocketDirectory(named: name, in: ["/tmp"]))
+        defer { directory.remove() }
+        try WholeFile.write("x", to: "\(directory.path)/a")
+        #expect(try WholeFile.text(of: "\(directory.path)/a") == "x")
+        directory.remove()
+        #expect(!WholeFile.exists(directory.path))
+    }
+
     @Test("an environment drops entries without a name, and keeps the first of duplicates")
     func environment() {
         let environment = Environment(entries: ["=x", "A=1", "A=2", "B==", "C=\u{301}", "D", "E="])

@@ -69,7 +69,7 @@ package enum WholeFile {
     package static func write(_ text: String, to path: String) throws(SystemError) {
         let everybody = mode_t(S_IRUSR | S_IWUSR | S_IRGRP | S_IROTH)
         let file = try FileDescriptor("open", path) {
-            unsafe open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, everybody)
+            unsafe open(path.systemString, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, everybody)
         }
         var rest = Array(text.utf8)[...]
         while !rest.isEmpty {

@@ -101,7 +101,7 @@ extension ProcessID {
 
 /// The names in a directory that do not begin with a dot; none if it cannot be read.
 func directoryEntries(_ path: String) -> [String] {
-    guard let directory = unsafe opendir(path) else { return [] }
+    guard let directory = unsafe opendir(path.systemString) else { return [] }
     defer { unsafe closedir(directory) }
     var names: [String] = []
     while let entry = unsafe readdir(directory) {
