@@ -31,6 +31,9 @@ package struct ClusterView: Hashable, Sendable {
     /// The digest of the client's own `cluster.json`; `nil` if that is not known.
     package var configuration: ConfigurationDigest?
 
+    /// Whether the client's own `cluster.json` names a key file.
+    package var hasKeys = false
+
     /// How long the peers had to answer; `nil` if that is not known.
     package var patience: Duration?
 

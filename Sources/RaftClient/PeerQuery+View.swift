@@ -25,7 +25,7 @@ extension PeerQuery {
                     && now - targets[index].asked >= Self.patience
                 return PeerView(
                     peer: peer, status: isRefused ? .unreachable(.refused) : statuses[index])
-            }, configuration: configuration.digest)
+            }, configuration: configuration.digest, hasKeys: configuration.keyFile != nil)
     }
 
     /// How long to wait for a peer before relying on the other peers' reports about it.

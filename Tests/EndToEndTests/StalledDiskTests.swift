@@ -36,6 +36,12 @@ extension RealProcesses {
             _ = consume follower
             #expect(try run("put", "b", "3").exit == .status(0))
             #expect(try run("get", "a").output == "2")
+            try cluster.wait(for: "diskHung", by: leadership.leader)
+            let check = try run("check")
+            #expect(check.exit == .status(1) && check.output.contains("a write to its disk hangs"))
+            #expect(
+                try run("metrics").output.contains(
+                    #"raft_disk_hung{cluster="test",peer="\#(leadership.leader)"} 1"#))
             #expect(try cluster.waitForLeader() == leadership)
             _ = consume leader
         }

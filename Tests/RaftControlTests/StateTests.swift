@@ -1,4 +1,5 @@
 import JSON
+import CommandLine
 import Raft
 import RaftConfiguration
 import RaftWire
@@ -107,6 +108,20 @@ struct StateTests {
         #expect(try #require(lines.last).hasSuffix("; the disk of peer 2 is full: make some room"))
         #expect(view.json.split(separator: "\n").count { $0.contains(#""diskFull":true"#) } == 1)
         #expect(view.isHealthy && view.tone == .warning)
+    }
+
+    @Test("a hung disk is named, fails the check, and its peer is not one to spare")
+    func hungDisk() throws {
+        let view = try changedView { $0[1].isDiskHung = true }
+        let lines = view.table(Paint(isOn: false))
+        #expect(lines[2].contains("follower, disk hung"))
+        #expect(
+            try #require(lines.last).hasSuffix(
+                "cannot lose another peer; a write to the disk of peer 2 hangs: see dmesg there"))
+        #expect(view.json.split(separator: "\n").count { $0.contains(#""diskHung":true"#) } == 1)
+        var checklist = Checklist()
+        checklist.add(view.peers[1], roundTrip: nil, unknown: nil)
+        #expect(!checklist.isGood && view.tone == .warning)
     }
 
     @Test("peers that give different reasons have a column for them")

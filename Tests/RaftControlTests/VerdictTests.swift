@@ -222,10 +222,24 @@ struct VerdictTests {
         let old = try seen(by: Self.digest(1...5))
         #expect(!old.isHealthy)
         #expect(old.agreement.leadership != nil, "that is for the peers to say, not for this file")
-        #expect(old.verdict.hasSuffix(words + " in ids or timing: copy theirs"))
+        #expect(
+            old.verdict.hasSuffix(
+                words + " in ids or timing: copy theirs, or restart them if this one is new"))
         let moved = try seen(by: Self.digest(1...3, ["moved"]))
         #expect(moved.isHealthy)
         #expect(moved.verdict.hasSuffix(words + ", but not in ids or timing"))
+    }
+
+    @Test("if no peer answers a client that signs, its key may be the reason")
+    func wrongKey() throws {
+        let file =
+            #"{"cluster": "demo", "keyFile": "k", "peers": [{"id": 1, "address": "10.0.0.1:1"}]}"#
+        let configuration = try ClusterConfiguration(json: Array(file.utf8), fileName: "file")
+        let query = PeerQuery(of: 1, .state, .once, sequence: 1, at: .zero)
+        #expect(
+            query.view(of: configuration, at: .zero).verdict.hasSuffix(
+                "Nor do they if this machine has another key. Start them, or try a longer --timeout"
+            ))
     }
 
     private static func digest(

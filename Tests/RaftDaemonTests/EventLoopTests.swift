@@ -146,6 +146,48 @@ struct EventLoopTests {
         #expect(diary.count { $0 == "logs diskHasRoom" } == 1)
     }
 
+    @Test("after a write has hung for 5 s, a follower logs that once, and does not offer to lead")
+    func hungDisk() throws {
+        let entry = LogEntry(term: Term(4), index: LogIndex(1), command: [7])
+        let append = AppendEntries(
+            term: Term(4), leader: NodeID(2), previous: .zero, entries: [entry], commit: .zero)
+        var offers: [Bool] = []
+        func heartbeats(_ count: Int, then change: @escaping (ScriptedMachine.Script) -> Void)
+            -> [(ScriptedMachine.Script) -> Void]
+        {
+            let beat = { (script: ScriptedMachine.Script) in
+                (script.now, script.inbox) = (script.now + .milliseconds(100), [Fixture.heartbeat])
+            }
+            return Array(repeating: beat, count: count) + [
+                { script in
+                    let replies = script.sent.compactMap { datagram -> AppendEntries.Reply? in
+                        if case .appendEntriesReply(let reply) = datagram.envelope?.message {
+                            reply
+                        } else {
+                            nil
+                        }
+                    }
+                    offers += replies.suffix(1).map(\.isWilling)
+                    script.diary.append("after \(count)")
+                    change(script)
+                }
+            ]
+        }
+        let diary = try run(
+            heartbeats(10) {
+                ($0.isDiskStalled, $0.inbox) = (
+                    true, [Fixture.datagram(.appendEntries(append), from: 2)]
+                )
+            } + heartbeats(49) { _ in } + heartbeats(20) { $0.isDiskStalled = false }
+                + heartbeats(5) { _ in })
+        #expect(
+            diary.filter { $0.hasPrefix("after") || $0.hasPrefix("logs disk") } == [
+                "after 10", "after 49", "logs diskHung", "after 20", "logs diskRecovered",
+                "after 5",
+            ])
+        #expect(offers == [true, true, false, true])
+    }
+
     @Test("a drain request is answered only after it has been saved")
     func drained() throws {
         for isDiskFull in [false, true] {

@@ -60,7 +60,7 @@ struct LimitTests {
             lastLog: LogPosition(term: Term(greatest), index: LogIndex(greatest)),
             lease: .milliseconds(greatest), mayVote: false,
             configuration: digest)
-        (report.isDrained, report.isDiskFull) = (true, true)
+        (report.isDrained, report.isDiskFull, report.isDiskHung) = (true, true, true)
         let bytes = try crowded.encode(
             .reply(.state(report), from: id, sequence: greatest),
             maximumBytes: Limits.queryBytes)

@@ -53,7 +53,7 @@ extension Checklist {
         if let advice = configuration.membership.evenNumberAdvice { add(.doubtful, advice) }
     }
 
-    fileprivate mutating func add(
+    mutating func add(
         _ peer: PeerView, roundTrip: Duration?, unknown: UnreachableReason?
     ) {
         let name = "peer \(peer.id) at \(peer.peer.address)"
@@ -61,6 +61,9 @@ extension Checklist {
         case .answered(let report):
             guard !report.isDiskFull else {
                 return add(.bad, "\(name) answers, but its disk is full: make some room")
+            }
+            guard !report.isDiskHung else {
+                return add(.bad, "\(name) answers, but a write to its disk hangs: see dmesg there")
             }
             let span = roundTrip.map { " in \($0.milliseconds) ms" } ?? ""
             add(.good, "\(name) answers\(span): \(report.role.rawValue) in term \(report.term)")

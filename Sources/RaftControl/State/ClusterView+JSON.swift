@@ -53,6 +53,7 @@ extension StateReport {
         if !awaitedPeers.isEmpty { json.write(awaitedPeers.map(\.number), "awaitedPeers") }
         if isDrained { json.write(true, "drained") }
         if isDiskFull { json.write(true, "diskFull") }
+        if isDiskHung { json.write(true, "diskHung") }
         if let priority { json.write(UInt64(priority), "priority") }
         if let configuration {
             json.write("\(configuration.safety)-\(configuration.layout)", "configuration")

@@ -36,7 +36,8 @@ extension ClusterView {
 
     /// Problems that exist although there is a leader.
     var warnings: [String] {
-        differentFiles + [withoutVote, withoutRoom, drained, withoutService].compactMap(\.self)
+        differentFiles
+            + [withoutVote, withoutRoom, hung, drained, withoutService].compactMap(\.self)
     }
 
     /// The ids of the peers whose reports satisfy a condition.
@@ -62,6 +63,11 @@ extension ClusterView {
         guard !ids.isEmpty else { return nil }
         return "\(ids.count == 1 ? "the disk" : "the disks") of \(ids.asPeers) "
             + "\(ids.count == 1 ? "is" : "are") full: make some room"
+    }
+
+    private var hung: String? {
+        let ids = ids(where: \.isDiskHung)
+        return ids.isEmpty ? nil : "a write to the disk of \(ids.asPeers) hangs: see dmesg there"
     }
 
     private var drained: String? { ids(where: \.isDrained).sentence("is", "are", "drained") }
@@ -119,7 +125,7 @@ extension ClusterView {
     }
 
     private func voters(for leadership: Leadership) -> [StateReport] {
-        reports.filter { $0.leadership == leadership && $0.mayVote != false }
+        reports.filter { $0.leadership == leadership && $0.mayVote != false && !$0.isDiskHung }
     }
 
     private func willing(_ leadership: Leadership) -> [NodeID] {
@@ -188,9 +194,10 @@ extension ClusterView {
         guard ids(.noAnswer).count == peers.count else {
             return "start them as they were started before, or try a longer --timeout"
         }
+        let key = hasKeys ? " Nor do they if this machine has another key." : ""
         return
             "are they in cluster \"\(cluster)\", as this file says? Peers of another cluster do not "
-            + "answer. Start them, or try a longer --timeout"
+            + "answer.\(key) Start them, or try a longer --timeout"
     }
 
     /// A hint about peers that neither answer nor refuse datagrams; empty if there are none.

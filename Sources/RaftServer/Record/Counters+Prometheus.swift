@@ -26,7 +26,9 @@ extension RaftServer {
             "raft_drained", "Whether the peer is drained, and does not lead.",
             node.isDrained ? "1" : "0")
         text.gauge(
-            "raft_disk_full", "Whether the disk has no room for the log.", isDiskFull ? "1" : "0")
+            "raft_disk_full", "Whether the disk has no room for the log.", disk.isFull ? "1" : "0")
+        text.gauge(
+            "raft_disk_hung", "Whether a write to the disk hangs.", disk.isHung ? "1" : "0")
         text.gauge(
             "raft_other_configurations", "Peers that have another cluster.json.",
             "\(foreign.count)")

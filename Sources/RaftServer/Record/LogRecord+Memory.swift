@@ -62,6 +62,17 @@ extension LogRecord {
         LogRecord(.info, "diskHasRoom", [], "the disk has room again; all changes are saved")
     }
 
+    static var diskHung: LogRecord {
+        LogRecord(
+            .error, "diskHung", [],
+            "a write to the disk has not ended for 5 s: see dmesg. Until it does, this peer saves no "
+                + "change of the store and no vote, and falls silent in the next election")
+    }
+
+    static var diskRecovered: LogRecord {
+        LogRecord(.info, "diskRecovered", [], "the write to the disk has ended")
+    }
+
     /// The peer cannot write its memory of the others.
     package static func memoryUnsaved(_ reason: String) -> LogRecord {
         LogRecord(

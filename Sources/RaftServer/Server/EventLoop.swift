@@ -44,12 +44,13 @@ package struct EventLoop: Sendable {
     package mutating func add(_ more: [ServerInput]) { inputs += more }
 
     package mutating func endWrite(_ outcome: WriteOutcome, at now: Instant) {
+        server.disk.writingSince = nil
         let end: (actions: [ServerActions], persisted: DurableChange)
         switch outcome {
         case .saved(let time):
             server.counters.flushes += 1
             server.counters.flushTime += time
-            if server.isDiskFull { add(.diskFull(nil)) }
+            if server.disk.isFull { add(.diskFull(nil)) }
             end = commit.endWrite()
         case .full(let reason):
             nextAttempt = now + .seconds(1)
@@ -70,7 +71,7 @@ package struct EventLoop: Sendable {
         if !released.isEmpty { return .perform(released.removeFirst()) }
         if inputs.isEmpty {
             if let change = commit.beginWrite(isRetrying: now >= nextAttempt ?? now) {
-                nextAttempt = nil
+                (nextAttempt, server.disk.writingSince) = (nil, now)
                 return .save(change)
             }
             hasTicked = !hasTicked && now >= server.deadline

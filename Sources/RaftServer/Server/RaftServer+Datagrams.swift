@@ -37,6 +37,10 @@ extension RaftServer {
             otherClusters.remove(from)
             turn.note(memory.note(message, from: from, sequence, at: turn.now))
             guard !forgetPromises(&turn) else { return }
+            // A follower that could not save its own vote does not offer to take over.
+            if case .appendEntries = message, disk.isHung {
+                step(.electionCooldown(for: node.timing.heartbeatInterval), &turn)
+            }
             step(.received(message, from: from, sequence: sequence), &turn)
             requestMemory(by: from, &turn)
         case .query(.store(let inquiry), let sequence):

@@ -132,7 +132,7 @@ extension RaftServer {
         report.awaitedPeers = node.awaitedPeers
         report.refusingPeers = peers.refusing(at: now)
         report.isDrained = node.isDrained
-        report.isDiskFull = isDiskFull
+        (report.isDiskFull, report.isDiskHung) = (disk.isFull, disk.isHung)
         report.priority = priority
         report.version = settings.version
         report.store = storeReport

@@ -32,9 +32,7 @@ package struct RaftServer: Hashable, Sendable {
     var drops = DropSummary()
     var heartbeatDelay = HeartbeatDelay()
     var memory: MemoryKeeper
-
-    /// Whether the disk has no room for the log.
-    package internal(set) var isDiskFull = false
+    var disk = DiskHealth()
 
     /// Until when no leader should hand over to this peer for its priority alone.
     var unpreferredUntil = Instant.zero
@@ -92,6 +90,7 @@ package struct RaftServer: Hashable, Sendable {
         _ inputs: [ServerInput], at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> ServerOutput {
         var turn = Turn(at: now, seed: generator.next())
+        turn.note(disk.advance(to: now))
         for input in inputs {
             take(input, &turn)
             turn.input += 1
@@ -125,10 +124,7 @@ package struct RaftServer: Hashable, Sendable {
             step(.clockAdvanced, &turn)
         case .signal(let signal): take(signal, &turn)
         case .event(let event): step(event, &turn)
-        case .diskFull(let reason):
-            guard isDiskFull != (reason != nil) else { return }
-            isDiskFull.toggle()
-            turn.note(reason.map { LogRecord.diskFull($0) } ?? .diskHasRoom)
+        case .diskFull(let reason): turn.note(disk.noteFull(reason))
         case .command(let command, let ticket): turn.commands.append((command, ticket))
         case .read(let ticket): requests.addRead(ticket, at: turn.now, in: node.durable.term)
         case .listed(let answer, let ticket): finishListing(answer, ticket, &turn)

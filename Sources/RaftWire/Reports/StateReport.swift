@@ -82,6 +82,9 @@ package struct StateReport: Hashable, Sendable {
     /// Whether the peer's disk has no room for new log entries.
     package var isDiskFull = false
 
+    /// Whether the peer has been waiting for a write to its disk for seconds.
+    package var isDiskHung = false
+
     /// The peer's priority; `nil` if no peer has a configured one, and from an earlier version.
     package var priority: Int?
 
@@ -147,6 +150,7 @@ extension StateReport: Report {
         electionTimer = try fields.millisecondsIfPresent("electionTimer")
         isDrained = try fields.flagIfPresent("drained")
         isDiskFull = try fields.flagIfPresent("diskFull")
+        isDiskHung = try fields.flagIfPresent("diskHung")
         let priority: UInt64? = try fields.numberIfPresent("priority")
         self.priority = priority.map { Int(clamping: $0) }
         awaitedPeers = try Self.peers(fields, "awaitedPeers")
@@ -194,6 +198,7 @@ extension StateReport: Report {
         fields.writeIfPresent(key, "key")
         fields.writeIfSet(isDrained, "drained")
         fields.writeIfSet(isDiskFull, "diskFull")
+        fields.writeIfSet(isDiskHung, "diskHung")
         try fields.writeIfPresent(priority.map { UInt64($0) }, "priority")
         fields.writeIfPresent(version, "version")
         if let command { try fields.write(command, "command") }

@@ -59,6 +59,12 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: The disk of peer {{ $labels.peer }} is full.
+      - alert: RaftDiskHung
+        expr: raft_disk_hung == 1
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: A write to the disk of peer {{ $labels.peer }} hangs.
       - alert: RaftStoreFull
         expr: max by (cluster) (raft_store_bytes) > 0.9 * 4194304
         for: 5m
