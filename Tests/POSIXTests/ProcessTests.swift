@@ -263,13 +263,14 @@ struct StandardStreamTests {
         }
     }
 
-    @Test("a closed standard descriptor is reserved, and writes to it fail")
+    @Test("a closed standard descriptor is reserved, and reading or writing it fails")
     func missing() async {
         await #expect(processExitsWith: .exitCode(9)) {
             close(STDIN_FILENO)
             close(STDERR_FILENO)
             StandardStream.openMissing()
             let socket = try UDPSocket.local()
+            guard (try? FileDescriptor(owning: 0).read(maximumBytes: 1)) == nil else { exit(2) }
             exit(socket.descriptor > 2 && !StandardStream.error.write("lost") ? 9 : 1)
         }
     }
