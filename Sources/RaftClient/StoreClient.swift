@@ -2,7 +2,6 @@ internal import POSIX
 package import Raft
 internal import RaftConfiguration
 package import RaftStore
-package import RaftWire
 
 /// Reads and changes the store of a cluster; finds the leader by itself.
 package struct StoreClient {

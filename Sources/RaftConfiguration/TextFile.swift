@@ -74,7 +74,10 @@ extension KeyFile {
     ///   but never with a byte of the file.
     package static func load(_ path: String) throws(ConfigurationError) -> KeyRing {
         let file = try TextFile(
-            path, atMost: greatestBytes, ifMissing: "raftctl keygen prints a line for one")
+            path, atMost: greatestBytes,
+            ifMissing:
+                "copy it from another machine of the cluster, or make the first one with raftctl keygen"
+        )
         guard !file.isCutOff else {
             throw ConfigurationError(
                 file: path, expected: "a key file of at most \(greatestBytes) bytes",

@@ -19,7 +19,7 @@ package struct StoreProblem: Error, Hashable, Sendable {
     package let kind: Kind
 
     /// A sentence for people, with the remedy if that is not clear.
-    package let message: String
+    package var message: String
 
     /// The key that the error is about, if there is one.
     package var key: StoreKey?

@@ -87,7 +87,10 @@ struct KeysTests {
             try message(String(repeating: "#", count: KeyFile.greatestBytes + 1), mode: 0o600)
                 == "\(path): expected a key file of at most 65536 bytes, found a longer one")
         for (other, found) in [
-            (path + ".missing", "no such file; raftctl keygen prints a line for one"),
+            (
+                path + ".missing",
+                "no such file; copy it from another machine of the cluster, or make the first one with raftctl keygen"
+            ),
             (directory.path, "it is a directory"),
         ] {
             let error = #expect(throws: ConfigurationError.self) { try KeyFile.load(other) }

@@ -111,6 +111,21 @@ struct CommandTests {
         }
     }
 
+    @Test("if a peer that is to be steered does not run, the error says so, not that it is slow")
+    func steeringNobody() throws {
+        try with { peers in
+            // The port is taken at 127.0.0.1, so no wildcard socket can answer at 127.0.0.2.
+            let first = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+            try WholeFile.write(
+                #"{ "cluster": "demo", "peers": [{ "id": 1, "address": "127.0.0.2:\#(first.localAddress.port)" }] }"#,
+                to: peers.path)
+            #expect(
+                peers.run("drain 1 --timeout 20s").error
+                    == "peer 1 cannot be asked: connection refused: no process listens there")
+            _ = consume first
+        }
+    }
+
     @Test("drain, undrain and vouch ask the given peer, and print the result")
     func steering() throws {
         try with { peers in

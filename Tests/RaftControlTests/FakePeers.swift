@@ -29,6 +29,7 @@ final class FakePeers: Sendable {
         var command: CommandReport?
         /// Whether the peers support store requests.
         var hasStore = true
+        var version: String?
         /// The store, and its last entry in the log.
         var (store, index) = (Store(), UInt64(0))
         /// How many of the next replies to changes are lost.
@@ -162,6 +163,7 @@ extension FakePeers.World {
             NodeID(peer), leader == peer ? .leader : .follower, term,
             leader: leader.map { NodeID($0) })
         report.isDrained = drained.contains(peer)
+        report.version = version
         guard leader == peer else { return report }
         report.command = command
         report.holdsLease = !tellsLease

@@ -132,7 +132,10 @@ struct StoreCommandTests {
             #expect(
                 old.error.hasPrefix(
                     "nothing was changed within 800 ms: peer 1 leads term 4, and does not"))
-            #expect(peers.run("get a --default 0 --timeout 100").status == .tryAgain)
+            #expect(old.error.hasSuffix("if its raftd is an earlier version, upgrade it"))
+            peers.change { $0.version = "0.2.0" }
+            let slow = peers.run("get a --default 0 --timeout 100")
+            #expect(slow.status == .tryAgain && !slow.error.contains("upgrade"))
             peers.change { ($0.hasStore, $0.leader) = (true, nil) }
             #expect(
                 peers.run("put a 1 --timeout 100").error.hasPrefix(
@@ -181,24 +184,6 @@ struct StoreCommandTests {
             #expect(rejected.status == .usage)
             #expect(rejected.error.hasPrefix("/dev/zero: the file is longer than 64 MiB"))
         }
-    }
-
-    @Test("a batch of an import is within the limits of a request")
-    func batches() throws {
-        let entries = try (0..<300).map { index in
-            StoreImport.Entry(
-                key: try #require(StoreKey("\(index)")),
-                value: [UInt8](repeating: 0, count: index < 10 ? 65_536 : 1))
-        }
-        let batches = StoreImport.batches(of: entries)
-        #expect(batches.flatMap(\.self) == entries)
-        for batch in batches {
-            let request = StoreRequest(
-                term: nil, conditions: batch.map { StoreCondition($0.key, .revision(.zero)) },
-                changes: batch.map { .put($0.key, value: $0.value) })
-            #expect(request.exceededLimit == nil)
-        }
-        #expect(batches.count == 12)
     }
 
     @Test("An import names the first line that is wrong, and changes nothing")

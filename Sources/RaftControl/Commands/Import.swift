@@ -29,8 +29,7 @@ extension Command {
             throw StoreProblem(.badRequest, "cannot read \(path.printable): \(error.number)")
         }
         let entries = try StoreImport.entries(in: content, of: path)
-        let store = try context.store()
-        while try !StoreImport.write(entries, to: store) {}
+        try StoreImport.write(entries, to: context.store())
         return .done
     }
 }
@@ -83,18 +82,30 @@ enum StoreImport {
         }
     }
 
-    /// Writes the missing entries; false if another client wrote one of the keys meanwhile.
-    fileprivate static func write(_ entries: [Entry], to store: any StoreAccess) throws -> Bool {
-        for batch in Self.batches(of: try missing(entries, in: store)) {
-            do {
-                _ = try store.change(
-                    if: batch.map { StoreCondition($0.key, .revision(.zero)) },
-                    batch.map { .put($0.key, value: $0.value) })
-            } catch let problem as StoreProblem where problem.kind == .conflict {
-                return false
+    /// Writes the entries that are missing, in several requests.
+    ///
+    /// An error says how many were written before, because it usually means that nothing changed.
+    static func write(_ entries: [Entry], to store: any StoreAccess) throws {
+        var written = 0
+        do {
+            var rest = Self.batches(of: try missing(entries, in: store))[...]
+            while let batch = rest.popFirst() {
+                do {
+                    _ = try store.change(
+                        if: batch.map { StoreCondition($0.key, .revision(.zero)) },
+                        batch.map { .put($0.key, value: $0.value) })
+                    written += batch.count
+                } catch let problem as StoreProblem where problem.kind == .conflict {
+                    // Another client has written one of the keys meanwhile.
+                    rest = Self.batches(of: try missing(entries, in: store))[...]
+                }
             }
+        } catch var problem as StoreProblem where written > 0 {
+            problem.message +=
+                "; the import is incomplete: it has written \(written) of \(entries.count) keys, and "
+                + "can be repeated"
+            throw problem
         }
-        return true
     }
 
     /// The entries whose keys are not there; a key with another value is an error.

@@ -31,6 +31,9 @@ extension CommandContext {
         }
         let replies = try client.replies(to: query, ofPeersAt: [index], until: deadline)
         if let report = replies[index].replies.last?.reply.transferReport { return report }
+        if let reason = replies[index].unreachable {
+            throw CommandError("peer \(id) cannot be asked: \(reason)")
+        }
         if let path = client.configuration.keyFile, !client.isSigning {
             throw CommandError(
                 "peer \(id) obeys only those who have the key, and \(path.printable) cannot be read"

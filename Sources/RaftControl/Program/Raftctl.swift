@@ -67,8 +67,8 @@ package enum Raftctl {
                 in the working directory, else /etc/raft/cluster.json.
 
                 If the cluster has keys and raftctl can read the key file, it signs its
-                requests and accepts only signed replies. If it cannot read the file, it
-                believes any reply, and cannot change anything.
+                requests and accepts only signed replies. If this user may not read the
+                file, it believes any reply, and cannot change anything.
                 """),
             .init(
                 "Exit status",
@@ -80,8 +80,8 @@ package enum Raftctl {
                 71  a system call failed, for example because the disk is full
                 73  the store is full
                 75  no peer answered in time, or the outcome of a change is unknown
-                77  the leadership of a change is over, or the key file is missing
-                78  bad configuration
+                77  the leadership of a change is over, or the store needs a key file
+                78  bad configuration, or a key file that is missing or bad
                 """),
         ], examples: ["raftctl state", "raftctl help wait"])
 }

@@ -65,9 +65,13 @@ final class DatagramStore: StoreAccess {
             return StoreProblem(
                 .forbidden, "\(prefix): the cluster has keys; name the key file with --key-file")
         }
+        // Versions without a store do not report a version either.
+        let isOld = view.report(of: leadership.leader)?.version == nil
         return StoreProblem(
             .busy,
             "\(prefix) within \(store.patience.inWords): \(leadership), and does not answer questions about the "
-                + "store; if its raftd is an earlier version, upgrade it")
+                + "store; "
+                + (isOld
+                    ? "if its raftd is an earlier version, upgrade it" : "try a longer --timeout"))
     }
 }
