@@ -186,4 +186,23 @@ struct PartitionStories {
                 """)
         #expect(cluster.node(1).isLeader)
     }
+
+    @Test("after forged refusals, a distant follower learns from a near one that the leader lives")
+    func forgedRefusalsAtTwoDistances() {
+        var cluster = threePeers()
+        for (follower, microseconds) in [(1, 40_000), (2, 4_000)] as [(Int, Int64)] {
+            cluster.cluster.network[0, follower] = Link(latency: microseconds...microseconds)
+            cluster.cluster.network[follower, 0] = Link(latency: microseconds...microseconds)
+        }
+        cluster.run(for: .seconds(1))
+        // The leader's answers do not reach the distant follower in time.
+        cluster.cut(from: 1, to: 2)
+        cluster.run(for: .milliseconds(40))
+        for peer in [2, 3] { cluster.refuse(peer, at: 1) }
+        cluster.run(for: .milliseconds(150))
+        cluster.heal()
+        cluster.run(for: .seconds(1))
+        #expect(cluster.story.contains("peer 3 leader 1 is heard again"))
+        #expect(cluster.cluster.agreedLeader == Leadership(peer: 0, term: Term(1)))
+    }
 }

@@ -62,6 +62,21 @@ struct RefusalTests {
         #expect(follower.node.state == .candidate)
     }
 
+    @Test(
+        "while a peer waits for the leader, it asks its voters again, and they may take a grant back"
+    )
+    func grantTakenBack() {
+        var follower = refused()
+        follower.waitForDeadline()
+        follower.receive(.preVoted(true, 5), from: 2)
+        #expect(follower.waitForDeadline().messages.map(\.to) == [1, 2])
+        follower.receive(.preVoted(false, 5), from: 2)
+        follower.wait(.milliseconds(100))
+        #expect(follower.node.state == .follower)
+        follower.receive(.preVoted(true, 5), from: 2)
+        #expect(follower.node.state == .candidate)
+    }
+
     @Test("a peer that finds its leader by probing also learns the round trip")
     func foundLeader() {
         var node = Scenario(timing: Timing())

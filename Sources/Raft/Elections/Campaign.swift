@@ -61,6 +61,9 @@ struct Campaign: Hashable, Sendable {
         }
     }
 
+    /// Forgets a voter's grant, so that its next reply counts, whatever it is.
+    mutating func reopen(_ voter: NodeID) { granted.remove(voter) }
+
     /// "A candidate wins an election if it receives votes from a majority of the servers in the
     /// full cluster" (§5.2); it has lost as soon as a majority is out of reach.
     func result(in membership: Membership) -> VoteResult {

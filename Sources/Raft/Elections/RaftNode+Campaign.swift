@@ -31,13 +31,17 @@ extension RaftNode {
     }
 
     /// Asks every peer that has not granted its pre-vote: a refusal may soon change.
+    ///
+    /// While the leader may still contradict a refused datagram, a grant may change too: a voter
+    /// that is nearer to the leader hears it first.
     mutating func askForPreVotes(_ step: inout Step) {
-        guard let campaign = role.follower?.preVote else { return }
+        guard let follower = role.follower, let campaign = follower.preVote else { return }
+        let isOpen = follower.failureDetector.awaitsContradiction(at: step.now)
         role.follower?.preVote?.requests.noteSent(
             at: step.now, longestPause: timing.heartbeatInterval)
         let request = RequestVote(
             term: durable.term.next, candidate: id, lastLog: log.last, isPreVote: true)
-        for peer in others where !campaign.granted.contains(peer) {
+        for peer in others where isOpen || !campaign.granted.contains(peer) {
             step.send(.requestVote(request), to: peer)
         }
         settlePreVote(&step)
@@ -135,6 +139,9 @@ extension RaftNode {
         }
         guard let preVote = role.follower?.preVote, asked >= preVote.requests.started
         else { return }
+        if role.follower?.failureDetector.awaitsContradiction(at: step.now) == true {
+            role.follower?.preVote?.reopen(peer)
+        }
         role.follower?.preVote?.count(reply.isGranted, from: peer, after: step.now - asked)
         settlePreVote(&step)
     }
