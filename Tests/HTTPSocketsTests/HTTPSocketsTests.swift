@@ -139,7 +139,7 @@ struct HTTPSocketsTests {
         #expect(stage.server.numbers == [])
     }
 
-    @Test("a newcomer takes the place of another client in the same turn")
+    @Test("a newcomer takes the place of another client, whose connection is closed")
     func eviction() throws {
         let stage = try Stage(connections: 1)
         let first = try stage.connect()
@@ -147,7 +147,10 @@ struct HTTPSocketsTests {
         let second = try stage.connect()
         try stage.turn()
         #expect(stage.server.numbers == [2])
-        withExtendedLifetime((first, second)) {}
+        // A child that another test is starting may hold the connection for a moment.
+        let end = Instant.now + .seconds(20)
+        while try !first.read(), .now < end { Poll.pause(for: .milliseconds(1)) }
+        #expect(try first.read() && !second.read())
     }
 
     @Test("without a free descriptor a client is evicted; if there is none, accepting pauses")
