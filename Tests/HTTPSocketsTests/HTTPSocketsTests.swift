@@ -24,7 +24,7 @@ private final class Stage {
 
         init(_ stream: consuming FileDescriptor) { self.stream = consume stream }
 
-        /// Reads what is there, and returns whether the server has ended the stream.
+        /// Reads all available bytes; returns true at the end of the stream.
         @discardableResult
         func read() throws -> Bool {
             while true {

@@ -107,8 +107,8 @@ package enum StandardStream: Hashable, Sendable {
     /// Opens `/dev/null` in place of the standard descriptors that are closed.
     ///
     /// Otherwise the next file or socket to be opened would get such a number, and messages for
-    /// standard error would end up in it. A stream that was closed still fails, so that no input
-    /// counts as empty. Call this before anything is opened.
+    /// standard error would end up in it. Reads and writes still fail, so a closed input is not
+    /// mistaken for an empty one. Call this before anything is opened.
     package static func openMissing() {
         for descriptor in STDIN_FILENO...STDERR_FILENO where fcntl(descriptor, F_GETFD) == -1 {
             // The system uses the lowest free number, which is this one: those below it are open.

@@ -84,7 +84,7 @@ enum StoreImport {
 
     /// Writes the entries that are missing, in several requests.
     ///
-    /// An error says how many were written before, because it usually means that nothing changed.
+    /// Other store errors mean that nothing changed, so an error here says how many were written.
     static func write(_ entries: [Entry], to store: any StoreAccess) throws {
         var written = 0
         do {

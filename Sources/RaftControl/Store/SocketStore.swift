@@ -50,7 +50,7 @@ struct SocketStore: StoreAccess {
 
     /// Sends a request, and repeats it while the leader is busy.
     ///
-    /// It is not repeated without time for an answer: "nothing was done" would turn into "unknown".
+    /// It stops before the deadline, because a change that is sent too late has an unknown outcome.
     private func answer(
         to method: Request.Method, _ target: String, _ body: [UInt8] = []
     ) throws -> ReceivedResponse {
