@@ -16,19 +16,28 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ImmutableWeakCaptures"),
 ]
 
-/// A module: a library, and what it may import.
-func module(_ name: String, _ imports: Target.Dependency...) -> Target {
-    .target(name: name, dependencies: imports, swiftSettings: strict)
+/// The name of the target in a folder, such as `RaftWire` in `Peer/RaftWire`.
+func name(in folder: String) -> String { String(folder.split(separator: "/").last ?? "") }
+
+/// A library in a folder of `Sources`, and what it may import.
+func module(_ folder: String, _ imports: Target.Dependency...) -> Target {
+    .target(
+        name: name(in: folder), dependencies: imports, path: "Sources/\(folder)",
+        swiftSettings: strict)
 }
 
-/// A `main`, and what it needs.
-func program(_ name: String, _ imports: Target.Dependency...) -> Target {
-    .executableTarget(name: name, dependencies: imports, swiftSettings: strict)
+/// A `main` in a folder of `Sources`, and what it may import.
+func program(_ folder: String, _ imports: Target.Dependency...) -> Target {
+    .executableTarget(
+        name: name(in: folder), dependencies: imports, path: "Sources/\(folder)",
+        swiftSettings: strict)
 }
 
-/// The tests of one module.
-func tests(of name: String, _ imports: Target.Dependency...) -> Target {
-    .testTarget(name: "\(name)Tests", dependencies: imports, swiftSettings: strict)
+/// The tests of the module in a folder of `Sources`.
+func tests(of folder: String, _ imports: Target.Dependency...) -> Target {
+    .testTarget(
+        name: "\(name(in: folder))Tests", dependencies: imports,
+        path: folder == "Raft" ? "Tests/Raft" : "Tests/\(folder)Tests", swiftSettings: strict)
 }
 
 // A target stands below all that it needs: what is left by RAFT_ONLY is found in one pass.
@@ -41,93 +50,120 @@ let package = Package(
     ],
     targets: [
         module("Raft"),
-        module("JSON"),
-        module("Authentication"),
-        module("CommandLine", "JSON"),
-        .target(name: "CSystem", swiftSettings: strict),
-        module("Address"),
-        module("POSIX", "Raft", "Address", "CSystem"),
-        module("RaftWire", "Raft", "JSON"),
-        module("RaftConfiguration", "Raft", "Authentication", "JSON", "POSIX", "CommandLine"),
-        module("RaftStorage", "Raft", "POSIX"),
-        module("RaftStore", "Raft", "JSON"),
-        module("RaftGuard", "Raft"),
+        module("Support/RaftJSON"),
+        module("Peer/RaftAuthentication"),
+        module("Support/RaftCommandLine", "RaftJSON"),
+        module("Support/CRaftSystem"),
+        module("Support/RaftAddress"),
+        module("Support/RaftPOSIX", "Raft", "RaftAddress", "CRaftSystem"),
+        module("Peer/RaftWire", "Raft", "RaftJSON"),
         module(
-            "RaftServer", "Raft", "Address", "Authentication", "RaftWire", "RaftGuard", "RaftStore"),
-        module("HTTP", "Raft"),
-        module("HTTPSockets", "Raft", "POSIX", "HTTP"),
-        module("StoreHTTP", "Raft", "JSON", "RaftStore", "HTTP", "RaftServer"),
+            "Peer/RaftConfiguration", "Raft", "RaftAuthentication", "RaftJSON", "RaftPOSIX",
+            "RaftCommandLine"),
+        module("Peer/RaftStorage", "Raft", "RaftPOSIX"),
+        module("Service/RaftStore", "Raft", "RaftJSON"),
+        module("Service/RaftGuard", "Raft"),
         module(
-            "RaftDaemon", "Raft", "Authentication", "JSON", "RaftWire", "RaftConfiguration",
-            "POSIX", "RaftStorage", "RaftGuard", "RaftServer", "RaftStore", "HTTP",
-            "HTTPSockets", "StoreHTTP", "CommandLine"),
-        .target(name: "CRaftPage", exclude: ["Source"], swiftSettings: strict),
-        module("RaftPage", "CRaftPage", "Authentication", "JSON"),
-        module("RaftExploration", "Raft", "RaftWire"),
-        module("SafetyChecker", "Raft"),
+            "Peer/RaftServer", "Raft", "RaftAddress", "RaftAuthentication", "RaftWire", "RaftGuard",
+            "RaftStore"),
+        module("Support/RaftHTTP", "Raft"),
+        module("Support/RaftHTTPSockets", "Raft", "RaftPOSIX", "RaftHTTP"),
+        module("Service/RaftStoreHTTP", "Raft", "RaftJSON", "RaftStore", "RaftHTTP", "RaftServer"),
         module(
-            "RaftClient", "Raft", "Authentication", "RaftWire", "RaftConfiguration", "POSIX",
+            "Service/RaftDaemon", "Raft", "RaftAuthentication", "RaftJSON", "RaftWire",
+            "RaftConfiguration",
+            "RaftPOSIX", "RaftStorage", "RaftGuard", "RaftServer", "RaftStore", "RaftHTTP",
+            "RaftHTTPSockets", "RaftStoreHTTP", "RaftCommandLine"),
+        .target(name: "CRaftPage", path: "Sources/Programs/CRaftPage", exclude: ["Source"]),
+        module("Programs/RaftPage", "CRaftPage", "RaftAuthentication", "RaftJSON"),
+        module("Proof/RaftExploration", "Raft", "RaftWire"),
+        module("Proof/RaftSafetyChecker", "Raft"),
+        module(
+            "Peer/RaftClient", "Raft", "RaftAuthentication", "RaftWire", "RaftConfiguration",
+            "RaftPOSIX",
             "RaftStore"),
         module(
-            "RaftSimulation", "Raft", "JSON", "Authentication", "RaftWire", "RaftGuard",
-            "RaftServer", "RaftStore", "HTTP", "StoreHTTP", "RaftClient", "SafetyChecker"),
+            "Proof/RaftSimulation", "Raft", "RaftJSON", "RaftAuthentication", "RaftWire",
+            "RaftGuard",
+            "RaftServer", "RaftStore", "RaftHTTP", "RaftStoreHTTP", "RaftClient",
+            "RaftSafetyChecker"),
         module(
-            "RaftControl", "Raft", "Authentication", "JSON", "RaftWire", "RaftConfiguration",
-            "POSIX", "RaftGuard", "RaftStore", "RaftClient", "CommandLine", "HTTP", "HTTPSockets",
+            "Programs/RaftControl", "Raft", "RaftAuthentication", "RaftJSON", "RaftWire",
+            "RaftConfiguration",
+            "RaftPOSIX", "RaftGuard", "RaftStore", "RaftClient", "RaftCommandLine", "RaftHTTP",
+            "RaftHTTPSockets",
             "RaftPage"),
         module(
-            "RaftTesting", "Raft", "JSON", "SafetyChecker", "RaftWire", "RaftConfiguration",
-            "RaftClient", "POSIX", "CommandLine"),
+            "Proof/RaftTesting", "Raft", "RaftJSON", "RaftSafetyChecker", "RaftWire",
+            "RaftConfiguration",
+            "RaftClient", "RaftPOSIX", "RaftCommandLine"),
 
         program(
-            "raftd", "Raft", "Authentication", "RaftConfiguration", "POSIX", "RaftStorage",
-            "RaftDaemon", "RaftGuard", "RaftServer", "CommandLine"),
-        program("raftctl", "POSIX", "RaftControl"),
+            "Programs/raftd", "Raft", "RaftAuthentication", "RaftConfiguration", "RaftPOSIX",
+            "RaftStorage",
+            "RaftDaemon", "RaftGuard", "RaftServer", "RaftCommandLine"),
+        program("Programs/raftctl", "RaftPOSIX", "RaftControl"),
         program(
-            "raftsim", "Raft", "RaftSimulation", "RaftExploration", "RaftPage", "POSIX",
-            "CommandLine"),
+            "Programs/raftsim", "Raft", "RaftSimulation", "RaftExploration", "RaftPage",
+            "RaftPOSIX",
+            "RaftCommandLine"),
         program(
-            "raftlab", "Raft", "JSON", "RaftServer", "RaftStorage", "POSIX", "CommandLine"),
+            "Proof/raftlab", "Raft", "RaftJSON", "RaftServer", "RaftStorage", "RaftPOSIX",
+            "RaftCommandLine"),
         program(
-            "raftbench", "Raft", "Authentication", "JSON", "RaftWire", "RaftConfiguration", "POSIX",
-            "RaftStore", "RaftClient", "RaftTesting", "CommandLine", "HTTP"),
+            "Proof/raftbench", "Raft", "RaftAuthentication", "RaftJSON", "RaftWire",
+            "RaftConfiguration", "RaftPOSIX",
+            "RaftStore", "RaftClient", "RaftTesting", "RaftCommandLine", "RaftHTTP"),
 
         tests(of: "Raft", "Raft"),
-        tests(of: "JSON", "JSON"),
-        tests(of: "Authentication", "Raft", "Authentication", "POSIX"),
-        tests(of: "RaftWire", "Raft", "RaftWire"),
-        tests(of: "RaftConfiguration", "Raft", "Authentication", "POSIX", "RaftConfiguration"),
+        tests(of: "Support/RaftJSON", "RaftJSON"),
+        tests(of: "Peer/RaftAuthentication", "Raft", "RaftAuthentication", "RaftPOSIX"),
+        tests(of: "Peer/RaftWire", "Raft", "RaftWire"),
         tests(
-            of: "RaftServer", "Raft", "Authentication", "RaftWire", "RaftGuard", "RaftStore",
+            of: "Peer/RaftConfiguration", "Raft", "RaftAuthentication", "RaftPOSIX",
+            "RaftConfiguration"),
+        tests(
+            of: "Peer/RaftServer", "Raft", "RaftAuthentication", "RaftWire", "RaftGuard",
+            "RaftStore",
             "RaftServer"),
-        tests(of: "POSIX", "Raft", "POSIX"),
-        tests(of: "RaftStorage", "Raft", "POSIX", "RaftStorage"),
-        tests(of: "RaftStore", "Raft", "RaftStore"),
-        tests(of: "StoreHTTP", "Raft", "RaftStore", "HTTP", "RaftServer", "StoreHTTP"),
-        tests(of: "RaftGuard", "Raft", "RaftGuard"),
+        tests(of: "Support/RaftPOSIX", "Raft", "RaftPOSIX"),
+        tests(of: "Peer/RaftStorage", "Raft", "RaftPOSIX", "RaftStorage"),
+        tests(of: "Service/RaftStore", "Raft", "RaftStore"),
         tests(
-            of: "RaftDaemon", "Raft", "RaftWire", "RaftConfiguration", "POSIX", "RaftStorage",
+            of: "Service/RaftStoreHTTP", "Raft", "RaftStore", "RaftHTTP", "RaftServer",
+            "RaftStoreHTTP"),
+        tests(of: "Service/RaftGuard", "Raft", "RaftGuard"),
+        tests(
+            of: "Service/RaftDaemon", "Raft", "RaftWire", "RaftConfiguration", "RaftPOSIX",
+            "RaftStorage",
             "RaftGuard", "RaftServer", "RaftStore", "RaftDaemon"),
-        tests(of: "RaftPage", "RaftPage", "POSIX"),
-        tests(of: "HTTP", "Raft", "HTTP"),
-        tests(of: "HTTPSockets", "Raft", "POSIX", "HTTP", "HTTPSockets"),
-        tests(of: "RaftExploration", "Raft", "RaftExploration"),
-        tests(of: "SafetyChecker", "Raft", "SafetyChecker"),
+        tests(of: "Programs/RaftPage", "RaftPage", "RaftPOSIX"),
+        tests(of: "Support/RaftHTTP", "Raft", "RaftHTTP"),
+        tests(of: "Support/RaftHTTPSockets", "Raft", "RaftPOSIX", "RaftHTTP", "RaftHTTPSockets"),
+        tests(of: "Proof/RaftExploration", "Raft", "RaftExploration"),
+        tests(of: "Proof/RaftSafetyChecker", "Raft", "RaftSafetyChecker"),
         tests(
-            of: "RaftSimulation", "Raft", "RaftWire", "POSIX", "SafetyChecker", "RaftGuard",
+            of: "Proof/RaftSimulation", "Raft", "RaftWire", "RaftPOSIX", "RaftSafetyChecker",
+            "RaftGuard",
             "RaftServer", "RaftStore", "RaftSimulation"),
-        tests(of: "CommandLine", "CommandLine"),
+        tests(of: "Support/RaftCommandLine", "RaftCommandLine"),
         tests(
-            of: "RaftClient", "Raft", "Authentication", "RaftWire", "RaftConfiguration", "POSIX",
+            of: "Peer/RaftClient", "Raft", "RaftAuthentication", "RaftWire", "RaftConfiguration",
+            "RaftPOSIX",
             "RaftStore", "RaftClient"),
         tests(
-            of: "RaftControl", "Raft", "Authentication", "JSON", "RaftWire", "RaftConfiguration",
-            "POSIX", "RaftStore", "RaftClient", "CommandLine", "HTTP", "RaftControl"),
-        tests(of: "RaftTesting", "Raft", "RaftWire", "POSIX", "CommandLine", "RaftTesting"),
+            of: "Programs/RaftControl", "Raft", "RaftAuthentication", "RaftJSON", "RaftWire",
+            "RaftConfiguration",
+            "RaftPOSIX", "RaftStore", "RaftClient", "RaftCommandLine", "RaftHTTP", "RaftControl"),
         tests(
-            of: "EndToEnd", "Raft", "Authentication", "JSON", "RaftWire", "RaftConfiguration",
-            "POSIX",
-            "RaftGuard", "RaftDaemon", "RaftStore", "SafetyChecker", "RaftClient", "RaftTesting",
+            of: "Proof/RaftTesting", "Raft", "RaftWire", "RaftPOSIX", "RaftCommandLine",
+            "RaftTesting"),
+        tests(
+            of: "System/EndToEnd", "Raft", "RaftAuthentication", "RaftJSON", "RaftWire",
+            "RaftConfiguration",
+            "RaftPOSIX",
+            "RaftGuard", "RaftDaemon", "RaftStore", "RaftSafetyChecker", "RaftClient",
+            "RaftTesting",
             "raftd", "raftctl", "raftlab"),
     ],
     swiftLanguageModes: [.v6]

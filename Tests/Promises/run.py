@@ -18,7 +18,7 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../System/Kit"))
 
 from cluster import Cluster, check
 

@@ -1,0 +1,97 @@
+internal import RaftAuthentication
+internal import Raft
+internal import RaftWire
+
+extension RaftServer {
+    /// The evidence for a datagram; `nil` if it was a challenge, which is answered already.
+    mutating func prove(
+        _ datagram: ArrivedDatagram, from speaker: NodeID?, _ turn: inout Turn
+    ) throws(DropReason) -> Proof? {
+        let claimed = ClaimedSignature(endOf: datagram.bytes)
+        guard trust.hasKeys else {
+            try proveNothing(claimed, from: speaker, &turn)
+            return .notNeeded
+        }
+        guard let speaker else { return try proveClient(datagram, at: turn.now) }
+        guard let claimed else {
+            guard !trust.acceptsUnsigned else { return .unsignedAccepted }
+            // Only the peer itself sends from this address, because a client has a port of its own.
+            turn.note(trust.complain(.unsigned(speaker), at: turn.now))
+            throw .unauthenticated
+        }
+        return try provePeer(datagram, claimed, from: speaker, &turn)
+    }
+
+    /// Without keys, rejects a peer that accepts only signed datagrams, so that both sides notice.
+    private mutating func proveNothing(
+        _ claimed: ClaimedSignature?, from speaker: NodeID?, _ turn: inout Turn
+    ) throws(DropReason) {
+        guard let speaker, claimed?.refusesUnsigned == true else { return }
+        turn.note(trust.complain(.noKeysHere(speaker), at: turn.now))
+        throw .unauthenticated
+    }
+
+    private mutating func provePeer(
+        _ datagram: ArrivedDatagram, _ claimed: ClaimedSignature, from speaker: NodeID,
+        _ turn: inout Turn
+    ) throws(DropReason) -> Proof? {
+        guard
+            let reception = trust.authenticator?.receive(
+                datagram.bytes, from: speaker.number, at: turn.now - .zero, using: &turn.generator)
+        else { return nil }
+        for reply in reception.replies {
+            let known = peers.isConfigured(datagram.source)
+            let endpoint = known ? peers.endpoint(of: speaker, at: turn.now) : nil
+            post(reply, to: endpoint ?? datagram.source, &turn)
+        }
+        switch reception.verdict {
+        case .accepted: return .signed
+        case .acceptedUnsigned: return .unsignedAccepted
+        case .answeredChallenge: return nil
+        case .challenged: throw .challenged
+        case .dropped(let reason):
+            if trust.authenticator?.knows(claimed.key) == false {
+                turn.note(trust.complain(.otherKey(speaker, claimed.key), at: turn.now))
+            }
+            throw DropReason(reason)
+        }
+    }
+
+    private mutating func proveClient(
+        _ datagram: ArrivedDatagram, at now: Instant
+    ) throws(DropReason) -> Proof {
+        switch trust.authenticator?.receive(query: datagram.bytes, at: now - .zero) {
+        case .unsigned, nil: return .missing
+        case .signed(let asker): return .client(asker)
+        case .fresh(let asker): return .freshClient(asker)
+        case .dropped(let reason): throw DropReason(reason)
+        }
+    }
+
+    /// The bytes of the reply to a query; signed if the query was.
+    mutating func answer(
+        _ query: Query, _ sequence: UInt64, to datagram: ArrivedDatagram, _ proof: Proof,
+        _ turn: inout Turn
+    ) throws(DropReason) -> [UInt8] {
+        let asker: Asker?
+        switch proof {
+        case .missing where query.changesSomething && !trust.acceptsUnsigned: throw .unauthenticated
+        case .notNeeded, .signed, .unsignedAccepted, .missing: asker = nil
+        case .client(let client) where query.changesSomething: return try challenge(client, &turn)
+        case .client(let client), .freshClient(let client): asker = client
+        }
+        // A signature leaves less room for the reply.
+        let room = datagram.bytes.count - (asker == nil ? 0 : Authenticator.signatureBytes)
+        guard let reply = reply(to: query, sequence, isLocal: datagram.isLocal, proof, room, &turn)
+        else { throw .shortQuery }
+        return asker.flatMap { trust.authenticator?.sign(reply: reply, to: $0) } ?? reply
+    }
+
+    mutating func challenge(_ asker: Asker, _ turn: inout Turn) throws(DropReason) -> [UInt8] {
+        guard
+            let bytes = trust.authenticator?.challenge(
+                asker, at: turn.now - .zero, using: &turn.generator)
+        else { throw .replayed }
+        return bytes
+    }
+}

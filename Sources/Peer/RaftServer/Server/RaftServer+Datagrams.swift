@@ -1,0 +1,224 @@
+internal import RaftAuthentication
+internal import Raft
+internal import RaftGuard
+internal import RaftWire
+
+extension RaftServer {
+    /// Handles a peer's message or a client's query, or counts a dropped datagram.
+    mutating func receive(_ datagram: ArrivedDatagram, _ turn: inout Turn) {
+        counters.datagramsReceived += 1
+        do throws(DropReason) {
+            try take(datagram, &turn)
+        } catch {
+            counters.dropped[error, default: 0] += 1
+            suspectOtherCluster(datagram, &turn)
+            // A challenge is normal after a peer has started, and no news for an operator.
+            if error != .challenged { drops.note(error, from: datagram.source, at: turn.now) }
+        }
+    }
+
+    /// The cheap checks come first, and a signature is verified before anything is decoded.
+    private mutating func take(_ datagram: ArrivedDatagram, _ turn: inout Turn) throws(DropReason) {
+        guard !datagram.isTruncated else { throw .tooLong }
+        var speaker = peers.peer(at: datagram.source)
+        guard speaker != nil || strangers.spend(at: turn.now) else { throw .tooMany }
+        speaker = speaker ?? speakerBehindRouter(datagram, &turn)
+        guard let proof = try prove(datagram, from: speaker, &turn) else { return }
+        switch try decode(datagram.bytes) {
+        case .peer(let from, let to, let sequence, let message, let configuration):
+            guard to == node.id else { throw .misaddressed }
+            guard speaker == from, proof == .signed || peers.isConfigured(datagram.source) else {
+                throw .stranger
+            }
+            trust.note(proof, of: from)
+            guard proof.isPeers else { throw .unauthenticated }
+            try compare(configuration, of: from, &turn)
+            peers.hear(from, from: datagram.source, at: turn.now)
+            otherClusters.remove(from)
+            turn.note(memory.note(message, from: from, sequence, at: turn.now))
+            guard !forgetPromises(&turn) else { return }
+            // A follower that could not save its own vote does not offer to take over.
+            if case .appendEntries = message, disk.isHung {
+                step(.electionCooldown(for: node.timing.heartbeatInterval), &turn)
+            }
+            step(.received(message, from: from, sequence: sequence), &turn)
+            requestMemory(by: from, &turn)
+        case .query(.store(let inquiry), let sequence):
+            try take(inquiry, sequence, in: datagram, proof, &turn)
+        case .query(let query, let sequence):
+            // Peers send no queries, so a client uses this peer's address: charge it for this
+            // datagram, too.
+            let look = speaker == nil ? 0 : 1
+            let page = query.asksForPage ? StrangerBudget.page : 0
+            guard strangers.spend(look + page, at: turn.now) else { throw .tooMany }
+            let reply = try answer(query, sequence, to: datagram, proof, &turn)
+            post(reply, to: datagram.source, &turn)
+        case .reply: throw .unasked
+        }
+    }
+
+    /// The silent peer that sends from another port of its host, if its signature can prove that.
+    ///
+    /// In that case, a router has changed the port. It still leads the peer's own port to a
+    /// container that was replaced, because the heartbeats keep that mapping alive. Without keys,
+    /// any process on that host could claim the same, so it is only logged.
+    private mutating func speakerBehindRouter(
+        _ datagram: ArrivedDatagram, _ turn: inout Turn
+    ) -> NodeID? {
+        let silent = peers.silentPeers(onHostOf: datagram.source, at: turn.now)
+        guard !silent.isEmpty,
+            case .peer(let from, let to, _, _, _)? = try? codec.decode(datagram.bytes),
+            to == node.id, silent.contains(from)
+        else { return nil }
+        if peers.isWarningDue(of: from, at: turn.now) {
+            turn.note(.portChanged(of: from, settings, to: datagram.source, trust.hasKeys))
+        }
+        return trust.hasKeys ? from : nil
+    }
+
+    private func decode(_ bytes: [UInt8]) throws(DropReason) -> Datagram {
+        do throws(WireError) {
+            return try codec.decode(bytes)
+        } catch {
+            throw DropReason(error)
+        }
+    }
+
+    /// Rejects a peer with another `cluster.json`, because its majority is another one.
+    ///
+    /// A peer of an earlier version does not tell its configuration.
+    private mutating func compare(
+        _ other: ConfigurationDigest?, of peer: NodeID, _ turn: inout Turn
+    ) throws(DropReason) {
+        guard let other else { return }
+        if let difference = digest.difference(of: other) {
+            if foreign.insert(peer).inserted { turn.note(.otherConfiguration(peer, difference)) }
+            throw .otherConfiguration
+        }
+        if foreign.remove(peer) != nil { turn.note(.sameConfiguration(peer)) }
+        if other.layout == digest.layout {
+            otherLayouts.remove(peer)
+        } else if otherLayouts.insert(peer).inserted {
+            turn.note(.otherLayout(peer))
+        }
+    }
+
+    /// Logs once that a peer is not heard because its cluster, and so its signature, has another
+    /// name.
+    private mutating func suspectOtherCluster(_ datagram: ArrivedDatagram, _ turn: inout Turn) {
+        guard let peer = peers.peer(at: datagram.source), !otherClusters.contains(peer),
+            let name = codec.otherCluster(claimedBy: datagram.bytes)
+        else { return }
+        otherClusters.insert(peer)
+        // Anybody can write such a datagram, so no other name gets into the log.
+        let isSameWord = name.lowercased() == settings.cluster.lowercased()
+        turn.note(.otherCluster(peer, isSameWord ? name : nil, than: settings.cluster))
+    }
+
+    /// The size limit of a message to a peer before it is signed, in bytes.
+    var messageBytes: Int {
+        settings.datagramBytes - (trust.hasKeys ? Authenticator.signatureBytes : 0)
+    }
+
+    mutating func send(_ envelope: Envelope, _ turn: inout Turn) {
+        let envelope = Envelope(
+            to: envelope.to, sequence: envelope.sequence,
+            message: complete(envelope.message, to: envelope.to, at: turn.now))
+        guard let endpoint = peers.endpoint(of: envelope.to, at: turn.now) else {
+            return counters.unsent[.unknownAddress, default: 0] += 1
+        }
+        let datagram = Datagram.peer(
+            from: node.id, to: envelope.to, sequence: envelope.sequence, envelope.message,
+            configuration: digest)
+        do throws(WireError) {
+            let bytes = try codec.encode(datagram, maximumBytes: messageBytes)
+            counters.noteSent(envelope.message)
+            let signed = trust.sign(bytes, to: envelope.to, at: turn.now)
+            post(signed, to: endpoint, carrying: envelope, &turn)
+        } catch {
+            counters.unsent[.unencodable, default: 0] += 1
+            turn.note(.unencodable(envelope.to, "\(error)"))
+        }
+    }
+
+    /// Adds to a message what the algorithm does not know.
+    private mutating func complete(
+        _ message: Message, to peer: NodeID, at now: Instant
+    ) -> Message {
+        memory.noteSent(message, to: peer)
+        switch message {
+        case .probeReply(let reply): return .probeReply(memory.complete(reply, to: peer, at: now))
+        case .appendEntriesReply(var reply) where now < unpreferredUntil:
+            // Otherwise, a leader might stop a working service for a machine on which the service
+            // fails each time.
+            reply.hasFailedLately = true
+            return .appendEntriesReply(reply)
+        case .timeoutNow(let order)
+        where order.isLeaseFree && (will.toldUntil > now || hasStuckCommand):
+            // A client that was told of this peer's lease may still rely on it. If a part of the
+            // command cannot be ended, the next leader waits as after a death.
+            let lease = hasStuckCommand ? nil : will.toldUntil - now
+            return .timeoutNow(TimeoutNow(term: order.term, leader: order.leader, lease: lease))
+        default: return message
+        }
+    }
+
+    /// Queues a datagram: a request to a peer leaves at once, everything else after the save.
+    ///
+    /// The grant of a pre-vote promises nothing, and leaves at once as well. Grants that a slow disk
+    /// held back would reach several candidates together, which then split the votes.
+    mutating func post(
+        _ bytes: [UInt8], to endpoint: SocketAddress, carrying envelope: Envelope? = nil,
+        _ turn: inout Turn
+    ) {
+        let datagram = OutgoingDatagram(bytes: bytes, destination: endpoint, envelope: envelope)
+        counters.datagramsSent += 1
+        if let envelope, !envelope.message.isReply || envelope.message.grantsPreVote {
+            turn.output.requests.append(datagram)
+        } else {
+            turn.output.actions.datagrams.append(datagram)
+        }
+    }
+
+    /// Notes that a host refused a datagram: a hint about the peer with this exact address.
+    mutating func noteRefusal(by endpoint: SocketAddress, _ turn: inout Turn) {
+        counters.unsent[.refused, default: 0] += 1
+        guard let peer = peers.peer(at: endpoint) else { return }
+        peers.noteRefusal(by: peer, at: turn.now)
+        step(.connectionRefused(by: peer), &turn)
+    }
+}
+
+/// Limits how many datagrams from strangers are examined, so that heartbeats do not have to wait.
+///
+/// It allows a burst, and then a fixed rate.
+struct StrangerBudget: Hashable, Sendable {
+    private var left = StrangerBudget.burst
+    private var refilled: Instant
+
+    /// The size of the burst.
+    static let burst = 256
+
+    /// The cost of a page of the history or of the metrics, on top of that of the query.
+    static let page = 3
+
+    /// The time until one more datagram is allowed: 2,000 a second.
+    static let interval = Duration.microseconds(500)
+
+    init(at now: Instant) { refilled = now }
+
+    /// Spends the cost of one datagram, or more; false if too little is left.
+    mutating func spend(_ cost: Int = 1, at now: Instant) -> Bool {
+        let earned = (now - refilled).microseconds / Self.interval.microseconds
+        if earned > 0 {
+            left = Int(min(Int64(Self.burst), Int64(left) + earned))
+            refilled = refilled + Self.interval * Int(clamping: earned)
+        }
+        guard left >= cost else { return false }
+        left -= cost
+        return true
+    }
+
+    /// Returns the cost of a datagram, because its sender is not a stranger.
+    mutating func giveBack() { left = min(Self.burst, left + 1) }
+}

@@ -1,0 +1,104 @@
+import RaftPOSIX
+import Raft
+
+/// The file `peers`, which is created when there is something to remember.
+struct PeersFile<Folder: Directory> {
+    private let directory: Folder
+    private let image: PeersImage
+    private var handle: Folder.OpenFile?
+
+    /// The last record that was written.
+    private(set) var newest: PeersImage.Record
+
+    /// Opens the file in this directory; a file that cannot be read counts as empty.
+    init(in directory: Folder, of owner: Owner) {
+        self.directory = directory
+        image = PeersImage(owner: owner)
+        handle = (try? directory.open(FileName.peers.rawValue)) ?? nil
+        let bytes = (try? handle?.read(atMost: 2 * PeersImage.slotSize)) ?? []
+        newest = image.newest(in: bytes) ?? .init(sequence: 0, memory: ClusterMemory())
+    }
+
+    /// Writes the memory over the older of the two records.
+    ///
+    /// If the set of peers is new, it is on the disk when this returns. Any other change is lost
+    /// only if this machine loses power a moment later.
+    mutating func write(_ memory: ClusterMemory) throws(SystemError) {
+        let isNew = handle == nil
+        if isNew { handle = try directory.create(FileName.peers.rawValue) }
+        guard let file = handle else { return }
+        let next = PeersImage.Record(sequence: newest.sequence + 1, memory: memory)
+        try file.write(image.slot(with: next), at: PeersImage.offset(of: next))
+        if memory.members != newest.memory.members { try file.flush() }
+        if isNew { try directory.flush() }
+        newest = next
+    }
+}
+
+/// The file `peers` as bytes: two slots that are written in turn, each with the whole memory.
+struct PeersImage {
+    /// The size of a slot in bytes: a page of its own, so that writing one never touches the other.
+    static let slotSize = 4096
+
+    /// The size of everything before the lists, in bytes.
+    private static let headSize = FileHeader.size + 40
+
+    let owner: Owner
+
+    struct Record: Hashable {
+        let sequence: UInt64
+        let memory: ClusterMemory
+    }
+
+    static func offset(of record: Record) -> Int { Int(record.sequence % 2) * slotSize }
+
+    func slot(with record: Record) -> [UInt8] {
+        let memory = record.memory
+        var bytes = FileHeader(kind: .peers, owner: owner).encoded
+        bytes.append(number: record.sequence)
+        bytes.append(number: memory.leadership?.term.number ?? 0)
+        bytes.append(number: memory.leadership?.leader.number ?? 0)
+        bytes.append(number: memory.leadership?.sequence ?? 0)
+        bytes.append(number: UInt32(memory.members.count))
+        bytes.append(number: UInt32(memory.answers.count))
+        for id in memory.members { bytes.append(number: id.number) }
+        for answer in memory.answers {
+            bytes.append(number: answer.peer.number)
+            bytes.append(number: answer.term.number)
+        }
+        bytes.appendChecksum()
+        precondition(bytes.count <= Self.slotSize, "all peers fit in one slot")
+        return bytes
+    }
+
+    /// The newest record that can be read; `nil` if there is none.
+    func newest(in bytes: [UInt8]) -> Record? {
+        let slots = [bytes.prefix(Self.slotSize), bytes.dropFirst(Self.slotSize)]
+        return slots.compactMap(record).max { $0.sequence < $1.sequence }
+    }
+
+    private func record(in slot: ArraySlice<UInt8>) -> Record? {
+        guard slot.count >= Self.headSize,
+            slot.starts(with: FileHeader(kind: .peers, owner: owner).encoded)
+        else { return nil }
+        let members = Int(slot.number(at: 128) as UInt32)
+        let answers = Int(slot.number(at: 132) as UInt32)
+        let end = Self.headSize + 8 * members + 16 * answers
+        guard end + 4 <= slot.count, slot.prefix(end + 4).hasValidChecksum else { return nil }
+        func id(_ offset: Int) -> NodeID { NodeID(slot.number(at: offset)) }
+        let answersStart = Self.headSize + 8 * members
+        let memory = ClusterMemory(
+            members: (0..<members).map { id(Self.headSize + 8 * $0) },
+            answers: (0..<answers).map { index in
+                let offset = answersStart + 16 * index
+                return .init(id(offset), in: Term(slot.number(at: offset + 8)))
+            }, leadership: leadership(in: slot))
+        return Record(sequence: slot.number(at: 96), memory: memory)
+    }
+
+    private func leadership(in slot: ArraySlice<UInt8>) -> ClusterMemory.Leadership? {
+        let term = Term(slot.number(at: 104))
+        guard term > .zero else { return nil }
+        return .init(of: NodeID(slot.number(at: 112)), in: term, sequence: slot.number(at: 120))
+    }
+}

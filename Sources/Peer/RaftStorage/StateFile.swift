@@ -1,0 +1,155 @@
+import RaftPOSIX
+import Raft
+
+struct StateFile<Handle: File> {
+    let handle: Handle
+    let image: StateImage
+
+    /// The last record that was written.
+    private(set) var newest: StateRecord
+
+    /// Writes a record over the older of the two, and returns when it is on the disk.
+    mutating func write(_ state: DurableState, isDrained: Bool, logEnd: Int) throws(SystemError) {
+        let next = StateRecord(
+            sequence: newest.sequence + 1, state: state, isDrained: isDrained, logEnd: logEnd)
+        try handle.write(image.slot(with: next), at: StateImage.offset(of: next))
+        try handle.flush()
+        newest = next
+    }
+}
+
+/// A record of the file `state`: the term, the vote and the voting rights, saved as a whole.
+struct StateRecord: Hashable {
+    static let size = 160
+
+    /// How many records were written before this one.
+    let sequence: UInt64
+
+    let state: DurableState
+    let isDrained: Bool
+
+    /// How many bytes of the log were flushed before; a shorter log has lost acknowledged entries.
+    let logEnd: Int
+
+    init(sequence: UInt64, state: DurableState, isDrained: Bool = false, logEnd: Int) {
+        self.sequence = sequence
+        self.state = state
+        self.isDrained = isDrained
+        self.logEnd = logEnd
+    }
+
+    func encoded(for owner: Owner) -> [UInt8] {
+        var bytes = FileHeader(kind: .state, owner: owner).encoded
+        bytes.append(number: sequence)
+        bytes.append(number: state.term.number)
+        bytes.append(number: state.vote?.number ?? 0)
+        bytes.append(number: state.votingRights?.floor.number ?? 0)
+        bytes.append(number: state.votingRights?.log.term.number ?? 0)
+        bytes.append(number: state.votingRights?.log.index.number ?? 0)
+        bytes.append(number: UInt64(logEnd))
+        bytes.append(
+            number: UInt32(state.vote == nil ? 0 : 1) | (state.votingRights == nil ? 0 : 2)
+                | (isDrained ? 4 : 0))
+        bytes.appendChecksum()
+        return bytes
+    }
+
+    /// Reads a copy; `nil` if it is damaged, or if no other record can follow it.
+    init?(copy: ArraySlice<UInt8>) {
+        guard copy.count == Self.size, copy.hasValidChecksum else { return nil }
+        sequence = copy.number(at: 96)
+        guard sequence < .max else { return nil }
+        let flags: UInt32 = copy.number(at: 152)
+        let position = LogPosition(
+            term: Term(copy.number(at: 128)), index: LogIndex(copy.number(at: 136)))
+        state = DurableState(
+            term: Term(copy.number(at: 104)),
+            vote: flags & 1 == 0 ? nil : NodeID(copy.number(at: 112)),
+            votingRights: flags & 2 == 0
+                ? nil : VotingRights(floor: Term(copy.number(at: 120)), log: position))
+        isDrained = flags & 4 != 0
+        logEnd = Int(clamping: copy.number(at: 144) as UInt64)
+    }
+}
+
+/// The file `state` as bytes: two slots that are written in turn, each with two copies of its
+/// record.
+///
+/// Because of the two slots, one of them is always whole. The two copies tell damage from an
+/// interrupted write. A sector is written as a whole or not at all, so an interrupted write leaves
+/// each copy either new or old, and never unreadable. A slot without a readable copy was damaged
+/// later, and may have held the newest vote. Nobody can tell then what the peer promised.
+struct StateImage {
+    /// The size of a slot in bytes: a page of its own, so that writing one never touches the other.
+    static let slotSize = 4096
+
+    /// The distance between the two copies in a slot, in bytes: each has its own sectors.
+    static let copySpacing = 2048
+
+    /// The size of the file in bytes, from its creation on: a full disk cannot prevent a vote.
+    static let size = 2 * slotSize
+
+    let owner: Owner
+
+    /// The state of a peer that has never run, in both slots.
+    var blank: [UInt8] {
+        [0, 1].flatMap { sequence in
+            slot(with: StateRecord(sequence: sequence, state: .empty, logEnd: FileHeader.size))
+        }
+    }
+
+    func slot(with record: StateRecord) -> [UInt8] {
+        var copy = record.encoded(for: owner)
+        copy.pad(to: Self.copySpacing)
+        return copy + copy
+    }
+
+    static func offset(of record: StateRecord) -> Int { Int(record.sequence % 2) * slotSize }
+
+    /// The newest record, and the offsets of the copies that cannot be read.
+    ///
+    /// - Throws: ``StorageError`` if a slot has no readable copy, or if it is not this owner's.
+    func recover(
+        _ bytes: [UInt8], of file: String
+    ) throws(StorageError) -> (newest: StateRecord, unreadable: [Int]) {
+        guard bytes.count == Self.size else {
+            throw .damaged(file: file, offset: 0, .size(bytes.count))
+        }
+        var (slots, unreadable) = ([StateRecord](), [Int]())
+        for start in [0, Self.slotSize] {
+            var copies: [StateRecord] = []
+            for offset in [start, start + Self.copySpacing] {
+                if let copy = try readCopy(at: offset, of: bytes, file) {
+                    copies.append(copy)
+                } else {
+                    unreadable.append(offset)
+                }
+            }
+            guard let newest = copies.max(by: { $0.sequence < $1.sequence }) else {
+                throw .damaged(file: file, offset: start, .record)
+            }
+            slots.append(newest)
+        }
+        return (slots[0].sequence > slots[1].sequence ? slots[0] : slots[1], unreadable)
+    }
+
+    /// Whether any readable copy shows that the peer has promised something.
+    func holdsPromises(_ bytes: [UInt8], of file: String) throws(StorageError) -> Bool {
+        for offset in stride(from: 0, to: bytes.count, by: Self.copySpacing) {
+            let record = try readCopy(at: offset, of: bytes, file)
+            if let record, record.state != .empty { return true }
+        }
+        return false
+    }
+
+    private func readCopy(
+        at offset: Int, of bytes: [UInt8], _ file: String
+    ) throws(StorageError) -> StateRecord? {
+        let copy = bytes[offset...].prefix(StateRecord.size)
+        guard try FileHeader(kind: .state, owner: owner).isWhole(in: copy, of: file),
+            let record = StateRecord(copy: copy),
+            Self.offset(of: record) == offset / Self.slotSize * Self.slotSize
+        else { return nil }
+        return record
+    }
+}

@@ -1,0 +1,105 @@
+package import RaftPOSIX
+
+/// Why durable state cannot be read or saved.
+package enum StorageError: Error, Hashable, Sendable {
+    case damaged(file: String, offset: Int, Damage)
+
+    case foreign(file: String, owner: Owner, expected: Owner)
+
+    /// A later version of this program wrote the file; this program reads the format up to `known`.
+    case newer(file: String, version: UInt32, known: UInt32)
+
+    case locked(directory: String)
+
+    /// A system call failed; only reading the data back can tell whether it is on the disk.
+    case failed(SystemError)
+
+    package enum Damage: Hashable, Sendable {
+        case missing
+
+        case size(Int)
+
+        /// The beginning of the file cannot be read.
+        case header
+
+        /// No copy of the record can be read.
+        case record
+
+        /// The snapshot of the state machine cannot be read.
+        case snapshot
+
+        /// The entries here cannot be read, and a crash alone does not explain it.
+        case entries
+
+        /// The entries end here, although they were once flushed up to this later offset.
+        case endsBefore(Int)
+    }
+}
+
+extension StorageError {
+    package var exitStatus: ExitStatus {
+        switch self {
+        case .damaged, .foreign, .newer: .badConfiguration
+        case .failed: .diskFailed
+        case .locked: .systemCallFailed
+        }
+    }
+}
+
+extension StorageError: CustomStringConvertible {
+    /// One line with the problem, the place, and the remedy.
+    package var description: String {
+        switch self {
+        case .damaged(let file, let offset, let damage):
+            "\(file), byte \(offset): \(damage); move the data directory away and start again "
+                + "(the peer then asks the others before it votes); never restore an old copy"
+        case .foreign(let file, let owner, let expected):
+            "\(file) belongs to \(owner), not to \(expected); give each peer a data directory of "
+                + "its own"
+        case .newer(let file, let version, let known):
+            "\(file) has format version \(version), and this program knows up to \(known); "
+                + "start the newer program"
+        case .locked(let directory):
+            "\(directory) is in use by another process; stop that one first, or give this peer "
+                + "another data directory"
+        case .failed(let error): "\(error); \(Self.advice(after: error.number))"
+        }
+    }
+
+    private static func advice(after number: ErrorNumber) -> String {
+        switch number {
+        case .noSpace, .quotaExceeded: "make room on the disk and start again"
+        case .readOnlyFileSystem: "mount the file system for writing and start again"
+        case .accessDenied, .notPermitted: "let this user write there and start again"
+        case .tooManyOpenFiles:
+            "raise the limit of open files (LimitNOFILE= of systemd, or ulimit -n)"
+        case .notADirectory: "name a directory that is one, or can be made"
+        default: "check the disk, and start again: the next start reads back what is really there"
+        }
+    }
+}
+
+extension StorageError.Damage: CustomStringConvertible {
+    /// The problem, without the place.
+    package var description: String {
+        switch self {
+        case .missing: "the file is missing"
+        case .size(let size): "the file has a wrong size, \(size) bytes"
+        case .header: "the beginning of the file is damaged"
+        case .record: "both copies of the record are damaged"
+        case .snapshot: "the snapshot is damaged"
+        case .entries: "the entries are damaged"
+        case .endsBefore(let end): "the entries end here, but had been saved up to byte \(end)"
+        }
+    }
+}
+
+extension SystemError {
+    /// Whether the disk is full, or this user's share of it.
+    var isOutOfSpace: Bool { number == .noSpace || number == .quotaExceeded }
+}
+
+/// Runs system calls, and returns their result.
+func asking<Answer>(_ body: () throws(SystemError) -> Answer) throws(StorageError) -> Answer {
+    do { return try body() } catch { throw .failed(error) }
+}

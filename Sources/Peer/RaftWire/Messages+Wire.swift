@@ -1,0 +1,233 @@
+internal import RaftJSON
+internal import Raft
+
+extension RPC {
+    static let requestVote = RPC("RequestVote", Message.requestVote, Message.requestVoteReply)
+}
+
+extension RequestVote: WireObject {
+    init(_ fields: FieldReader) throws(WireError) {
+        self.init(
+            term: try fields.number("term"), candidate: try fields.number("candidateId"),
+            lastLog: try fields.position("lastLogTerm", "lastLogIndex"),
+            isPreVote: try fields.flagIfPresent("preVote"),
+            isLeadershipTransfer: try fields.flagIfPresent("handOver"),
+            lease: try fields.microsecondsIfPresent("leaseMicroseconds"))
+    }
+
+    func write(to fields: inout FieldWriter) throws(WireError) {
+        try fields.write(term, "term")
+        try fields.write(candidate, "candidateId")
+        try fields.write(lastLog, "lastLogTerm", "lastLogIndex")
+        fields.writeIfSet(isPreVote, "preVote")
+        fields.writeIfSet(isLeadershipTransfer, "handOver")
+        try fields.writeMicrosecondsIfPresent(lease, "leaseMicroseconds")
+    }
+}
+
+extension RequestVote.Reply: WireObject {
+    init(_ fields: FieldReader) throws(WireError) {
+        self.init(
+            term: try fields.number("term"),
+            isGranted: try fields.flag("voteGranted"),
+            isPreVote: try fields.flagIfPresent("preVote"),
+            lease: try fields.microsecondsIfPresent("leaseMicroseconds"),
+            isLeader: try fields.flagIfPresent("isLeader"))
+    }
+
+    func write(to fields: inout FieldWriter) throws(WireError) {
+        try fields.write(term, "term")
+        fields.write(isGranted, "voteGranted")
+        fields.writeIfSet(isPreVote, "preVote")
+        try fields.writeMicrosecondsIfPresent(lease, "leaseMicroseconds")
+        fields.writeIfSet(isLeader, "isLeader")
+    }
+}
+
+extension RPC {
+    static let appendEntries = RPC(
+        "AppendEntries", Message.appendEntries, Message.appendEntriesReply)
+}
+
+extension AppendEntries: WireObject {
+    init(_ fields: FieldReader) throws(WireError) {
+        self.init(
+            term: try fields.number("term"), leader: try fields.number("leaderId"),
+            previous: try fields.position("prevLogTerm", "prevLogIndex"),
+            entries: try fields.list("entries"),
+            commit: try fields.number("leaderCommit"), cause: fields.electionCause,
+            roundTrip: try fields.microsecondsIfPresent("roundTripMicroseconds")
+                .map { min($0, Limits.roundTrip) },
+            snapshot: try fields.contains("snapshot")
+                ? SnapshotPiece(fields.object("snapshot")) : nil)
+        guard hasSoundEntries else { throw fields.malformed("entries") }
+    }
+
+    /// Whether a log may contain the entries.
+    ///
+    /// Their indexes must continue from ``previous`` without a gap. No term may be lower than the
+    /// one before it, or higher than the leader's.
+    private var hasSoundEntries: Bool {
+        var last = previous
+        for entry in entries {
+            guard entry.index == last.index.next, entry.term >= last.term else { return false }
+            last = entry.position
+        }
+        return last.term <= term
+    }
+
+    func write(to fields: inout FieldWriter) throws(WireError) {
+        try fields.write(term, "term")
+        try fields.write(leader, "leaderId")
+        try fields.write(previous, "prevLogTerm", "prevLogIndex")
+        try fields.write(entries, "entries")
+        try fields.write(commit, "leaderCommit")
+        fields.writeIfPresent(cause?.rawValue, "cause")
+        try fields.writeMicrosecondsIfPresent(roundTrip, "roundTripMicroseconds")
+        if let snapshot { try fields.write(snapshot, "snapshot") }
+    }
+}
+
+extension AppendEntries.Reply: WireObject {
+    init(_ fields: FieldReader) throws(WireError) {
+        self.init(
+            term: try fields.number("term"),
+            isSuccess: try fields.flag("success"),
+            conflict: try fields.numberIfPresent("conflictIndex"),
+            isWilling: try !fields.flagIfPresent("unwilling"),
+            match: try fields.numberIfPresent("matchIndex"),
+            received: (try fields.numberIfPresent("received") as UInt64?).map { Int($0) },
+            isAhead: try fields.flagIfPresent("ahead"))
+        hasFailedLately = try fields.flagIfPresent("failedLately")
+    }
+
+    func write(to fields: inout FieldWriter) throws(WireError) {
+        try fields.write(term, "term")
+        fields.write(isSuccess, "success")
+        try fields.writeIfPresent(conflict, "conflictIndex")
+        fields.writeIfSet(!isWilling, "unwilling")
+        fields.writeIfSet(hasFailedLately, "failedLately")
+        try fields.writeIfPresent(match, "matchIndex")
+        try fields.writeIfPresent(received.map { UInt64($0) }, "received")
+        fields.writeIfSet(isAhead, "ahead")
+    }
+}
+
+extension SnapshotPiece: WireObject {
+    init(_ fields: FieldReader) throws(WireError) {
+        let offset: UInt64 = try fields.number("offset")
+        let total: UInt64 = try fields.number("bytes")
+        let bytes = try fields.bytes("data")
+        guard total <= Limits.snapshotBytes, offset + UInt64(bytes.count) <= total else {
+            throw fields.malformed("bytes")
+        }
+        self.init(offset: Int(offset), total: Int(total), bytes: bytes)
+    }
+
+    func write(to fields: inout FieldWriter) throws(WireError) {
+        try fields.write(UInt64(offset), "offset")
+        try fields.write(UInt64(total), "bytes")
+        fields.write(Base64.text(of: bytes), "data")
+    }
+}
+
+extension LogEntry: WireObject {
+    init(_ fields: FieldReader) throws(WireError) {
+        self.init(
+            term: try fields.number("term"), index: try fields.number("index"),
+            command: try fields.bytes("command"))
+    }
+
+    func write(to fields: inout FieldWriter) throws(WireError) {
+        try fields.write(term, "term")
+        try fields.write(index, "index")
+        fields.write(Base64.text(of: command), "command")
+    }
+}
+
+extension FieldReader {
+    /// Why the leader was elected.
+    ///
+    /// An unknown word, from a later version, counts as no answer. It must not cost a heartbeat.
+    fileprivate var electionCause: ElectionCause? {
+        (try? text("cause")).flatMap(ElectionCause.init)
+    }
+
+    /// Bytes in Base64.
+    fileprivate func bytes(_ field: String) throws(WireError) -> [UInt8] {
+        guard let bytes = Base64.bytes(of: try text(field)) else { throw malformed(field) }
+        return bytes
+    }
+}
+
+extension RPC {
+    static let timeoutNow = RPC("TimeoutNow", Message.timeoutNow, Message.timeoutNowReply)
+}
+
+extension TimeoutNow: WireObject {
+    init(_ fields: FieldReader) throws(WireError) {
+        let isLeaseFree = try fields.flag("leaseFree")
+        let lease = try fields.millisecondsIfPresent("leaseMilliseconds")
+        self.init(
+            term: try fields.number("term"), leader: try fields.number("leaderId"),
+            lease: isLeaseFree ? .zero : lease,
+            isLeaderDead: try fields.flagIfPresent("leaderDead"))
+    }
+
+    func write(to fields: inout FieldWriter) throws(WireError) {
+        try fields.write(term, "term")
+        try fields.write(leader, "leaderId")
+        fields.write(isLeaseFree, "leaseFree")
+        try fields.writeIfPresent(isLeaseFree ? nil : lease, "leaseMilliseconds")
+        fields.writeIfSet(isLeaderDead, "leaderDead")
+    }
+}
+
+extension TimeoutNow.Reply: WireObject {
+    init(_ fields: FieldReader) throws(WireError) {
+        self.init(term: try fields.number("term"))
+    }
+
+    func write(to fields: inout FieldWriter) throws(WireError) {
+        try fields.write(term, "term")
+    }
+}
+
+extension RPC {
+    static let probe = RPC("Probe", Message.probe, Message.probeReply)
+}
+
+extension Probe: WireObject {
+    init(_ fields: FieldReader) throws(WireError) {
+        self.init(
+            term: try fields.number("term"), isLeaderLate: try fields.flagIfPresent("leaderLate"))
+    }
+
+    func write(to fields: inout FieldWriter) throws(WireError) {
+        try fields.write(term, "term")
+        fields.writeIfSet(isLeaderLate, "leaderLate")
+    }
+}
+
+extension Probe.Reply: WireObject {
+    init(_ fields: FieldReader) throws(WireError) {
+        self.init(
+            term: try fields.number("term"),
+            isLeader: try fields.flag("isLeader"),
+            isEmpty: try fields.flag("empty"),
+            lastLog: try fields.position("lastLogTerm", "lastLogIndex"),
+            isLeaderless: try fields.flagIfPresent("leaderless"))
+        rememberedTerm = try fields.numberIfPresent("remembered")
+        rememberedSpan = try fields.millisecondsIfPresent("rememberedMilliseconds") ?? .zero
+    }
+
+    func write(to fields: inout FieldWriter) throws(WireError) {
+        try fields.write(term, "term")
+        fields.write(isLeader, "isLeader")
+        fields.write(isEmpty, "empty")
+        try fields.write(lastLog, "lastLogTerm", "lastLogIndex")
+        fields.writeIfSet(isLeaderless, "leaderless")
+        try fields.writeIfPresent(rememberedTerm, "remembered")
+        if rememberedSpan > .zero { try fields.write(rememberedSpan, "rememberedMilliseconds") }
+    }
+}

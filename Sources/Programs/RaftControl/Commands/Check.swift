@@ -1,0 +1,96 @@
+internal import RaftCommandLine
+internal import RaftPOSIX
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+internal import RaftGuard
+internal import RaftWire
+
+extension Command {
+    static let check = Command(
+        syntax: CommandSyntax(
+            "check", "check the configuration, the names, the peers and the round trips",
+            explanation: """
+                Checks whether the configuration is valid, whether all names can be looked up,
+                whether all peers answer and agree, and whether the round trips from this machine
+                fit the timing; prints a line for each. Exits with 0 if everything is in order.
+                """,
+            excluding: [.json], examples: ["raftctl check --timeout 2000"])
+    ) { context in
+        let client = try context.connect()
+        var checklist = Checklist()
+        checklist.add(
+            client.configuration, at: context.configurationPath,
+            keyFile: context.arguments.value(.keyFile) ?? client.configuration.keyFile)
+        try client.resolveNames(until: context.deadline)
+        let unknown = client.configuration.peers.indices.map(client.lookupProblem)
+        for problem in client.addressProblems { checklist.add(.bad, problem) }
+        var query = client.query(.state)
+        try client.run(&query, until: .now + context.timeout)
+        var view = query.view(of: client.configuration, at: .now)
+        view.patience = context.timeout
+        for (index, peer) in view.peers.enumerated() {
+            checklist.add(peer, roundTrip: query.targets[index].roundTrip, unknown: unknown[index])
+        }
+        checklist.add(
+            roundTrips: query.targets.compactMap(\.roundTrip), client.configuration.timing, in: view
+        )
+        checklist.add(view.isHealthy ? .good : .bad, view.verdict)
+        try context.console.write(lines: checklist.lines)
+        return checklist.isGood ? .done : .no
+    }
+}
+
+extension Checklist {
+    fileprivate mutating func add(
+        _ configuration: ClusterConfiguration, at path: String, keyFile: String?
+    ) {
+        let peers = counted(configuration.peers.count, "peer")
+        add(.good, "\(path.printable): cluster \(configuration.cluster), \(peers)")
+        for sentence in configuration.summary { add(.good, sentence) }
+        for objection in configuration.objections { add(.bad, objection) }
+        if let advice = configuration.unsignedAdvice(keyFile: keyFile) { add(.doubtful, advice) }
+        if let advice = configuration.membership.evenNumberAdvice { add(.doubtful, advice) }
+    }
+
+    mutating func add(
+        _ peer: PeerView, roundTrip: Duration?, unknown: UnreachableReason?
+    ) {
+        let name = "peer \(peer.id) at \(peer.peer.address)"
+        switch peer.status {
+        case .answered(let report):
+            guard !report.isDiskFull else {
+                return add(.bad, "\(name) answers, but its disk is full: make some room")
+            }
+            guard !report.isDiskHung else {
+                return add(.bad, "\(name) answers, but a write to its disk hangs: see dmesg there")
+            }
+            let span = roundTrip.map { " in \($0.milliseconds) ms" } ?? ""
+            add(.good, "\(name) answers\(span): \(report.role.rawValue) in term \(report.term)")
+        case .unreachable(let reason): add(.bad, "\(name): \(unknown ?? reason)")
+        }
+    }
+
+    /// Checks whether the leader can renew its lease in time with these round trips.
+    ///
+    /// If the peers guard a command, the lease must be renewed before the command is asked to end.
+    mutating func add(roundTrips: [Duration], _ timing: Timing, in view: ClusterView) {
+        guard let longest = roundTrips.max() else { return }
+        var timing = timing
+        if view.reports.contains(where: { $0.command != nil }) {
+            timing.leaseNotice = GuardPlan().noticeBeforeEnd
+        }
+        guard !timing.fits(roundTrip: longest) else {
+            return add(.good, "the longest round trip, \(longest.inWords), fits the timing")
+        }
+        add(
+            .bad,
+            "a round trip of \(longest.inWords) is too long for the timing, so the leader would often "
+                + "lose its lease; "
+                + Observation.advice(timing.electionTimeout(forRoundTrip: longest)))
+    }
+}
+
+extension PeerQuery.Target {
+    fileprivate var roundTrip: Duration? { replies.last.map { $0.at - $0.asked } }
+}

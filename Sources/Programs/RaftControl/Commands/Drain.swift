@@ -1,0 +1,69 @@
+internal import RaftCommandLine
+internal import RaftPOSIX
+internal import Raft
+internal import RaftClient
+internal import RaftWire
+
+extension Command {
+    static let drain = Command(
+        syntax: CommandSyntax(
+            "drain", "keep a peer from leading until undrain",
+            explanation: """
+                Tells this machine's peer, or peer ID, not to lead until raftctl undrain, even after a
+                restart. If it leads, it hands over first. If no other peer wants to lead, it
+                continues to lead. A drained peer still votes.
+
+                Without --timeout, this waits as long as the peer's command takes to end. Exits with
+                1 if the peer refuses, or still leads. This needs the key file. If the cluster has no
+                keys, run it on the peer's own machine.
+                """,
+            operands: [.init("ID", isOptional: true)],
+            examples: ["raftctl drain && apt-get upgrade", "raftctl drain 2 --timeout 5000"])
+    ) { context in
+        let client = try context.connect()
+        let id = try context.peer(client)
+        let report = try context.demand(.drain, of: id, client)
+        guard report.leader == id else { return try context.say("peer \(id) is drained", report) }
+        guard let found = try context.successor(of: id, client, where: { $0.leader != id }) else {
+            throw CommandError(
+                "peer \(id) is drained, and leads on until it can hand over: no other peer took "
+                    + "over within \(context.elapsed.inWords); see raftctl state")
+        }
+        try context.console.write("peer \(id) is drained; \(found)\n")
+        return .done
+    }
+
+    static let undrain = Command(
+        syntax: CommandSyntax(
+            "undrain", "let a drained peer lead again",
+            explanation: """
+                Takes back raftctl drain, for this machine's peer or for peer ID.
+                """,
+            operands: [.init("ID", isOptional: true)], examples: ["raftctl undrain 2"])
+    ) { context in
+        let client = try context.connect()
+        let id = try context.peer(client)
+        return try context.say("peer \(id) may lead", context.demand(.undrain, of: id, client))
+    }
+}
+
+extension CommandContext {
+    /// The peer that the command line names, otherwise the only peer of this machine.
+    fileprivate func peer(_ client: ClusterClient) throws -> NodeID {
+        let named = try arguments.operands.first.map { try id($0, client) }
+        let ids = try peersHere(
+            client, named: named, by: "raftctl \(arguments.command ?? "drain") ID")
+        guard ids.count == 1 else {
+            throw arguments.mistake(
+                "\(ids.asPeers) have an address of this machine: name one of them")
+        }
+        return ids[0]
+    }
+
+    /// Prints an outcome, and the leader that the peer knows.
+    fileprivate func say(_ outcome: String, _ report: TransferReport) throws -> ExitStatus {
+        let leader = report.leader.map { "; \(Leadership(leader: $0, term: report.term))" } ?? ""
+        try console.write(outcome + leader + "\n")
+        return .done
+    }
+}

@@ -1,0 +1,90 @@
+internal import RaftCommandLine
+internal import RaftJSON
+internal import RaftPOSIX
+internal import Raft
+internal import RaftStore
+
+extension Flag {
+    fileprivate static let fallback = Flag(
+        "--default", .required("VALUE"), "what to print if the key is not there", mayBeEmpty: true)
+    fileprivate static let watch = Flag(
+        "--watch", "print a line whenever the value has changed, until interrupted")
+}
+
+extension Command {
+    static let get = Command(
+        syntax: CommandSyntax(
+            "get", "print the value of a key in the cluster's store",
+            explanation: """
+                Prints the value and nothing else, not even a line feed. If the key is not there, exits
+                with 1, or prints the value of --default. If no peer answers, exits with 75, even with
+                --default.
+
+                With --watch it prints the value on a line, and again after each change; of several quick changes,
+                at least the last. It exits with 0 on SIGINT, SIGTERM or SIGHUP, and when
+                its reader is gone.
+                """,
+            flags: [.fallback, .watch], operands: [.init("KEY")],
+            examples: ["cursor=$(raftctl get cursor --default 0)", "raftctl get config --watch"])
+    ) { context in
+        let (key, store) = try (context.storeKey(), context.store())
+        guard !context.arguments.has(.watch) else { return try context.watch(key, in: store) }
+        guard case .value(let entry) = try store.ask(.value(key, unless: nil)) else {
+            throw StoreProblem.notUnderstood
+        }
+        guard let value = entry?.value ?? context.fallback else { throw StoreProblem.missing(key) }
+        if context.isJSON {
+            try context.write(key, value, entry?.revision ?? .zero)
+        } else {
+            try context.console.write(value)
+        }
+        return .done
+    }
+}
+
+extension CommandContext {
+    /// How often a watched key is read.
+    private static let interval = Duration.milliseconds(100)
+
+    fileprivate var fallback: [UInt8]? { arguments.value(.fallback)?.systemBytes }
+
+    fileprivate func watch(_ key: StoreKey, in first: any StoreAccess) throws -> ExitStatus {
+        let signals = try SignalPipe([.interrupt, .terminate, .hangUp])
+        // Signals are noticed between two questions, so only the first one waits for long.
+        let hasty = try store(waitingAtMost: .seconds(1))
+        var known: LogIndex?
+        while signals.next() == nil, StandardStream.output.hasReader {
+            do {
+                let store = known == nil ? first : hasty
+                if case .value(let entry) = try store.ask(.value(key, unless: known)) {
+                    let (value, revision) = (entry?.value ?? fallback, entry?.revision ?? .zero)
+                    if value != nil || known != nil && isJSON { try write(key, value, revision) }
+                    known = revision
+                }
+            } catch let problem as StoreProblem where problem.kind == .busy && known != nil {
+                // The leader is changing: ask again.
+            }
+            _ = try Poll.wait(
+                for: [signals.descriptor], hangUpOf: StandardStream.output.descriptor,
+                until: .now + Self.interval)
+        }
+        return .done
+    }
+
+    /// Prints a line: the value, or a JSON object about the key.
+    fileprivate func write(_ key: StoreKey, _ value: [UInt8]?, _ revision: LogIndex) throws {
+        guard isJSON else { return try console.write((value ?? []) + [UInt8(ascii: "\n")]) }
+        try console.write(key.json(value: value, revision))
+    }
+}
+
+extension StoreKey {
+    /// The key, its value and its revision as a JSON object on a line.
+    func json(value: [UInt8]?, _ revision: LogIndex) -> String {
+        JSONWriter.line { json in
+            json.write("\(self)", "key")
+            if let value { json.write(value: value) } else { json.writeNull("value") }
+            json.write(revision.number, "revision")
+        }
+    }
+}

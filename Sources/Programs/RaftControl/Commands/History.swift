@@ -1,0 +1,63 @@
+internal import RaftCommandLine
+internal import RaftPOSIX
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+internal import RaftWire
+
+extension Command {
+    static let history = Command(
+        syntax: CommandSyntax(
+            "history", "show the changes of leader that the peers remember",
+            explanation: """
+                Merges the changes of leader that the peers remember. Each line shows since when a
+                peer led and for how long, how long there was no leader before it, and why it was
+                elected. "At least" means that the peers that answer started later than that leader.
+                If there is no leader, the last line says since when.
+
+                If the peers guard a command, SERVICE GAP shows how long it did not run, as far as
+                the leaders remember when they started it. Times are in UTC, by this machine's
+                clock.
+                """,
+            examples: ["raftctl history"])
+    ) { context in
+        let client = try context.connect()
+        let targets = try client.replies(to: .history(after: 0), until: context.deadline)
+        guard let timeline = client.configuration.timeline(of: targets) else {
+            throw client.configuration.nobodyAnswers(within: context.timeout)
+        }
+        let now = Instant.now
+        let clock = { WallClock.timestamp(of: $0, at: now) }
+        try context.write(
+            json: timeline.json(of: client.configuration, at: now, clock: clock),
+            lines: timeline.lines(context.console.paint, at: now, clock: clock))
+        return .done
+    }
+}
+
+extension WallClock {
+    /// The time of day at an instant of the past, in UTC.
+    static func timestamp(of instant: Instant, at now: Instant) -> String {
+        timestamp(millisecondsAgo: Int((now - instant).milliseconds))
+    }
+}
+
+extension ClusterConfiguration {
+    /// The changes of leader that these peers remember, merged; `nil` if none of them answers.
+    func timeline(of targets: [PeerQuery.Target]) -> LeaderTimeline? {
+        let histories = zip(peers, targets).compactMap { peer, target in
+            target.replies.isEmpty ? nil : PeerHistory(of: peer.id, target.replies)
+        }
+        return histories.isEmpty ? nil : LeaderTimeline(histories)
+    }
+
+    /// The error if none of these peers answers in this time; without indices, it is about all
+    /// peers.
+    func nobodyAnswers(of indices: [Int]? = nil, within limit: Duration) -> CommandError {
+        let indices = indices ?? Array(peers.indices)
+        let subject =
+            indices.count == 1
+            ? "peer \(peers[indices[0]].id) does not" : "none of the \(indices.count) peers"
+        return CommandError("\(subject) answer within \(limit.inWords); see raftctl state")
+    }
+}

@@ -1,0 +1,58 @@
+internal import RaftCommandLine
+internal import RaftPOSIX
+internal import RaftClient
+internal import RaftWire
+
+extension Flag {
+    fileprivate static let here = Flag(
+        "--here", .optional("ID"),
+        "print nothing; exit with 0 only if this machine's peer holds the lease")
+
+    fileprivate static let running = Flag(
+        "--running", "with --here: only if its guarded command is running as well")
+}
+
+extension Command {
+    static let leader = Command(
+        syntax: CommandSyntax(
+            "leader", "show the leader that a majority agrees on",
+            explanation: """
+                Prints the id and the address of the leader that a majority agrees on. If there is
+                none, prints nothing on standard output and exits with 1.
+
+                With --here it prints nothing, and exits with 0 only if this machine's peer leads and
+                holds the lease. So a job in every machine's crontab runs on one machine only. This
+                works even if the other peers cannot be reached. This machine's peer has one of its
+                addresses, or the given ID.
+                """,
+            flags: [.here, .running],
+            examples: [
+                "raftctl leader",
+                "*/5 * * * * raftctl leader --here --config /etc/raft/cluster.json && /usr/bin/job",
+            ])
+    ) { context in
+        let arguments = context.arguments
+        let client = try context.connect()
+        guard arguments.has(.here) || !arguments.has(.running) else {
+            throw arguments.mistake("--running needs --here")
+        }
+        guard arguments.has(.here) else {
+            let view = try client.view(until: context.deadline) { $0.agreement.leadership != nil }
+            guard let leadership = view.agreement.leadership else {
+                throw CommandError(context.verdict(on: view))
+            }
+            try context.write(leadership, client)
+            return .done
+        }
+        if let id = try context.id(.here, client) { client.expectHere(id) }
+        let (found, view) = try client.leaderHere(until: context.deadline)
+        guard let leader = found?.leader else { throw CommandError(context.verdict(on: view)) }
+        // Print nothing if another machine's peer leads: cron would mail the message.
+        guard try client.peersHere().contains(where: { view.peers[$0].id == leader }),
+            let report = view.report(of: leader), report.holdsLease,
+            !arguments.has(.running) || report.command?.state == .running,
+            try client.hasLease(leader, until: context.deadline)
+        else { return .no }
+        return .done
+    }
+}

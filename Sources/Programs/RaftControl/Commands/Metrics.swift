@@ -1,0 +1,74 @@
+internal import RaftCommandLine
+internal import RaftPOSIX
+internal import RaftClient
+internal import RaftConfiguration
+internal import RaftWire
+
+extension Flag {
+    fileprivate static let here = Flag(
+        "--here", .optional("ID"), "only the metrics of this machine's peer, or of peer ID")
+}
+
+extension Command {
+    static let metrics = Command(
+        syntax: CommandSyntax(
+            "metrics", "print the peers' metrics in the Prometheus text format",
+            explanation: """
+                Prints the counters and gauges of all peers in the Prometheus text format. For a peer
+                that does not answer, it prints only raft_peer_reachable 0. Exits with 1 if no peer
+                answers.
+
+                With --here it asks only this machine's peer, for the textfile collector of
+                node_exporter: otherwise the collectors of several machines would report each peer
+                several times. Replace the old file even if the exit status is 1, as the example
+                does. Otherwise the metrics of a dead peer stay as they were.
+                """,
+            flags: [.here], excluding: [.json],
+            examples: [
+                "cd /var/lib/node_exporter && raftctl metrics --here >raft.new; "
+                    + "mv raft.new raft.prom"
+            ])
+    ) { context in
+        let client = try context.connect()
+        var asked = Array(client.configuration.peers.indices)
+        if context.arguments.has(.here) {
+            let ids = try context.peersHere(
+                client, named: context.id(.here, client), by: "--here ID")
+            asked = ids.compactMap(client.index)
+        }
+        let targets = try client.replies(
+            to: .metrics(after: 0), ofPeersAt: asked, until: context.deadline)
+        try context.console.write(client.configuration.exposition(of: targets, at: asked))
+        guard targets.haveMetrics else {
+            throw client.configuration.nobodyAnswers(of: asked, within: context.timeout)
+        }
+        return .done
+    }
+}
+
+extension ClusterConfiguration {
+    /// The metrics of these peers, merged, and whether each of them answered.
+    func exposition(of targets: [PeerQuery.Target], at indices: [Int]) -> String {
+        let texts = indices.map { (peers[$0].id, targets[$0].metrics) }
+        var exposition = Exposition()
+        exposition.add(reachable: texts.map { ($0, $1 != nil) }, of: cluster)
+        for (_, text) in texts { exposition.add(text ?? "") }
+        return exposition.text
+    }
+}
+
+extension [PeerQuery.Target] {
+    /// Whether any peer has sent all of its metrics.
+    var haveMetrics: Bool { contains { $0.metrics != nil } }
+}
+
+extension PeerQuery.Target {
+    /// The text of all pages; `nil` if the last one is missing.
+    fileprivate var metrics: String? {
+        let pages = replies.compactMap { received -> MetricsPage? in
+            if case .metrics(let page) = received.reply { page } else { nil }
+        }
+        guard let last = pages.last, last.next == nil else { return nil }
+        return pages.map(\.text).joined()
+    }
+}

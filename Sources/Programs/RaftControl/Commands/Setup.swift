@@ -1,0 +1,42 @@
+internal import RaftAuthentication
+internal import RaftCommandLine
+internal import RaftPOSIX
+
+// Commands that help to set up a machine, and ask no peer.
+extension Command {
+    static let keygen = Command(
+        syntax: CommandSyntax(
+            "keygen", "print a new line for the key file",
+            explanation: """
+                Prints a new random key, one line for the file that "keyFile" in cluster.json
+                names. Anybody who can read that file can speak for every peer, so only the user that runs
+                raftd may read it.
+                """,
+            excluding: [.configuration, .keyFile, .timeout, .json],
+            examples: ["(umask 077; raftctl keygen > cluster.key)"])
+    ) { context in
+        let bytes = (0..<Key.byteCount).map { _ in UInt8.random(in: .min ... .max) }
+        try context.console.write(KeyFile.line(of: bytes) + "\n")
+        return .done
+    }
+
+    static let completions = Command(
+        syntax: CommandSyntax(
+            "completions", "print a script that completes command lines in your shell",
+            explanation: """
+                Prints a script that completes command lines of raftctl with the Tab key.
+                """,
+            operands: [.init("a shell", choices: Shell.allCases.map(\.rawValue))],
+            excluding: [.configuration, .keyFile, .timeout, .json],
+            examples: [
+                "raftctl completions bash > ~/.local/share/bash-completion/completions/raftctl",
+                "raftctl completions zsh > ~/.zfunc/_raftctl",
+                "raftctl completions fish > ~/.config/fish/completions/raftctl.fish",
+            ])
+    ) { context in
+        let shell = context.arguments.operands.first.flatMap(Shell.init(rawValue:))
+        guard let shell else { preconditionFailure("the syntax takes only shells") }
+        try context.console.write(Raftctl.syntax.completions(shell))
+        return .done
+    }
+}

@@ -1,0 +1,31 @@
+internal import RaftCommandLine
+internal import RaftPOSIX
+internal import RaftClient
+internal import RaftWire
+
+extension Command {
+    static let state = Command(
+        syntax: CommandSyntax(
+            "state", "show how each peer sees the cluster",
+            explanation: """
+                Asks every peer how it sees the cluster. LEASE is "held" if no other peer can run the
+                service at the moment. LOG is the index and the term of the last entry. The last
+                line says who leads and how many more peers the cluster can lose, or what is wrong
+                and what to do.
+
+                Exits with 0 if a majority of the configured peers, and the leader itself, name the
+                same leader in the same term. raftctl check also checks whether the service runs and
+                whether all peers have the same cluster.json.
+                """,
+            examples: ["raftctl state", "raftctl state --json --config /etc/raft/cluster.json"])
+    ) { context in
+        let client = try context.connect()
+        // A lease query delays a successor, so send it only for programs, which may rely on the
+        // lease.
+        var view = try client.view(
+            asking: context.isJSON ? .lease : .state, until: context.deadline)
+        view.patience = context.timeout
+        try context.write(json: view.json, lines: view.table(context.console.paint))
+        return view.agreement.leadership == nil ? .no : .done
+    }
+}

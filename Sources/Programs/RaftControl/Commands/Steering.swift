@@ -1,0 +1,81 @@
+internal import RaftCommandLine
+internal import RaftPOSIX
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+internal import RaftWire
+
+// Requests that change something: Transfer, Drain, Undrain, Vouch.
+extension CommandContext {
+    /// Waits for the successor of a peer that was asked to hand off.
+    ///
+    /// Without `--timeout`, it waits for as long as the peer's command takes to end.
+    func successor(
+        of id: NodeID, _ client: ClusterClient, where isWanted: (Leadership) -> Bool
+    ) throws -> Leadership? {
+        var (deadline, patience) = (deadline, EndingPatience())
+        while true {
+            let (found, view) = try client.leader(until: deadline) { found, _ in isWanted(found) }
+            let isEnding = view.report(of: id)?.command?.state == .stopping
+            guard found == nil, !arguments.has(.timeout),
+                patience.waitsAgain(whileEnding: isEnding)
+            else { return found }
+            deadline = .now + timeout
+        }
+    }
+
+    /// Sends a peer a request for a change, once, and returns the reply.
+    func ask(_ query: Query, of id: NodeID, _ client: ClusterClient) throws -> TransferReport {
+        guard let index = client.index(of: id) else {
+            preconditionFailure("peer \(id) is in the file")
+        }
+        let replies = try client.replies(to: query, ofPeersAt: [index], until: deadline)
+        if let report = replies[index].replies.last?.reply.transferReport { return report }
+        if let reason = replies[index].unreachable {
+            throw CommandError("peer \(id) cannot be asked: \(reason)")
+        }
+        if let path = client.configuration.keyFile, !client.isSigning {
+            throw CommandError(
+                "peer \(id) obeys only those who have the key, and \(path.printable) cannot be read"
+            )
+        }
+        throw CommandError(
+            "peer \(id) did not answer within \(timeout.inWords); see raftctl state, and try "
+                + "again with a longer --timeout")
+    }
+
+    /// Sends a peer a request for a change, once, which the peer must accept.
+    func demand(_ query: Query, of id: NodeID, _ client: ClusterClient) throws -> TransferReport {
+        let report = try ask(query, of: id, client)
+        guard report.isAccepted else { throw client.refusal(report, of: id, "refuses") }
+        return report
+    }
+}
+
+extension ClusterClient {
+    /// The error for a rejected request: the reason, and on which machine to repeat the command.
+    func refusal(_ report: TransferReport, of id: NodeID, _ words: String) -> CommandError {
+        let host = configuration.peer(id)?.address.host ?? "-"
+        return CommandError("peer \(id) \(words): \(report.refusal(at: host))")
+    }
+}
+
+/// Decides how long to wait for a successor while the leader's command is ending.
+struct EndingPatience {
+    private var wasEnding = false
+
+    /// Whether to wait again after the time is up: while the command is ending, and once more for
+    /// the election after that.
+    mutating func waitsAgain(whileEnding isEnding: Bool) -> Bool {
+        defer { wasEnding = isEnding }
+        return isEnding || wasEnding
+    }
+}
+
+extension TransferReport {
+    /// Why the peer on this host has rejected a request, and where it would accept the request.
+    func refusal(at host: String) -> String {
+        let place = reason == Self.notLocal ? "; run this on \(host), its machine" : ""
+        return (reason?.printable ?? "it gives no reason") + place
+    }
+}

@@ -1,0 +1,117 @@
+internal import RaftAuthentication
+internal import RaftCommandLine
+internal import RaftJSON
+internal import RaftPOSIX
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+
+/// The arguments of a command, and the console for its results.
+struct CommandContext {
+    let arguments: ParsedArguments
+    let console: Console
+
+    let configurationPath: String
+
+    /// How long to wait for the peers.
+    let timeout: Duration
+
+    /// When to stop waiting for the peers.
+    let deadline: Instant
+
+    init(_ arguments: ParsedArguments, _ console: Console) throws(UsageError) {
+        self.arguments = arguments
+        self.console = console
+        configurationPath = ClusterConfiguration.path(given: arguments.value(.configuration))
+        timeout =
+            try arguments.duration(
+                .timeout, in: .milliseconds(1) ... .seconds(86_400), unit: .milliseconds)
+            ?? .milliseconds(500)
+        deadline = .now + timeout
+    }
+
+    /// Whether to print JSON for programs instead of text for people.
+    var isJSON: Bool { arguments.has(.json) }
+
+    var elapsed: Duration { Instant.now - (deadline - timeout) }
+
+    func connect() throws -> ClusterClient {
+        let configuration = try ClusterConfiguration.load(configurationPath)
+        return try ClusterClient(configuration, keys: keys(of: configuration))
+    }
+
+    /// The keys from the file that the flag names, otherwise from the configuration's key file.
+    ///
+    /// If the configuration's key file cannot be read, `raftctl` continues without keys. That is
+    /// enough to read the state.
+    private func keys(of configuration: ClusterConfiguration) throws -> KeyRing? {
+        if let path = arguments.value(.keyFile) { return try KeyFile.load(path) }
+        return try configuration.keyFile.flatMap { try KeyFile.loadIfReadable($0) }
+    }
+
+    /// The peer id given with a flag; an unknown id is an error.
+    func id(_ flag: Flag, _ client: ClusterClient) throws -> NodeID? {
+        try arguments.number(flag, in: 0...Term.last.number).map { try id("\($0)", client) }
+    }
+
+    /// Parses a peer id; an unknown id is an error.
+    func id(_ word: String, _ client: ClusterClient) throws -> NodeID {
+        guard let number = UInt64(word), number <= Term.last.number else {
+            throw arguments.mistake("the id of a peer is a whole number, not \(word.printable)")
+        }
+        let ids = client.configuration.peers.map(\.id)
+        guard ids.contains(NodeID(number)) else {
+            throw arguments.mistake(
+                "there is no peer \(number) in \(configurationPath.printable), only \(ids.asPeers)")
+        }
+        return NodeID(number)
+    }
+
+    /// This machine's peers: the one that is named, or all those that have an address of this
+    /// machine.
+    ///
+    /// If there is none, the error suggests naming one with `spelling`.
+    func peersHere(
+        _ client: ClusterClient, named id: NodeID?, by spelling: String
+    ) throws -> [NodeID] {
+        if let id {
+            client.expectHere(id)
+            return [id]
+        }
+        // If the name server is silent, keep half of the time to ask a peer that needs no name
+        // server.
+        try client.resolveNames(until: deadline - timeout / 2)
+        if try client.peersHere().isEmpty { try client.resolveNames(until: deadline) }
+        let ids = try client.peersHere().map { client.configuration.peers[$0].id }
+        guard !ids.isEmpty else {
+            throw CommandError(
+                "no peer in \(configurationPath.printable) has an address of this machine; name the "
+                    + "peer with \(spelling)")
+        }
+        return ids
+    }
+
+    /// The verdict on a view, which says how long the peers had to answer.
+    func verdict(on view: ClusterView) -> String {
+        var view = view
+        view.patience = timeout
+        return view.verdict
+    }
+
+    /// Prints a result in the form that the command line asks for.
+    func write(json: @autoclosure () -> String, lines: @autoclosure () -> [String]) throws {
+        try isJSON ? console.write(json()) : console.write(lines: lines())
+    }
+
+    /// Prints a leader: a sentence or its id and address, or everything about it as JSON.
+    func write(_ leadership: Leadership, _ client: ClusterClient, as sentence: String? = nil) throws
+    {
+        let address = client.configuration.peer(leadership.leader).map { "\($0.address)" } ?? "-"
+        let json = JSONWriter.line { json in
+            json.write(leadership.leader.number, "id")
+            json.write(address, "address")
+            json.write(leadership.term.number, "term")
+        }
+        try write(json: json, lines: [sentence ?? "\(leadership.leader) \(address)"])
+    }
+}

@@ -1,0 +1,45 @@
+internal import RaftPOSIX
+
+/// Where results are printed.
+struct Console {
+    /// Whether this is a terminal that can move its cursor.
+    let isScreen: Bool
+
+    /// Colours, if the terminal can show them and the user wants them.
+    let paint: Paint
+
+    private let print: Print
+
+    typealias Print = @Sendable ([UInt8]) throws(SystemError) -> Void
+
+    static var standard: Console {
+        Console(isTerminal: StandardStream.output.isTerminal, environment: Environment.inherited)
+    }
+
+    /// Makes a console; `NO_COLOR` with any value turns the colours off (<https://no-color.org>).
+    init(
+        isTerminal: Bool, environment: Environment,
+        print: @escaping Print = { bytes throws(SystemError) in
+            try StandardStream.output.print(bytes)
+        }
+    ) {
+        self.print = print
+        isScreen = isTerminal && environment["TERM"] != "dumb"
+        paint = Paint(isOn: isScreen && (environment["NO_COLOR"] ?? "").isEmpty)
+    }
+
+    /// Prints bytes as they are; does nothing if the reader has closed its pipe.
+    func write(_ bytes: [UInt8]) throws {
+        do {
+            try print(bytes)
+        } catch {
+            guard error.number != .brokenPipe else { return }
+            throw CommandError(
+                "cannot write to standard output: \(error.number)", status: .systemCallFailed)
+        }
+    }
+
+    func write(_ text: String) throws { try write(Array(text.utf8)) }
+
+    func write(lines: [String]) throws { try write(lines.map { $0 + "\n" }.joined()) }
+}

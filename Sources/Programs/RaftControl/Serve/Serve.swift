@@ -1,0 +1,101 @@
+internal import RaftCommandLine
+internal import RaftJSON
+internal import RaftPOSIX
+internal import RaftClient
+internal import RaftConfiguration
+
+extension Flag {
+    fileprivate static let listen = Flag(
+        "--listen", .required("HOST:PORT"), "where to listen (default 127.0.0.1:7080)")
+    fileprivate static let here = Flag(
+        "--here", .optional("ID"),
+        "the peer that /leader and /health are about (default: this machine's)")
+    fileprivate static let host = Flag(
+        "--host", .required("NAME"),
+        "another name that clients may use; repeat the flag for more names")
+}
+
+extension Command {
+    static let serve = Command(
+        syntax: CommandSyntax(
+            "serve", "serve a live page, health checks and metrics over HTTP",
+            explanation: """
+                Answers GET, HEAD and OPTIONS until it is stopped (SIGTERM or SIGINT), and changes
+                nothing:
+
+                  /         a page that shows the cluster live
+                  /leader   200 if this machine's peer leads and holds the lease, else 503
+                  /health   200 if this machine's peer answers and knows a leader, else 503
+                  /metrics  the metrics of all peers, for Prometheus
+                  /state    what raftctl state --json prints
+                  /events   the same whenever it changes, as Server-Sent Events
+
+                This machine's peer has one of its addresses, or the ID that --here gives. The server asks
+                the peers once for all clients, and not at all if there are none.
+
+                Clients may use an address or one of these names: localhost, the host of --listen, this
+                machine's own name, those in cluster.json and those given with --host. Any other name
+                gets status 421, which keeps other web sites from reading this through a visitor's
+                browser.
+
+                A systemd service may have Type=notify. With a .socket unit, the server uses the socket of that
+                unit and ignores --listen.
+                """,
+            flags: [.listen, .here, .host],
+            examples: [
+                "raftctl serve", "raftctl serve --listen '[::]:7080' --here 2",
+                "raftctl serve --host raft.example.com",
+            ])
+    ) { context in
+        let client = try context.connect()
+        let hosts = try hosts(context, client.configuration)
+        if let id = try context.id(.here, client) {
+            client.expectHere(id)
+        } else {
+            try client.resolveNames(until: context.deadline)
+        }
+        let listener = try listener(context)
+        let address = listener.localAddress
+        var server = try WebServer(client, listener, hosts: hosts, timeout: context.timeout)
+        let url = "http://\(address)/"
+        try context.write(json: JSONWriter.line { $0.write(url, "url") }, lines: ["serving \(url)"])
+        let signals = try SignalPipe([.terminate, .interrupt])
+        ServiceManager.notify("READY=1")
+        try server.run(wakingOn: signals.descriptor) { signals.next() != nil }
+        ServiceManager.notify("STOPPING=1")
+        return .done
+    }
+
+    /// The socket for clients: the one that the service manager has opened, otherwise one at the
+    /// first address of the given host.
+    private static func listener(_ context: CommandContext) throws -> TCPListener {
+        if let inherited = try TCPListener.inherited() { return inherited }
+        let address = try address(context)
+        return try TCPListener(boundTo: try resolve(host: address.host, port: address.port)[0])
+    }
+
+    private static func address(_ context: CommandContext) throws(UsageError) -> PeerAddress {
+        let text = context.arguments.value(.listen) ?? "127.0.0.1:7080"
+        do {
+            return try PeerAddress(listeningOn: text)
+        } catch {
+            throw context.arguments.refusal(.listen, error.expected, text)
+        }
+    }
+
+    /// The names under which the server answers.
+    private static func hosts(
+        _ context: CommandContext, _ configuration: ClusterConfiguration
+    ) throws(UsageError) -> HostNames {
+        let given = context.arguments.values(.host)
+        for name in given where (try? PeerAddress(listeningOn: "\(name):0")) == nil {
+            throw context.arguments.refusal(
+                .host, "one name without a port (give it once for each name)", name)
+        }
+        let listen = try address(context).host
+        let peers = configuration.peers.map(\.address.host)
+        return HostNames(
+            given + peers + [listen, "localhost"] + [ThisProcess.hostName].compactMap(\.self))
+    }
+
+}

@@ -1,0 +1,101 @@
+internal import RaftJSON
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+internal import RaftWire
+
+extension ClusterView {
+    /// A JSON array with an object for each peer, in the order of the file.
+    ///
+    /// If a peer's `cluster.json` differs from that of most peers, or from this machine's, a field
+    /// says in which part.
+    var json: String {
+        let common = commonFile
+        let here = (safety: configuration?.safety, layout: configuration?.layout)
+        return JSONWriter.lines(peers) { peer, json in
+            peer.write(to: &json)
+            guard let file = peer.report?.configuration else { return }
+            for (other, key) in [(common, "differsFromMost"), (here, "differsFromHere")] {
+                guard let difference = file.difference(from: other) else { continue }
+                json.write(difference.rawValue, key)
+            }
+        }
+    }
+}
+
+extension PeerView {
+    fileprivate func write(to json: inout JSONWriter) {
+        json.write(id.number, "id")
+        json.write("\(peer.address)", "address")
+        json.write(report != nil, "reachable")
+        if case .unreachable(let reason) = status { json.write("\(reason)", "reason") }
+        report?.write(to: &json)
+    }
+}
+
+extension StateReport {
+    fileprivate func write(to json: inout JSONWriter) {
+        json.write(role.rawValue, "role")
+        json.write(term.number, "term")
+        json.write(isLeader, "isLeader")
+        json.write(leader?.number, "leader")
+        json.write(votedFor?.number, "votedFor")
+        json.write(commitIndex.number, "commitIndex")
+        json.write(lastLog.index.number, "lastLogIndex")
+        json.write(lastLog.term.number, "lastLogTerm")
+        json.write(cause, "cause")
+        // A peer says how long its lease lasts only to a client that asks for it.
+        if lease != nil || !holdsLease { json.write(milliseconds: lease, "lease") }
+        json.write(holdsLease, "holdsLease")
+        if let electionTimer { json.write(milliseconds: electionTimer, "electionTimer") }
+        if let key { json.write(key, "key") }
+        if let mayVote { json.write(mayVote, "mayVote") }
+        if !awaitedPeers.isEmpty { json.write(awaitedPeers.map(\.number), "awaitedPeers") }
+        if isDrained { json.write(true, "drained") }
+        if isDiskFull { json.write(true, "diskFull") }
+        if isDiskHung { json.write(true, "diskHung") }
+        if let priority { json.write(UInt64(priority), "priority") }
+        if let configuration {
+            json.write("\(configuration.safety)-\(configuration.layout)", "configuration")
+        }
+        if let version { json.write(version, "version") }
+        if let command { json.writeObject("command") { command.write(to: &$0) } }
+        store?.write(to: &json)
+    }
+}
+
+extension StoreReport {
+    fileprivate func write(to json: inout JSONWriter) {
+        json.write(logBytes, "logBytes")
+        if snapshotIndex > .zero {
+            json.writeObject("snapshot") {
+                $0.write(snapshotIndex.number, "index")
+                $0.write(snapshotBytes, "bytes")
+            }
+        }
+        json.writeObject("store") {
+            $0.write(revision.number, "revision")
+            $0.write(keys, "keys")
+            $0.write(bytes, "bytes")
+        }
+    }
+}
+
+extension CommandReport {
+    fileprivate func write(to json: inout JSONWriter) {
+        json.write(state.rawValue, "state")
+        json.write(process, "pid")
+        json.write(milliseconds: since, "since")
+        json.write(exits, "exits")
+        json.write(lastStatus, "lastStatus")
+        json.write(milliseconds: nextTry, "nextTry")
+        json.write(reason, "reason")
+    }
+}
+
+extension JSONWriter {
+    /// Adds whole milliseconds, or a null if there is no duration.
+    mutating func write(milliseconds span: Duration?, _ key: String) {
+        write(span.map { UInt64(max(0, $0.milliseconds)) }, key)
+    }
+}

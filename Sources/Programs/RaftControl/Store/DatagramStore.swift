@@ -1,0 +1,77 @@
+internal import RaftCommandLine
+internal import RaftPOSIX
+internal import Raft
+internal import RaftClient
+internal import RaftStore
+internal import RaftWire
+
+/// Access to the store by datagrams to the peers.
+final class DatagramStore: StoreAccess {
+    private var store: StoreClient
+    private let term: Term?
+
+    /// Creates a store whose changes take effect only in `term`, or in any term if it is `nil`.
+    init(_ client: ClusterClient, in term: Term?, patience: Duration) {
+        store = StoreClient(client, patience: patience)
+        self.term = term
+    }
+
+    func ask(_ question: StoreQuestion) throws -> StoreAnswer {
+        try reach(.answer(question), changing: nil)
+    }
+
+    func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex {
+        let request = StoreRequest(term: term, conditions: conditions, changes: changes)
+        if let problem = request.problem { throw problem }
+        let answer = try reach(
+            .change(in: term, if: conditions, changes), changing: changes.first?.key)
+        guard case .outcome(let outcome) = answer else { throw StoreProblem.notUnderstood }
+        if case .done(let revision) = outcome { return revision }
+        throw outcome.problem ?? .notUnderstood
+    }
+
+    private func reach(_ goal: StoreExchange.Goal, changing key: StoreKey?) throws -> StoreAnswer {
+        do {
+            return try store.reach(goal)
+        } catch StoreExchange.Failure.refused(.forbidden) {
+            throw StoreProblem(
+                .forbidden,
+                "without keys, the peers answer only programs on the peers' machines; run this there, or "
+                    + "give the cluster a key file")
+        } catch StoreExchange.Failure.refused {
+            throw StoreProblem(
+                .busy, "the peers cannot read their store; install the same version everywhere")
+        } catch StoreExchange.Failure.noAnswer(let isUndecided) {
+            guard isUndecided else {
+                throw try silence(key == nil ? "no answer" : "nothing was changed")
+            }
+            let name = key.map { " \("\($0)".inShell)" } ?? ""
+            throw StoreProblem(
+                .unknown,
+                "the outcome is unknown: no peer confirmed the change within \(store.patience.inWords), and it "
+                    + "may still take effect; raftctl get\(name) shows whether it has", key: key)
+        }
+    }
+
+    /// Why no peer has answered, as far as the peers say.
+    private func silence(_ prefix: String) throws -> StoreProblem {
+        var view = try store.client.view(until: .now + .milliseconds(500)) { $0.isComplete }
+        view.patience = store.patience
+        guard let leadership = view.agreement.leadership else {
+            return StoreProblem(
+                .busy, "\(prefix) within \(store.patience.inWords): \(view.verdict)")
+        }
+        if !store.client.isSigning, view.report(of: leadership.leader)?.key != nil {
+            return StoreProblem(
+                .forbidden, "\(prefix): the cluster has keys; name the key file with --key-file")
+        }
+        // Versions without a store do not report a version either.
+        let isOld = view.report(of: leadership.leader)?.version == nil
+        return StoreProblem(
+            .busy,
+            "\(prefix) within \(store.patience.inWords): \(leadership), and does not answer questions about the "
+                + "store; "
+                + (isOld
+                    ? "if its raftd is an earlier version, upgrade it" : "try a longer --timeout"))
+    }
+}

@@ -1,0 +1,83 @@
+internal import RaftHTTP
+internal import RaftJSON
+internal import Raft
+internal import RaftStore
+
+// The content of the requests and responses on the store's socket.
+
+extension ReceivedResponse {
+    /// The revision in `ETag`; zero if there is none.
+    var revision: LogIndex { LogIndex(tag.flatMap { UInt64($0) } ?? 0) }
+
+    var problem: StoreProblem {
+        let object = try? JSONParser.value(of: body)
+        guard let word = object?["error"]?.text, let kind = StoreProblem.Kind(rawValue: word) else {
+            return StoreProblem(.unknown, "raftd answered with status \(status)")
+        }
+        return StoreProblem(
+            kind, object?["message"]?.text ?? word,
+            key: object?["key"]?.text.flatMap { StoreKey($0) },
+            revision: object?["revision"]?.number.map { LogIndex($0) },
+            limit: object?["limit"]?.number.map { Int(clamping: $0) })
+    }
+}
+
+extension JSONValue {
+    /// The value of a key, in `value` or `value64`.
+    var storedValue: [UInt8]? {
+        self["value"]?.text.map { Array($0.utf8) }
+            ?? self["value64"]?.text.flatMap { Base64.bytes(of: $0) }
+    }
+}
+
+extension StoreListing {
+    /// Parses a listing; `nil` if the JSON is not a valid listing.
+    init?(json: [UInt8]) {
+        guard let object = try? JSONParser.value(of: json),
+            let revision = object["revision"]?.number,
+            case .list(let keys)? = object["keys"]
+        else { return nil }
+        let elements = keys.compactMap { element -> Element? in
+            guard let key = element["key"]?.text.flatMap({ StoreKey($0) }),
+                let revision = element["revision"]?.number, let bytes = element["bytes"]?.number
+            else { return nil }
+            return Element(
+                key, LogIndex(revision), bytes: Int(clamping: bytes), value: element.storedValue)
+        }
+        guard elements.count == keys.count else { return nil }
+        self.init(revision: LogIndex(revision), elements: elements)
+    }
+}
+
+extension StoreRequest {
+    /// The request as the content of `POST /store`.
+    var json: [UInt8] {
+        var writer = JSONWriter()
+        writer.writeList(of: conditions, "if") { condition, writer in
+            writer.write("\(condition.key)", "key")
+            guard case .revision(let revision) = condition.expected else { return }
+            writer.write(revision.number, "revision")
+        }
+        writer.writeList(of: changes, "do") { change, writer in
+            switch change {
+            case .put(let key, let value):
+                writer.write("\(key)", "put")
+                writer.write(Base64.text(of: value), "value64")
+            case .delete(let key): writer.write("\(key)", "delete")
+            }
+        }
+        return writer.object
+    }
+}
+
+extension [UInt8] {
+    /// The bytes, percent-encoded for a path or a query.
+    var percentEncoded: String {
+        map { byte in
+            let scalar = Unicode.Scalar(byte)
+            let isPlain = scalar.isASCII && (scalar.properties.isAlphabetic || "0"..."9" ~= scalar)
+            if isPlain || "-._~".unicodeScalars.contains(scalar) { return String(scalar) }
+            return "%" + (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
+        }.joined()
+    }
+}

@@ -1,0 +1,107 @@
+internal import RaftHTTP
+internal import RaftJSON
+internal import RaftPOSIX
+internal import Raft
+internal import RaftStore
+
+/// Access to the store for the guarded command: HTTP on the socket of its leadership.
+struct SocketStore: StoreAccess {
+    /// The value of `RAFT_SOCKET`.
+    let path: String
+
+    /// How long to wait for an answer.
+    let patience: Duration
+
+    /// How long to wait before a busy leader is asked again.
+    var pause = Duration.milliseconds(50)
+
+    func ask(_ question: StoreQuestion) throws -> StoreAnswer {
+        switch question {
+        case .value(let key, let revision):
+            let known = revision.map { "?after=\($0)&wait=0" } ?? ""
+            let response = try answer(to: .get, "/store/\(key.bytes.percentEncoded)\(known)")
+            switch response.status {
+            case 200: return .value(Store.Entry(value: response.body, revision: response.revision))
+            case 304: return .unchanged
+            case 404: return .value(nil)
+            case _: throw response.problem
+            }
+        case .keys(let prefix, let hasValues):
+            let values = hasValues ? "&values=1" : ""
+            let target = "/store?prefix=\(prefix.bytes.percentEncoded)\(values)"
+            let response = try answer(to: .get, target)
+            guard response.status == 200, let listing = StoreListing(json: response.body) else {
+                throw response.problem
+            }
+            return .keys(listing)
+        case .position, .change: return .notUnderstood
+        }
+    }
+
+    func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex {
+        let request = StoreRequest(term: nil, conditions: conditions, changes: changes)
+        if let problem = request.problem { throw problem }
+        let response = try answer(to: .post, "/store", request.json)
+        guard response.status == 200, let revision = try? JSONParser.value(of: response.body),
+            let number = revision["revision"]?.number
+        else { throw response.problem }
+        return LogIndex(number)
+    }
+
+    /// Sends a request, and repeats it while the leader is busy.
+    ///
+    /// It stops before the deadline, because a change that is sent too late has an unknown outcome.
+    private func answer(
+        to method: Request.Method, _ target: String, _ body: [UInt8] = []
+    ) throws -> ReceivedResponse {
+        let deadline = Instant.now + patience
+        while true {
+            let response = try exchange(method, target, body, until: deadline)
+            guard response.status == 503, .now + pause * 2 < deadline else { return response }
+            Poll.pause(for: pause)
+        }
+    }
+
+    private func exchange(
+        _ method: Request.Method, _ target: String, _ body: [UInt8], until deadline: Instant
+    ) throws -> ReceivedResponse {
+        let connection = try connect()
+        var rest = method.request(target, fields: ["Connection: close"], content: body)[...]
+        var received: [UInt8] = []
+        // `raftd` may respond and close the connection before it has read the whole request.
+        while !rest.isEmpty, case .written(let count) = try connection.write(rest) {
+            rest.removeFirst(count)
+        }
+        while true {
+            if let response = ReceivedResponse(received) { return response }
+            let isReady = try Poll.wait(
+                for: [connection.rawValue], until: deadline)[0]
+            guard !isReady.isEmpty,
+                case .bytes(let bytes) = try connection.read(maximumBytes: 1 << 16)
+            else { throw method == .get ? Self.silent : Self.undecided }
+            received += bytes
+        }
+    }
+
+    private func connect() throws -> FileDescriptor {
+        do throws(SystemError) {
+            let connection = try FileDescriptor(connectedTo: path)
+            try connection.makeBlocking()
+            return connection
+        } catch {
+            guard error.number == .notFound || error.number == .connectionRefused else {
+                throw error
+            }
+            throw StoreProblem(
+                .fenced,
+                "the leadership that RAFT_SOCKET belongs to is over; nothing was read or changed")
+        }
+    }
+
+    private static let silent = StoreProblem(.busy, "raftd did not answer in time; try again")
+
+    private static let undecided = StoreProblem(
+        .unknown,
+        "the outcome is unknown: raftd did not confirm the change, and it may still take effect; raftctl "
+            + "get shows whether it has")
+}

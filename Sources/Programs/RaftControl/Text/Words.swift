@@ -1,0 +1,96 @@
+internal import RaftCommandLine
+internal import RaftJSON
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+
+extension LeaderTimeline {
+    /// A line for each tenure, oldest first, and one for the present if there is no leader.
+    func lines(_ paint: Paint, at now: Instant, clock: (Instant) -> String) -> [String] {
+        guard !tenures.isEmpty else { return ["the peers remember no leader"] }
+        let numbers = ["TERM", "LEADER", "LED FOR", "GAP BEFORE", "SERVICE GAP"]
+        var table = Table(
+            columns: [("SINCE", false)] + numbers.map { ($0, true) } + [("WHY", false)],
+            rows: tenures.map { $0.row(at: now, clock: clock) })
+        if let since = leaderlessSince {
+            table.rows.append([
+                "\(clock(since))", "-", .init("nobody", .bad), "\((now - since).inWords)", "-",
+                "\(serviceGap(at: now)?.inWords ?? "-")", "no leader now",
+            ])
+        }
+        let gaps = tenures.map { $0.serviceGap(at: now) } + [serviceGap(at: now)]
+        if gaps.allSatisfy({ $0 == nil }) { table.removeColumn(at: numbers.count) }
+        return table.lines(paint)
+    }
+
+    /// A JSON array with an object for each tenure.
+    func json(
+        of configuration: ClusterConfiguration, at now: Instant, clock: (Instant) -> String
+    ) -> String {
+        JSONWriter.lines(tenures) { tenure, json in
+            let leader = tenure.leadership.leader
+            json.write(tenure.leadership.term.number, "term")
+            json.write(leader.number, "leader")
+            json.write(configuration.peer(leader)?.address.description, "address")
+            json.write(clock(tenure.since), "since")
+            if tenure.beganEarlier { json.write(true, "beganEarlier") }
+            json.write(milliseconds: tenure.length(at: now), "ledMilliseconds")
+            json.write(tenure.until != nil, "isOver")
+            json.write(milliseconds: tenure.gap, "nobodyBeforeMilliseconds")
+            if let gap = tenure.serviceGap(at: now) {
+                json.write(milliseconds: gap, "noServiceBeforeMilliseconds")
+            }
+            json.write(tenure.cause, "cause")
+            json.write(tenure.witnesses.map(\.number), "rememberedBy")
+        }
+    }
+}
+
+extension LeaderTimeline.Tenure {
+    fileprivate func length(at now: Instant) -> Duration { (until ?? now) - since }
+
+    fileprivate func row(at now: Instant, clock: (Instant) -> String) -> [Table.Cell] {
+        [
+            "\(clock(since))", "\(leadership.term)",
+            .init("\(leadership.leader)", until == nil ? .good : .plain),
+            "\(beganEarlier ? "at least " : "")\(length(at: now).inWords)",
+            "\(gap?.inWords ?? "-")",
+            "\(serviceGap(at: now)?.inWords ?? "-")", "\(cause?.causeInWords ?? "")",
+        ]
+    }
+}
+
+extension Duration {
+    /// The duration in its one or two greatest units: `61 ms`, `3.2 s`, `4 min 5 s`.
+    var inWords: String {
+        let total = Swift.max(0, milliseconds)
+        let seconds = total / 1_000
+        switch seconds {
+        case 0: return "\(total) ms"
+        case ..<60: return "\(seconds).\(total % 1_000 / 100) s"
+        case ..<3_600: return "\(seconds / 60) min \(seconds % 60) s"
+        case ..<86_400: return "\(seconds / 3_600) h \(seconds % 3_600 / 60) min"
+        case _: return "\(seconds / 86_400) d \(seconds % 86_400 / 3_600) h"
+        }
+    }
+}
+
+extension String {
+    /// The sentence for the word that a peer gives as a reason; an unknown word stays as it is.
+    var causeInWords: String {
+        ElectionCause(rawValue: self)?.description ?? StepDownReason.Kind(rawValue: self)?
+            .description ?? printable
+    }
+}
+
+/// A number and its noun, such as `1 key` or `2 keys`.
+func counted(_ count: some BinaryInteger, _ noun: String) -> String {
+    "\(count) \(noun)\(count == 1 ? "" : "s")"
+}
+
+extension [NodeID] {
+    /// A sentence about these peers, with the verb for one or for several; `nil` if there are none.
+    func sentence(_ one: String, _ several: String, _ rest: String) -> String? {
+        isEmpty ? nil : "\(asPeers) \(count == 1 ? one : several) \(rest)"
+    }
+}

@@ -1,0 +1,5 @@
+import RaftPOSIX
+import RaftControl
+
+StandardStream.openMissing()
+ThisProcess.exit(Raftctl.run(ThisProcess.arguments))

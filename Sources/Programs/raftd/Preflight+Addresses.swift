@@ -1,0 +1,68 @@
+import RaftCommandLine
+import RaftPOSIX
+import RaftConfiguration
+import RaftDaemon
+
+/// Checks whether the peers can reach each other at their addresses, and whether this one can
+/// listen.
+extension Preflight {
+    /// Adds a line for each name, for each problem, and for each address where this peer listens.
+    mutating func checkAddresses(isRunning: Bool) {
+        for peer in run.configuration.peers where peer.address.literal == nil {
+            do throws(ResolveError) {
+                let addresses = try resolve(host: peer.address.host, port: peer.address.port)
+                resolved[peer.address] = addresses
+                checklist.add(.good, "peer \(peer.id): \(peer.address) is \(addresses[0])")
+            } catch {
+                checklist.add(.bad, "peer \(peer.id): \(error)")
+            }
+        }
+        do { try checkPlace(isRunning: isRunning) } catch { checklist.add(.bad, "\(error)") }
+    }
+
+    private func lookUp(_ address: PeerAddress) -> [SocketAddress] {
+        if let literal = address.literal { return [literal] }
+        return resolved[address] ?? (try? resolve(host: address.host, port: address.port)) ?? []
+    }
+
+    private mutating func checkPlace(isRunning: Bool) throws(SystemError) {
+        let place = try ListeningPlace(
+            of: run.id, in: run.configuration, listening: run.options.listening, lookUp: lookUp)
+        guard let place else {
+            if let listening = run.options.listening {
+                checklist.add(.bad, "--listen \(listening): this name has no address")
+            }
+            return
+        }
+        for problem in place.problems(of: run.id, in: run.configuration, lookUp: lookUp) {
+            checklist.add(.bad, problem)
+        }
+        if let difference = difference(of: place) { checklist.add(.good, difference) }
+        // A link-local address without its interface was already reported as a problem above.
+        for address in place.shown where !address.isLinkLocal || address.scope != 0 {
+            checkFree(address, isRunning: isRunning)
+        }
+    }
+
+    /// A note if this machine resolves its own name to an address that the other peers cannot
+    /// reach.
+    private func difference(of place: ListeningPlace) -> String? {
+        guard run.options.listening == nil, let own = run.configuration.peer(run.id)?.address,
+            let first = lookUp(own).first, place.addresses[0] != first
+        else { return nil }
+        return "\(own.host) is \(first.hostText) on this machine, so this peer also listens at "
+            + "\(place.addresses[0].hostText), from where it reaches the others"
+    }
+
+    private mutating func checkFree(_ address: SocketAddress, isRunning: Bool) {
+        do throws(SystemError) {
+            _ = try UDPSocket(boundTo: address)
+            checklist.add(.good, "\(address): free")
+        } catch {
+            let isOwn = isRunning && error.number == .addressInUse
+            checklist.add(
+                isOwn ? .doubtful : .bad,
+                "\(address): \(error.number)" + (isOwn ? "; this peer seems to be running" : ""))
+        }
+    }
+}

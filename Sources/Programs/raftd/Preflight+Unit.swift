@@ -1,0 +1,67 @@
+import RaftCommandLine
+import RaftPOSIX
+import RaftConfiguration
+import RaftDaemon
+import RaftGuard
+import RaftStorage
+
+/// Checks things that root can see, but `raftd@.service` cannot: the unit runs as the user `raft`.
+extension Preflight {
+    mutating func checkUnit() {
+        checkAccess("read", "-r", run.path)
+        if let path = run.options.keyFile { checkAccess("read", "-r", path) }
+        if let name = run.options.guarding.command.first, let path = Launch.path(ofProgram: name) {
+            checkAccess("run", "-x", path)
+        }
+        checkOtherDirectories()
+    }
+
+    /// Tests the access as the user of the unit; if there is no such user yet, as a member of the
+    /// file's group.
+    private static let access = #"""
+        command -v setpriv || exit 0
+        case $(realpath "$1") in /tmp/* | /var/tmp/*) exit 1 ;; esac
+        user=$(systemctl show --value --property=User "raftd@$(basename "$2" .json)")
+        user=${user:-raft}
+        if id "$user"; then
+            who="--reuid=$user --regid=$(id -g "$user") --init-groups"
+        else
+            who="--reuid=65534 --regid=$(stat -L -c %g "$1") --clear-groups"
+        fi
+        setpriv $who test "$3" "$1"
+        """#
+
+    private mutating func checkAccess(_ act: String, _ test: String, _ path: String) {
+        guard WholeFile.exists(path), !shell(Self.access, path, run.path, test) else { return }
+        checklist.add(
+            .doubtful,
+            "\(path.printable): the unit cannot \(act) it. It runs as user raft, unless a drop-in "
+                + "names another one, and has its own /tmp")
+    }
+
+    /// Checks whether the peer has left its votes in another directory, because the name of its
+    /// unit has changed.
+    ///
+    /// Its own directory does not count, nor does that of the unit that has its configuration. If a
+    /// unit has `DynamicUser=`, its directory is in `/var/lib/private`, and there is a link in
+    /// `/var/lib`.
+    private mutating func checkOtherDirectories() {
+        let files = ["/var/lib/raft", "/var/lib/private/raft"].flatMap {
+            WholeFile.paths(matching: "\($0)/*/identity")
+        }
+        for path in files.map({ String($0.dropLast("/identity".count)) }) {
+            guard shell(Self.isElsewhere, path, run.options.directory, run.path),
+                (try? Storage.examine(path, of: owner, in: LocalFiles())) != nil
+            else { continue }
+            checklist.add(
+                .doubtful,
+                "\(path.printable) is a data directory of \(owner) as well; a peer that starts with "
+                    + "another directory than before has forgotten its votes")
+        }
+    }
+
+    private static let isElsewhere = #"""
+        unit=/var/lib/raft/$(basename "$3" .json)
+        ! [ -L "$1" ] && ! [ "$1" -ef "$2" ] && ! [ "$1" -ef "$unit" ]
+        """#
+}

@@ -1,0 +1,193 @@
+import RaftAuthentication
+import RaftCommandLine
+import RaftPOSIX
+import Raft
+import RaftConfiguration
+import RaftDaemon
+import RaftGuard
+import RaftStorage
+
+/// `raftd --check`: finds out whether a peer could be started with the same arguments.
+struct Preflight {
+    let run: RunOptions
+    var checklist = Checklist()
+
+    /// The addresses of the peers that have a name.
+    var resolved: [PeerAddress: [SocketAddress]] = [:]
+
+    var owner: Owner { Owner(cluster: run.configuration.cluster, id: run.id) }
+
+    /// Runs all checks.
+    init(_ run: RunOptions) {
+        self.run = run
+        let service = run.options.guarding
+        checkConfiguration()
+        checkPriorities()
+        checkKeys()
+        let isRunning = checkDirectory()
+        checkAddresses(isRunning: isRunning)
+        if let name = service.command.first {
+            addProgram(name, called: "command")
+            checkTiming()
+        }
+        checkShell("--cleanup", service.cleanup)
+        checkShell("--check-command", service.check)
+        checkShell("--on-change", run.options.onChange)
+        if ProcessID.isRoot { checkUnit() }
+    }
+
+    private mutating func checkConfiguration() {
+        let count = run.configuration.peers.count
+        checklist.add(
+            .good,
+            "\(run.path.printable): peer \(run.id) of \(count) in cluster "
+                + run.configuration.cluster)
+        for sentence in run.configuration.summary { checklist.add(.good, sentence) }
+        for objection in run.objections { checklist.add(.bad, objection) }
+        for doubt in run.doubts { checklist.add(.doubtful, doubt) }
+        if let advice = run.configuration.membership.evenNumberAdvice {
+            checklist.add(.doubtful, advice)
+        }
+    }
+
+    private mutating func checkPriorities() {
+        if run.configuration.peers.allSatisfy({ $0.priority == 0 }) {
+            checklist.add(.doubtful, "all peers have priority 0: there will never be a leader")
+        } else if run.configuration.peer(run.id)?.priority == 0 {
+            checklist.add(.good, "priority 0: this peer votes and never runs the service")
+        }
+    }
+
+    private mutating func checkKeys() {
+        guard let path = run.options.keyFile else { return }
+        do throws(ConfigurationError) {
+            let ring = try KeyFile.load(path)
+            checklist.add(.good, "key file \(path.printable): \(ring)")
+        } catch {
+            checklist.add(.bad, "key file \(error)")
+        }
+        if run.configuration.unsigned == .accepted {
+            checklist.add(
+                .doubtful,
+                "accepts unsigned datagrams as well: remove \"unsigned\" once all peers sign"
+            )
+        }
+    }
+
+    /// Checks the data directory; returns whether this very peer may be running.
+    private mutating func checkDirectory() -> Bool {
+        let path = run.options.directory
+        guard WholeFile.exists(path) else {
+            let parent = path.nearestParent
+            if WholeFile.isWritable(parent) {
+                checklist.add(.good, "data directory \(path.printable): can be made, a new peer")
+            } else {
+                checklist.add(
+                    .bad,
+                    "data directory \(path.printable): cannot be made, because "
+                        + "\(parent.printable) is not writable")
+            }
+            return false
+        }
+        guard WholeFile.isWritable(path) else {
+            checklist.add(
+                .doubtful,
+                "data directory \(path.printable): this user cannot write to it; run the check as "
+                    + "the user that runs the peer")
+            return true
+        }
+        return examineDirectory(path)
+    }
+
+    private mutating func examineDirectory(_ path: String) -> Bool {
+        do throws(StorageError) {
+            let occupancy = try Storage.examine(path, of: owner, in: LocalFiles())
+            let (mark, state): (Checklist.Mark, String) =
+                switch occupancy {
+                case .blank: (.good, "empty, a new peer")
+                case .idle: (.good, "that of \(owner)")
+                case .inUse: (.doubtful, "in use, \(owner) is running")
+                }
+            checklist.add(mark, "data directory \(path.printable): \(state)")
+            checkMembers(Storage.examineMemory(path, of: owner, in: LocalFiles()))
+            return occupancy == .inUse
+        } catch {
+            checklist.add(.bad, "data directory \("\(error)".printable)")
+            return false
+        }
+    }
+
+    /// Checks whether the configuration may be an old one.
+    private mutating func checkMembers(_ memory: ClusterMemory) {
+        let membership = run.configuration.membership
+        guard memory.doubt(about: membership) != nil else { return }
+        func list(_ ids: [NodeID]) -> String { ids.map(\.description).joined(separator: ", ") }
+        checklist.add(
+            .doubtful,
+            "\(run.path.printable) names peers \(list(membership.members)), but this peer last knew a "
+                + "leader of peers \(list(memory.members)): if the file is old, replace it")
+    }
+
+    /// Checks whether the lease is long enough for a command: a short lease ends the command before
+    /// the next round renews it, however near the peers are.
+    private mutating func checkTiming() {
+        var timing = run.configuration.timing
+        timing.leaseNotice = run.options.guarding.plan.noticeBeforeEnd
+        guard !timing.fits(roundTrip: .zero) else { return }
+        checklist.add(
+            .doubtful,
+            "the lease is so short that the command would often be ended while a peer is down; "
+                + Observation.advice(timing.electionTimeout(forRoundTrip: .zero)))
+    }
+
+    /// Checks whether the shell can parse a command, and whether its first program exists.
+    private mutating func checkShell(_ name: String, _ command: String?) {
+        guard let command else { return }
+        guard shell(#"/bin/sh -n -c "$1""#, command) else {
+            return checklist.add(.bad, "\(name): the shell does not understand it")
+        }
+        guard let word = command.firstPlainWord else { return }
+        // A word without a path may be built into the shell.
+        let isBuiltIn = Launch.path(ofProgram: word) == nil && !word.contains("/")
+        if isBuiltIn, shell(#"command -v "$1""#, word) { return }
+        addProgram(word, called: name)
+    }
+
+    private mutating func addProgram(_ name: String, called role: String) {
+        if let problem = Launch.problem(ofProgram: name) {
+            checklist.add(.bad, "\(role) \(name.printable): \(problem.printable)")
+        } else if let path = Launch.path(ofProgram: name) {
+            checklist.add(.good, "\(role) \(name.printable): \(path.printable)")
+        }
+    }
+
+    /// Runs a script with these arguments and without output; returns whether it succeeds.
+    func shell(_ script: String, _ arguments: String...) -> Bool {
+        let launch = Launch("/bin/sh", ["-c", "exec >/dev/null 2>&1; \(script)", "sh"] + arguments)
+        guard var child = try? ChildProcess(launch) else { return false }
+        return (try? child.wait()) == .status(0)
+    }
+}
+
+extension String {
+    /// The first word of a shell command, if the shell would leave it as it is.
+    fileprivate var firstPlainWord: String? {
+        guard let word = split(whereSeparator: \.isWhitespace).first else { return nil }
+        let isPlain = word.allSatisfy {
+            $0.isASCII && ($0.isLetter || $0.isNumber || "/._-+".contains($0))
+        }
+        return isPlain ? String(word) : nil
+    }
+
+    /// The nearest directory above this path that exists.
+    fileprivate var nearestParent: String {
+        var parts = split(separator: "/", omittingEmptySubsequences: true).dropLast()
+        let root = hasPrefix("/") ? "/" : "./"
+        while !parts.isEmpty {
+            let path = (root == "/" ? root : "") + parts.joined(separator: "/")
+            if WholeFile.exists(path) { return path }
+            parts.removeLast()
+        }
+        return root
+    }
+}

@@ -1,0 +1,78 @@
+import RaftCommandLine
+import RaftPOSIX
+import Raft
+import RaftConfiguration
+import RaftDaemon
+
+StandardStream.openMissing()
+
+/// Exits after a line with the problem and its remedy.
+func leave(
+    _ status: ExitStatus, _ reason: String, as format: LogFormat = .text, of run: RunOptions? = nil
+) -> Never {
+    let line = format.lastLine(reason.printable, of: run?.configuration.cluster, run?.id)
+    // Do not wait for a reader that hangs, or the service manager would not notice the end.
+    _ = StandardStream.error.offer(line, for: .seconds(1))
+    ThisProcess.exit(status.rawValue)
+}
+
+func status(after error: any Error) -> ExitStatus {
+    switch error {
+    case is ConfigurationError: .badConfiguration
+    case let error as UnclearPeer: error.exitStatus
+    case let error as DaemonFailure: error.exitStatus
+    case _: .systemCallFailed
+    }
+}
+
+/// Prints a result, and ends the process.
+func finish(_ status: ExitStatus, printing text: String) throws -> Never {
+    try StandardStream.output.print(text)
+    ThisProcess.exit(status.rawValue)
+}
+
+let arguments = ThisProcess.arguments
+if let status = GuardProcess.run(arguments) { ThisProcess.exit(status.rawValue) }
+
+do {
+    switch try syntax.parse(arguments) {
+    case .print(let text): try finish(.done, printing: text)
+    case .run(let arguments): try start(arguments)
+    }
+} catch let error as UsageError {
+    leave(.usage, "\(error) (usage: raftd --help)")
+} catch {
+    leave(status(after: error), "\(error)")
+}
+
+/// Runs a peer, or only checks whether it could run; errors have the format of the log.
+func start(_ arguments: ParsedArguments) throws -> Never {
+    let format: LogFormat = try arguments.choice(.logFormat) ?? .text
+    var known: RunOptions?
+    do {
+        let options = try RunOptions(arguments)
+        known = options
+        try run(options, checkOnly: arguments.has(.check), format)
+    } catch let error as UnclearPeer where arguments.has(.check) {
+        try finish(.badConfiguration, printing: "\(Checklist.Mark.bad.rawValue) \(error)\n")
+    } catch let error where !(error is UsageError) {
+        leave(status(after: error), "\(error)", as: format, of: known)
+    }
+}
+
+/// Runs a peer until it is stopped, or only checks whether it could run.
+func run(_ run: RunOptions, checkOnly: Bool, _ format: LogFormat) throws -> Never {
+    guard run.configuration.peer(run.id) != nil else {
+        let ids = run.configuration.membership.members.map(\.description)
+            .joined(separator: ", ")
+        leave(
+            .badConfiguration, "\(run.path): there is no peer \(run.id); its peers are \(ids)",
+            as: format, of: run)
+    }
+    if checkOnly {
+        let checklist = Preflight(run).checklist
+        let text = checklist.lines.map { $0 + "\n" }.joined()
+        try finish(checklist.isGood ? .done : .badConfiguration, printing: text)
+    }
+    ThisProcess.exit(try Daemon.run(run.id, of: run.configuration, run.options))
+}

@@ -1,0 +1,102 @@
+import RaftCommandLine
+import RaftPOSIX
+import RaftSimulation
+
+/// `raftsim distance`: how long a cluster is without a leader, by the distance of its peers.
+enum Distance {
+    static let peers = Flag(
+        "--peers", .required("N,..."), "how many peers, 1 to 101 (default 3,5,7)")
+    static let trial = Flag(
+        "--trial", .required("NAME,..."),
+        "the trials to run (default kill,silence,first-start); choose from "
+            + Trial.allCases.map(\.description).joined(separator: ", "))
+    static let roundTrip = Flag(
+        "--round-trip", .required("MS,..."),
+        "the round-trip time between peers (default 0.1,1,10,20,50,100,200)")
+    static let flush = Flag("--flush", .required("MS"), "the time to save a vote (default 0)")
+    static let datagramCost = Flag(
+        "--datagram-cost", .required("MS"), "the time to send or receive one datagram (default 0)")
+    static let runs = Flag(
+        "--runs", .required("N"), "how many clusters for each line (default 300)")
+
+    static let syntax = CommandSyntax(
+        "distance", "measure elections at different round-trip times",
+        explanation: """
+            Measures how long healthy clusters have no leader after a fault of the leader, and how many
+            elections they need, on simulated time. Exits with 1 if a cluster never elects another
+            leader.
+            """,
+        flags: [peers, trial, roundTrip, flush, datagramCost, runs],
+        examples: ["raftsim distance --peers 5 --trial kill --round-trip 20,50"])
+
+    /// Prints a line for each study, and returns whether every trial ended with a leader.
+    static func measure(_ arguments: ParsedArguments) throws(UsageError) -> Bool {
+        let sizes = try arguments.list(peers) { Int($0).flatMap { 1...101 ~= $0 ? $0 : nil } }
+        let trials = try arguments.list(trial, Trial.init(rawValue:))
+        let roundTrips = try arguments.list(roundTrip, microseconds)
+        let flush = try arguments.microseconds(flush, upTo: .seconds(1))
+        let cost = try arguments.microseconds(datagramCost, upTo: .milliseconds(100))
+        let runs = try arguments.number(runs, in: 1...1_000_000) ?? 300
+        say(
+            "trial                 peers  round trip      mean       p99     worst  "
+                + "one election  most  none in 30 s")
+        var isSound = true
+        for trial in trials ?? [.kill, .silence, .firstStart] {
+            for peers in sizes ?? [3, 5, 7] where trial.applies(toPeers: peers) {
+                for trip in roundTrips ?? [100, 1_000, 10_000, 20_000, 50_000, 100_000, 200_000] {
+                    let study = TrialStudy(
+                        trial, peers: peers, roundTrip: trip, flush: flush, datagramCost: cost,
+                        runs: runs)
+                    say(line(of: study, trial, peers: peers, roundTrip: trip))
+                    isSound = isSound && study.failures == 0
+                }
+            }
+        }
+        return isSound
+    }
+
+    private static func microseconds(_ word: String) -> Int64? {
+        guard let span = Duration(typed: word, inUnit: .milliseconds), span > .zero,
+            span <= .seconds(10)
+        else { return nil }
+        return Int64(span / .microseconds(1))
+    }
+
+    /// The numbers in one line, times in milliseconds.
+    private static func line(
+        of study: TrialStudy, _ trial: Trial, peers: Int, roundTrip: Int64
+    ) -> String {
+        let single = study.elections.count { $0 <= 1 } * 1_000 / study.elections.count
+        let times = [study.mean, study.quantile(0.99), study.quantile(1)]
+        return [
+            trial.description.padded(to: -20), "\(peers)".padded(to: 5),
+            Duration.microseconds(roundTrip).inMilliseconds.padded(to: 10),
+            times.map { Duration.microseconds($0).inMilliseconds.padded(to: 8) }.joined(
+                separator: "  "),
+            "\(single / 10).\(single % 10) %".padded(to: 12),
+            "\(study.elections.max() ?? 0)".padded(to: 4), "\(study.failures)".padded(to: 12),
+        ].joined(separator: "  ")
+    }
+}
+
+extension ParsedArguments {
+    /// The values that a flag was given, separated by commas.
+    fileprivate func list<Value>(
+        _ flag: Flag, _ read: (String) -> Value?
+    ) throws(UsageError) -> [Value]? {
+        guard let text = value(flag) else { return nil }
+        let words = text.split { ", ".contains($0) }
+        let values = words.compactMap { read(String($0)) }
+        guard values.count == words.count, !values.isEmpty else {
+            throw refusal(flag, "values like its default, separated by commas", text)
+        }
+        return values
+    }
+
+    /// A time that is typed in milliseconds; zero if the flag is missing.
+    fileprivate func microseconds(_ flag: Flag, upTo limit: Duration) throws(UsageError) -> Int64 {
+        Int64(
+            try (duration(flag, in: .zero...limit, unit: .milliseconds) ?? .zero) / .microseconds(1)
+        )
+    }
+}

@@ -1,0 +1,107 @@
+import RaftCommandLine
+import RaftPOSIX
+import RaftExploration
+
+/// `raftsim explore`: every order of events within some bounds.
+enum Explore {
+    static let peers = Flag("--peers", .required("N"), "how many peers, 1 to 7 (default 3)")
+    static let terms = Flag("--terms", .required("N"), "the highest term, 1 to 12 (default 2)")
+    static let crashes = Flag(
+        "--crashes", .required("N"), "how many crashes and restarts in total, 0 to 15 (default 0)")
+    static let wipes = Flag(
+        "--wipes", .required("N"), "how many disks are lost and replaced, 0 or 1 (default 0)")
+    static let entries = Flag(
+        "--entries", .required("N"), "how many entries a log may have, 0 to 4 (default 0)")
+    static let snapshots = Flag("--snapshots", .none, "peers take snapshots, at any time")
+    static let probing = Flag(
+        "--probing", .none, "followers probe a late leader and detect refused connections")
+    static let transfers = Flag(
+        "--transfers", .none, "leaders are asked to hand over, at any time, to any follower")
+    /// The name of `--transfers` in earlier releases.
+    static let handOver = Flag("--hand-over", .none, "", isHidden: true)
+    static let fresh = Flag("--fresh", .none, "the peers start with empty disks")
+    static let thorough = Flag(
+        "--thorough", .none, "expire each timer separately: slower, with the same number of states")
+    static let seconds = Flag(
+        "--seconds", .required("TIME"), "stop after this time, such as 90 or 2m (default 600)")
+    static let memory = Flag(
+        "--memory", .required("GIB"), "stop when GIB gibibytes of memory are in use (default 8)")
+
+    static let syntax = CommandSyntax(
+        "explore", "take a small cluster through every order of events",
+        explanation: """
+            Takes a cluster through every order in which messages arrive, are lost or duplicated,
+            timers fire and peers crash, with the daemon's own Raft node, and checks every step.
+            Exits with 0 if the space is exhausted within the bounds without a violation, with 1 for a
+            violation, and with 2 if it stopped early.
+            """,
+        flags: [
+            peers, terms, crashes, wipes, entries, snapshots, probing, transfers, handOver, fresh,
+            thorough, seconds, memory,
+        ], examples: ["raftsim explore --peers 3 --terms 2 --crashes 1"])
+
+    /// Explores, prints what was found, and returns the exit status.
+    static func run(_ arguments: ParsedArguments) throws(UsageError) -> CInt {
+        let timeLimit = try arguments.seconds(seconds) ?? 600
+        let memoryLimit = try arguments.decimal(memory, upTo: 1_000_000) ?? 8
+        let (bounds, line) = (try bounds(arguments), ProgressLine())
+        var (lastLook, peak, stop) = (-Double.infinity, 0.0, String?.none)
+        let report = Explorer.explore(bounds) { progress in
+            guard line.seconds - lastLook > 0.2 else { return true }
+            (lastLook, peak) = (line.seconds, max(peak, residentGibibytes))
+            line.show(
+                "\(progress.states) states, \(progress.waiting) still to explore, "
+                    + "depth \(progress.depth) ")
+            if peak > memoryLimit { stop = "reached the limit of \(memoryLimit) GiB" }
+            if line.seconds > timeLimit { stop = "reached the limit of \(timeLimit) s" }
+            return stop == nil
+        }
+        line.clear()
+        say(
+            """
+            \(bounds)
+            peer states  \(report.peerStates), of which \(report.stateClasses) behave differently
+            messages     \(report.messages), of which \(report.messageClasses) behave differently
+            states       \(report.progress.states)
+            transitions  \(report.progress.transitions)
+            depth        \(report.progress.depth)
+            time         \((line.seconds * 10).rounded() / 10) s
+            memory       \(Int(max(peak, residentGibibytes) * 1_024)) MiB resident
+            """)
+        return conclude(report.end, stoppedBecause: stop)
+    }
+
+    private static func bounds(_ arguments: ParsedArguments) throws(UsageError) -> Explorer.Bounds {
+        var bounds = Explorer.Bounds.standard
+        bounds.peers = try arguments.count(peers, in: 1...7) ?? bounds.peers
+        bounds.terms = try arguments.count(terms, in: 1...12) ?? bounds.terms
+        bounds.crashes = try arguments.count(crashes, in: 0...15) ?? 0
+        bounds.wipes = try arguments.count(wipes, in: 0...1) ?? 0
+        bounds.entries = try arguments.count(entries, in: 0...4) ?? 0
+        bounds.isProbing = arguments.has(probing)
+        bounds.transfersLeadership = arguments.has(transfers) || arguments.has(handOver)
+        bounds.startsFresh = arguments.has(fresh)
+        bounds.takesSnapshots = arguments.has(snapshots)
+        bounds.isThorough = arguments.has(thorough)
+        return bounds
+    }
+
+    private static func conclude(_ end: Explorer.End, stoppedBecause reason: String?) -> CInt {
+        switch end {
+        case .exhausted:
+            say("exhausted within the bounds, no violation")
+            return 0
+        case .violation(let story):
+            say("violation: \(story.violations.joined(separator: "; "))")
+            for (place, step) in story.lines.enumerated() { say("\(place + 1). \(step)") }
+            return 1
+        case .stopped:
+            say("not exhausted: \(reason ?? "stopped")")
+            return 2
+        }
+    }
+
+    private static var residentGibibytes: Double {
+        Double((try? ProcessStatistics(of: .current))?.residentBytes ?? 0) / 1_073_741_824
+    }
+}

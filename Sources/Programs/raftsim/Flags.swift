@@ -1,0 +1,87 @@
+import RaftCommandLine
+import RaftSimulation
+
+extension Flag {
+    static let seed = Flag(
+        "--seed", .required("N"),
+        "run one seed and print its statistics, or its events with --trace")
+    static let seeds = Flag(
+        "--seeds", .required("A..B"),
+        "run the seeds A to B-1 (A-B includes B), with progress and a summary")
+    static let shrink = Flag(
+        "--shrink", .required("N"),
+        "find a shorter run, with fewer faults, that still breaks a promise")
+    static let speed = Flag("--speed", .none, "measure how fast a healthy cluster is simulated")
+    static let stories = Flag(
+        "--stories", .directory,
+        "write lessons as web pages: a first election, a split vote, and so on")
+    static let worker = Flag(
+        "--worker", .required("A..B"), "many runs, reported to a pipe", isHidden: true)
+    static let peers = Flag(
+        "--peers", .required("N"), "how many peers, 1 to 101 (default 5); all: 1 to 7, in turn")
+    static let seconds = Flag(
+        "--seconds", .required("TIME"),
+        "how long to inject faults before a majority is healed (default 20, in seconds); with "
+            + "--speed, how long to measure")
+    static let pace = Flag(
+        "--pace", .required("N"), "inject faults N times as often, 1 to 64 (default 1)")
+    static let clients = Flag(
+        "--clients", .required("N"),
+        "how many programs use the store, 0 to 64 (default: half of the runs have some)")
+    static let burst = Flag(
+        "--burst", .required("N"),
+        "in runs without a store, propose up to N commands at once, 1 to 1024")
+    static let jobs = Flag(
+        "--jobs", .required("N"), "how many processes share the work of --seeds (default 1)")
+    static let with = Flag(
+        "--with", .required("F,G"),
+        "enable these kinds of faults and their prerequisites in every run")
+    static let without = Flag("--without", .required("F,G"), "disable these kinds of faults")
+    static let trace = Flag("--trace", .none, "print the events as the daemon logs them")
+    static let details = Flag("--details", .none, "with --trace: also the debug-level events")
+    static let page = Flag("--page", .file, "write a page that plays the run, for a browser")
+    static let picture = Flag("--svg", .file, "draw the run as an SVG image")
+
+    /// Ignored; accepted for compatibility with earlier releases.
+    static let noBytes = Flag("--no-bytes", .none, "", isHidden: true)
+}
+
+extension FaultKind {
+    /// The names that `--with` and `--without` accept, five per line.
+    fileprivate static var allNames: String {
+        let names = allCases.map(\.description)
+        return stride(from: 0, to: names.count, by: 5).map { start in
+            names[start..<min(start + 5, names.count)].joined(separator: ", ")
+        }.joined(separator: ",\n")
+    }
+}
+
+let syntax = ProgramSyntax(
+    "raftsim", "simulate Raft clusters under faults",
+    explanation: """
+        Runs whole clusters of the daemon's own Raft node in one thread, on simulated time, while
+        the network, the disks, the clocks and the processes fail in every way they can. After
+        every step the whole history is checked against the promises of Raft. The same seed gives
+        the same history, always.
+        """,
+    flags: [],
+    withoutCommand: [
+        .seed, .seeds, .shrink, .stories, .speed, .peers, .seconds, .pace, .clients, .burst, .jobs,
+        .with, .without, .trace, .details, .page, .picture, .worker, .noBytes,
+    ],
+    commands: [Explore.syntax, Distance.syntax],
+    sections: [
+        .init(
+            "Exit status",
+            """
+            0   every promise was kept
+            1   a promise was broken
+            64  usage error
+            71  a system call failed, or a process of --seeds ended before it was done
+            """),
+        .init("Kinds of faults", FaultKind.allNames),
+    ],
+    examples: [
+        "raftsim --seeds 0..10000 --peers all --jobs 2",
+        "raftsim --seed 42 --peers 3 --page run.html", "raftsim --shrink 42 --peers 3",
+    ])

@@ -1,0 +1,83 @@
+import RaftPOSIX
+import Raft
+import RaftSimulation
+
+/// Many runs, shared by several processes.
+struct ManyRuns {
+    let options: Options
+    let seeds: Range<UInt64>
+    var done = 0
+    var failed: [UInt64] = []
+    var total = RunStatistics()
+    let progress = ProgressLine()
+
+    /// Some runs did not finish, so violations might have been missed.
+    private struct Incomplete: Error, CustomStringConvertible {
+        let reasons: [String]
+
+        var description: String { "some seeds were not run: \(reasons.joined(separator: "; "))" }
+    }
+
+    /// Runs all seeds, and returns `true` if there was no violation.
+    mutating func run() throws -> Bool {
+        let workers = try share().map { try WorkerProcess(options, $0) }
+        while !workers.allSatisfy(\.hasEnded) {
+            _ = try Poll.wait(
+                for: workers.filter { !$0.hasEnded }.map(\.descriptor),
+                until: .now + .seconds(1))
+            for worker in workers { for line in try worker.newLines() { take(line, from: worker) } }
+            progress.show(
+                "\(done) of \(seeds.count) runs (\(done * 100 / seeds.count) %), \(rate) a second, "
+                    + "\(failed.count) violations ")
+        }
+        let failures = try workers.compactMap { try $0.finish() }
+        let isComplete = failures.isEmpty && total[.runs] == seeds.count
+        progress.clear()
+        summarise(isComplete: isComplete)
+        guard isComplete else { throw Incomplete(reasons: failures) }
+        return failed.isEmpty
+    }
+
+    /// Divides the seeds evenly among the processes.
+    private func share() -> [Range<UInt64>] {
+        let count = UInt64(seeds.count)
+        let jobs = min(UInt64(options.jobs), count)
+        return (0..<jobs).map { job in
+            seeds.lowerBound + count * job / jobs..<seeds.lowerBound + count * (job + 1) / jobs
+        }
+    }
+
+    private mutating func take(_ line: Substring, from worker: WorkerProcess) {
+        let words = line.split(separator: " ", maxSplits: 1).map(String.init)
+        guard words.count == 2 else { return }
+        switch words[0] {
+        case "begun": worker.seed = words[1]
+        case "kept": done += 1
+        case "failed":
+            done += 1
+            if let seed = UInt64(words[1]) { failed.append(seed) }
+        case "statistics": if let more = RunStatistics(line: words[1]) { total.add(more) }
+        default: break
+        }
+    }
+
+    /// The runs in a second.
+    private var rate: Int { Int(Double(done) / max(progress.seconds, 0.001)) }
+
+    /// Prints the statistics and the first few failed runs.
+    private func summarise(isComplete: Bool) {
+        for simulation in failed.sorted().prefix(3).map(options.simulation) {
+            options.report(on: simulation.run(), of: simulation)
+        }
+        if total[.runs] > 0 { StandardStream.output.write(total.summary) }
+        let (fewest, most) = (options.sizes.lowerBound, options.sizes.upperBound)
+        let list = failed.sorted().prefix(20).map { "\($0)" }.joined(separator: ", ")
+        say(
+            """
+            seeds \(seeds), \(fewest == most ? "" : "\(fewest) to ")\(most) peers: \
+            \(Int(progress.seconds)) s, \(rate) runs a second
+            violations: \(isComplete ? "" : "INCOMPLETE; at least ")\(failed.count)\
+            \(failed.isEmpty ? "" : " (seeds \(list))")
+            """)
+    }
+}

@@ -1,0 +1,126 @@
+import RaftCommandLine
+import RaftSimulation
+
+/// The parsed arguments of a command line without a command.
+struct Options {
+    /// The cluster sizes, which successive seeds cycle through.
+    let sizes: ClosedRange<Int>
+
+    let jobs: Int
+    let seconds: Double
+    let pace: Int
+
+    /// How many programs use the store; `nil` if each seed draws that.
+    let clients: Int?
+
+    /// The most commands to propose at once; `nil` proposes one at a time.
+    let burst: Int?
+
+    let showsTrace: Bool
+    let showsDetails: Bool
+    let page, picture: String?
+    let with, without: [FaultKind]
+
+    init(_ arguments: ParsedArguments) throws(UsageError) {
+        sizes = try arguments.sizes()
+        jobs = try arguments.count(.jobs, in: 1...1_024) ?? 1
+        seconds = try arguments.seconds(.seconds) ?? 20
+        pace = try arguments.count(.pace, in: 1...64) ?? 1
+        clients = try arguments.count(.clients, in: 0...64)
+        burst = try arguments.count(.burst, in: 1...1_024)
+        showsTrace = arguments.has(.trace)
+        showsDetails = arguments.has(.details)
+        page = arguments.value(.page)
+        picture = arguments.value(.picture)
+        with = try arguments.faultKinds(.with)
+        without = try arguments.faultKinds(.without)
+    }
+}
+
+extension ParsedArguments {
+    func count(_ flag: Flag, in range: ClosedRange<UInt64>) throws(UsageError) -> Int? {
+        try number(flag, in: range).map { Int($0) }
+    }
+
+    /// The duration of a run, in simulated or real time.
+    func seconds(_ flag: Flag) throws(UsageError) -> Double? {
+        let spans = Duration.microseconds(1)...Duration.seconds(1_000_000)
+        return try duration(flag, in: spans, unit: .seconds).map { $0 / .seconds(1) }
+    }
+
+    /// The given size, or the usual sizes for `all`.
+    fileprivate func sizes() throws(UsageError) -> ClosedRange<Int> {
+        guard value(.peers) != "all" else { return 1...7 }
+        let size = try count(.peers, in: 1...101) ?? 5
+        return size...size
+    }
+
+    /// Parses a half-open range (`0..1000`, `0..<1000`) or a closed one (`0-999`, `0...999`).
+    func range(_ flag: Flag) throws(UsageError) -> Range<UInt64>? {
+        guard let text = value(flag) else { return nil }
+        for (separator, extra) in [("..<", UInt64(0)), ("...", 1), ("..", 0), ("-", 1)] {
+            let ends = text.split(separator: separator, omittingEmptySubsequences: false)
+            guard ends.count == 2, let first = UInt64(ends[0]), let last = UInt64(ends[1]),
+                last < .max, first < last + extra
+            else { continue }
+            return first..<last + extra
+        }
+        throw refusal(flag, "a range such as 0..1000 or 0-999", text)
+    }
+
+    /// Maps the fault names of earlier releases to the current names.
+    private static let renamedFaults: [Substring: String] = ["hand-over": "transfer"]
+
+    fileprivate func faultKinds(_ flag: Flag) throws(UsageError) -> [FaultKind] {
+        var kinds: [FaultKind] = []
+        for name in (value(flag) ?? "").split(whereSeparator: { ", ".contains($0) }) {
+            guard let kind = FaultKind(rawValue: Self.renamedFaults[name] ?? String(name)) else {
+                let known = FaultKind.allCases.map { "\($0)" }.joined(separator: ", ")
+                throw refusal(flag, "kinds of faults (\(known))", String(name))
+            }
+            kinds.append(kind)
+        }
+        return kinds
+    }
+}
+
+extension Options {
+    /// The run of a seed, with the options applied.
+    func simulation(of seed: UInt64) -> Simulation {
+        let peers = sizes.lowerBound + Int(seed % UInt64(sizes.count))
+        var simulation = Simulation(peers: peers, seed: seed, seconds: seconds)
+        simulation.settings.pace = pace
+        simulation.settings.storeClients = clients ?? simulation.settings.storeClients
+        simulation.settings.keepsWholeTrace = showsTrace
+        simulation.settings.recordsDatagrams = page != nil || picture != nil
+        if let burst { simulation.settings.proposeInBursts(of: burst) }
+        for kind in with { simulation.settings.require(kind) }
+        for kind in without { simulation.settings.mix[kind] = 0 }
+        return simulation
+    }
+
+    /// The command that reproduces a run.
+    func command(for simulation: Simulation) -> String {
+        let peers = simulation.settings.peers
+        let drawn = Simulation(peers: peers, seed: simulation.settings.seed).settings.mix
+        // The settings that `--with` enables remain even if `--without` disables the kind.
+        let kinds = FaultKind.allCases.filter { drawn[$0] > 0 || with.contains($0) }
+        let without = kinds.filter { simulation.settings.mix[$0] == 0 }
+        let seconds = Double(simulation.faultyMilliseconds) / 1_000
+        let flags = flags(peers: "\(peers)", seconds: seconds, without: without)
+        return "raftsim --seed \(simulation.settings.seed) " + flags.joined(separator: " ")
+    }
+
+    /// The flags that shape a run, as words of a command line.
+    func flags(peers: String, seconds: Double, without: [FaultKind]) -> [String] {
+        func list(_ kinds: [FaultKind]) -> String? {
+            kinds.isEmpty ? nil : kinds.map(\.rawValue).joined(separator: ",")
+        }
+        let values: KeyValuePairs<Flag, String?> = [
+            .peers: peers, .seconds: "\(seconds)", .pace: pace == 1 ? nil : "\(pace)",
+            .clients: clients?.description, .burst: burst?.description, .with: list(with),
+            .without: list(without),
+        ]
+        return values.flatMap { flag, value in value.map { [flag.name, $0] } ?? [] }
+    }
+}

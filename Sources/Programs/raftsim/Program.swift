@@ -1,0 +1,72 @@
+import RaftCommandLine
+import RaftPOSIX
+import Raft
+
+enum Program {
+    private static let success = ExitStatus.done.rawValue
+    private static let violation = ExitStatus.no.rawValue
+
+    static func run(_ arguments: [String]) -> CInt {
+        do {
+            switch try syntax.parse(arguments.isEmpty ? [Flag.help.name] : arguments) {
+            case .print(let text):
+                try StandardStream.output.print(text)
+                return success
+            case .run(let arguments): return try run(arguments)
+            }
+        } catch let error as UsageError {
+            StandardStream.error.write(syntax.message(for: error))
+            return ExitStatus.usage.rawValue
+        } catch {
+            StandardStream.error.write("raftsim: \(error)\n")
+            return ExitStatus.systemCallFailed.rawValue
+        }
+    }
+
+    private static func run(_ arguments: ParsedArguments) throws -> CInt {
+        switch arguments.command {
+        case Explore.syntax.name: try Explore.run(arguments)
+        case Distance.syntax.name: try Distance.measure(arguments) ? success : violation
+        case _: try carryOut(arguments) ? success : violation
+        }
+    }
+
+    /// Executes the task of a command line without a command, and returns whether it succeeded.
+    private static func carryOut(_ arguments: ParsedArguments) throws -> Bool {
+        func options() throws -> Options { try Options(arguments) }
+        if let seeds = try arguments.range(.worker) {
+            try options().work(on: seeds)
+        } else if let seeds = try arguments.range(.seeds) {
+            var runs = ManyRuns(options: try options(), seeds: seeds)
+            return try runs.run()
+        } else if let seed = try arguments.number(.seed, in: 0...UInt64.max) {
+            return try options().runOne(seed)
+        } else if let seed = try arguments.number(.shrink, in: 0...UInt64.max) {
+            return try options().shrink(seed)
+        } else if let directory = arguments.value(.stories) {
+            return try options().writeLessons(to: directory)
+        } else if arguments.has(.speed) {
+            try options().measureSpeed()
+        } else {
+            throw UsageError("one of --seed, --seeds, --shrink, --stories and --speed is required")
+        }
+        return true
+    }
+}
+
+/// Prints a line.
+func say(_ line: String) { StandardStream.output.write(line + "\n") }
+
+/// The line that shows progress on standard error, if that is a terminal.
+struct ProgressLine {
+    private let start = Instant.now
+
+    /// The time since the work began.
+    var seconds: Double { (.now - start) / .seconds(1) }
+
+    func show(_ text: String) {
+        if StandardStream.error.isTerminal { StandardStream.error.write("\r\(text)") }
+    }
+
+    func clear() { show("\u{1B}[K") }
+}

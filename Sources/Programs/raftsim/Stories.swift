@@ -1,0 +1,64 @@
+import RaftPOSIX
+import RaftPage
+import RaftSimulation
+
+extension Options {
+    /// Writes a page for each lesson and an index page; returns `false` if a lesson has a gap.
+    func writeLessons(to directory: String) throws -> Bool {
+        let lessons = Lesson.all
+        try makeDirectories(directory)
+        for lesson in lessons {
+            try write(Page(playing: lesson.json).html, to: "\(directory)/\(lesson.name).html")
+        }
+        try write(startPage(of: lessons), to: "\(directory)/index.html")
+        let gaps = lessons.flatMap { lesson in lesson.gaps.map { "\(lesson.name): \($0)" } }
+        for gap in gaps { StandardStream.error.write("raftsim: a lesson is wrong: \(gap)\n") }
+        return gaps.isEmpty
+    }
+
+    /// Creates a directory and its missing parents.
+    private func makeDirectories(_ path: String) throws {
+        for slash in path.indices.dropFirst() where path[slash] == "/" {
+            try LocalFiles().makeDirectory(String(path[..<slash]))
+        }
+        try LocalFiles().makeDirectory(path)
+    }
+
+    private func write(_ page: String, to path: String) throws {
+        try WholeFile.write(page, to: path)
+        say(path)
+    }
+
+    private func startPage(of lessons: [Lesson]) -> String {
+        let items = lessons.map { lesson in
+            """
+            <li><a href="\(lesson.name).html">\(lesson.title)</a><br>
+            \(lesson.introduction)</li>
+            """
+        }
+        return """
+            <!doctype html>
+            <html lang="en">
+            <meta charset="utf-8">
+            <meta name="viewport" content="width=device-width, initial-scale=1">
+            <meta name="color-scheme" content="light dark">
+            <title>Raft, step by step</title>
+            <style>
+            body { font: 1.1rem/1.5 system-ui, sans-serif; max-width: 40rem; margin: 2rem auto; padding: 0 1rem; }
+            li { margin: 0 0 1rem; } li a { font-size: 1.3rem; }
+            </style>
+            <script>
+            // Light or dark as chosen on a lesson's page.
+            try { document.documentElement.style.colorScheme = localStorage.getItem("theme") ?? ""; } catch {}
+            </script>
+            <h1>Raft, step by step</h1>
+            <p>Each lesson is a recorded run of the real algorithm, on a network that takes a millisecond.
+            Press Play, or Page Down for one step.</p>
+            <ol>
+            \(items.joined(separator: "\n"))
+            </ol>
+            </html>
+
+            """
+    }
+}

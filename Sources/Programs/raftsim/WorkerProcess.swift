@@ -1,0 +1,55 @@
+import RaftPOSIX
+
+/// A worker process that executes some of the runs and reports through a pipe.
+final class WorkerProcess {
+    private var child: ChildProcess
+    private let reader: FileDescriptor
+    private var unread: [UInt8] = []
+
+    /// The seed of the run that was begun last.
+    var seed: String?
+
+    /// Whether the pipe has reached end of file.
+    private(set) var hasEnded = false
+
+    /// The descriptor to poll for more output.
+    var descriptor: CInt { reader.rawValue }
+
+    /// Starts this program again, for these seeds.
+    init(_ options: Options, _ seeds: Range<UInt64>) throws(SystemError) {
+        var pipe = try Pipe()
+        let writer = pipe.takeWriter()
+        reader = pipe.takeReader()
+        let peers = options.sizes.count == 1 ? "\(options.sizes.lowerBound)" : "all"
+        let flags = options.flags(peers: peers, seconds: options.seconds, without: options.without)
+        child = try ChildProcess(
+            Launch(
+                "/proc/self/exe", ["--worker", "\(seeds)"] + flags, standardOutput: writer.rawValue,
+                diesWithParent: true))
+    }
+
+    /// The lines received since the last call.
+    func newLines() throws(SystemError) -> [Substring] {
+        reading: while !hasEnded {
+            switch try reader.read(maximumBytes: 65_536) {
+            case .bytes(let bytes): unread += bytes
+            case .wouldBlock: break reading
+            case .ended: hasEnded = true
+            }
+        }
+        guard let end = unread.lastIndex(of: UInt8(ascii: "\n")) else { return [] }
+        defer { unread.removeSubrange(...end) }
+        return String(decoding: unread[...end], as: UTF8.self).split(separator: "\n")
+    }
+
+    /// Waits for the process to exit, and returns an error message if it failed.
+    func finish() throws(SystemError) -> String? {
+        switch try child.wait() {
+        case .status(0): nil
+        case .status(let status): "a worker exited with status \(status)\(inSeed)"
+        case .signal(let number): "a worker was killed by signal \(number)\(inSeed)"
+        }
+    }
+
+    private var inSeed: String { seed.map { " while running seed \($0)" } ?? "" }
+}

@@ -1,0 +1,4 @@
+import RaftPOSIX
+
+StandardStream.openMissing()
+ThisProcess.exit(Program.run(ThisProcess.arguments))

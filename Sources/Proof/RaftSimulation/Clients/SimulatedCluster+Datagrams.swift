@@ -1,0 +1,151 @@
+internal import Raft
+internal import RaftClient
+internal import RaftServer
+internal import RaftStore
+internal import RaftWire
+internal import RaftSafetyChecker
+
+// Store access through `raftctl`, which tries peers until it finds the leader.
+extension SimulatedCluster {
+    /// How long `raftctl` waits for an answer.
+    private static let patience = Duration.seconds(2)
+
+    /// The first client port; each client has its own.
+    private static let firstPort = 50_000
+
+    /// Begins to ask the peers, perhaps the wrong one first.
+    mutating func converse(_ client: Int, in term: Term?) {
+        guard let operation = clients[client].operation else { return }
+        let believed = chance.clients.oneIn(4) ? chance.clients.below(peers.count) : nil
+        clients[client].requests = SignedRequests(
+            to: peers.map(\.node.id), of: Wire.cluster,
+            settings.hasKeys ? keyFiles.ring(of: 0) : nil, using: &chance.clients)
+        clients[client].exchange = StoreExchange(
+            operation.goal(in: term), of: peers.count, leader: believed ?? clients[client].leader,
+            patience: Self.patience, at: Instant(now), using: &chance.clients)
+        clients[client].wakeTime = .never
+        advanceExchange(of: client)
+    }
+
+    /// Sends what is due.
+    private mutating func advanceExchange(of client: Int) {
+        let requests = clients[client].exchange?.requests(at: Instant(now)) ?? []
+        for request in requests {
+            let plain = Wire.bytes(
+                of: .query(request.query, sequence: request.sequence), maximumBytes: request.bytes)
+            let signed = clients[client].requests?.sign(plain, to: request.peerIndex) ?? plain
+            send(signed, from: client, to: request.peerIndex)
+        }
+        guard let exchange = clients[client].exchange else { return }
+        if let end = exchange.end {
+            clients[client].leader = exchange.leader
+            return self.end(outcome(of: end), of: client)
+        }
+        let time = max(now + 1, TrueTime(microseconds: Int64(exchange.deadline.microseconds)))
+        guard time < clients[client].wakeTime else { return }
+        clients[client].wakeTime = time
+        plan(at: time) { $0.wake(client: client) }
+    }
+
+    private mutating func wake(client: Int) {
+        guard clients[client].wakeTime == now else { return }
+        clients[client].wakeTime = .never
+        advanceExchange(of: client)
+    }
+
+    private mutating func outcome(of end: Result<StoreAnswer, StoreExchange.Failure>)
+        -> StoreChecker.Outcome
+    {
+        switch end {
+        case .success(.value(let entry)):
+            return .found(entry.map { .init($0.value, at: $0.revision) } ?? .missing)
+        case .success(.outcome(.done(let revision))): return .done(revision)
+        case .success(.outcome(.conflict(_, let revision))): return .conflict(revision)
+        case .success(.outcome(.fenced)):
+            statistics[.fencedOperations] += 1
+            return .refused
+        case .success(.outcome(.full)), .failure(.refused): return .refused
+        case .success(.outcome(.forgotten)): return .unknown
+        case .failure(.noAnswer(let isUndecided)): return isUndecided ? .unknown : .refused
+        case .success(.position), .success(.unchanged), .success(.keys), .success(.notUnderstood):
+            report("raftctl gets the answer to a different question: \(end)")
+            return .unknown
+        }
+    }
+
+    // MARK: The network between clients and peers
+
+    /// When a datagram between a client and a peer arrives: once, more than once, or never.
+    private mutating func arrivals() -> [TrueTime] {
+        let time = now + chance.clients.number(in: settings.latency)
+        guard isFaulty else { return [time] }
+        switch chance.clients.below(32) {
+        case 0, 1: return []
+        case 2: return [time, time + chance.clients.longTailed(from: 100, doublings: 14)]
+        case 3: return [time + chance.clients.longTailed(from: 100, doublings: 14)]
+        default: return [time]
+        }
+    }
+
+    private mutating func send(_ bytes: [UInt8], from client: Int, to index: Int) {
+        for time in arrivals() { plan(at: time) { $0.deliver(bytes, from: client, to: index) } }
+    }
+
+    /// Delivers a request: later if the peer is paused, and refused if its process is down.
+    private mutating func deliver(_ bytes: [UInt8], from client: Int, to index: Int) {
+        switch peers[index].process {
+        case .running:
+            let source = SocketAddress(
+                SimulatedAddresses.local.host, port: UInt16(Self.firstPort + client))
+            peers[index].loop.add(.datagram(ArrivedDatagram(bytes, from: source)))
+            alert(index)
+        case .paused, .leaving:
+            plan(inLifeOf: index, after: 5_000) { $0.deliver(bytes, from: client, to: index) }
+        case .down(let isHostUp):
+            guard isHostUp else { return }
+            clients[client].exchange?.handle(.unreachable(.refused, index), at: Instant(now))
+            advanceExchange(of: client)
+        }
+    }
+
+    /// Routes a reply to a store client, and returns whether it is addressed to one.
+    mutating func reply(_ datagram: OutgoingDatagram, from index: Int) -> Bool {
+        let client = Int(datagram.destination.port) - Self.firstPort
+        guard datagram.destination.isLoopback, clients.indices.contains(client)
+        else { return false }
+        for time in arrivals() {
+            plan(at: time) { $0.receive(datagram.bytes, at: client, from: index) }
+        }
+        return true
+    }
+
+    private mutating func receive(_ bytes: [UInt8], at client: Int, from index: Int) {
+        switch clients[client].requests?.receive(bytes, from: index) {
+        case .taken:
+            guard let (reply, sequence) = Wire.reply(in: bytes) else { return }
+            clients[client].exchange?.handle(
+                .reply(reply, from: index, sequence: sequence), at: Instant(now))
+            advanceExchange(of: client)
+        case .challenged(let answer): send(answer, from: client, to: index)
+        case .unsigned, .dropped, nil: break
+        }
+    }
+}
+
+extension Instant {
+    /// Converts true time to a client's clock.
+    fileprivate init(_ time: TrueTime) { self.init(microseconds: UInt64(time.microseconds)) }
+}
+
+extension SimulatedClient.Operation {
+    /// The operation as a `raftctl` request.
+    fileprivate func goal(in term: Term?) -> StoreExchange.Goal {
+        let conditions = expected.map { [StoreCondition(key, .revision($0.revision))] } ?? []
+        return switch effect {
+        case .none: .answer(.value(key, unless: nil))
+        case .value(let value?):
+            .change(in: term, if: conditions, [.put(key, value: Array(value.utf8))])
+        case .value(nil): .change(in: term, if: conditions, [.delete(key)])
+        }
+    }
+}

@@ -1,0 +1,138 @@
+internal import RaftHTTP
+internal import Raft
+internal import RaftServer
+internal import RaftStore
+internal import RaftSafetyChecker
+internal import RaftStoreHTTP
+
+// Store access for the service: HTTP on a socket tied to one leadership, as in the daemon.
+extension SimulatedCluster {
+    /// Sends an operation to the socket of a leadership, and returns whether the socket still exists.
+    mutating func connect(_ client: Int, to home: Leadership) -> Bool {
+        guard peers[home.peer].storeService?.term == home.term,
+            let operation = clients[client].operation
+        else { return false }
+        serial += 1
+        let connection = serial
+        clients[client].connection = connection
+        // Now and then a client does not wait for the answer.
+        if chance.clients.oneIn(32) {
+            let pause = chance.clients.longTailed(from: 50, doublings: 14)
+            plan(after: pause) { $0.hangUp(client, connection) }
+        }
+        deliver(operation.request, on: connection, of: client, to: home)
+        return true
+    }
+
+    /// Delivers a request; a paused peer reads it later, even if the client has gone by then.
+    private mutating func deliver(
+        _ request: [UInt8], on connection: Int, of client: Int, to home: Leadership
+    ) {
+        let index = home.peer
+        guard peers[index].storeService?.term == home.term else {
+            return hangUp(client, connection)
+        }
+        guard peers[index].isRunning else {
+            return plan(inLifeOf: index, after: 5_000) {
+                $0.deliver(request, on: connection, of: client, to: home)
+            }
+        }
+        let time = clock(index)
+        peers[index].storeService?.server.open(connection, at: time)
+        peers[index].storeService?.server.receive(request, from: connection, at: time)
+        let inputs = peers[index].storeService?.takeRequests(at: time) ?? []
+        peers[index].loop.add(inputs)
+        alert(index)
+        sendResponses(at: index)
+        // Time out requests that are still unanswered by then.
+        plan(inLifeOf: index, after: 10_200_000) { cluster in
+            let time = cluster.clock(index)
+            cluster.peers[index].storeService?.advance(to: time)
+            cluster.sendResponses(at: index)
+        }
+    }
+
+    /// Makes a client stop waiting for the response on a connection.
+    private mutating func hangUp(_ client: Int, _ connection: Int) {
+        if clients[client].connection == connection { end(.unknown, of: client) }
+    }
+
+    /// Answers the clients of a leadership, and opens or closes its socket.
+    mutating func serve(_ answers: [ClientAnswer], at index: Int) {
+        guard !clients.isEmpty, let store = look(at: index, { $0.server.machine }) as? Store else {
+            return
+        }
+        let (node, time) = (peers[index].node, clock(index))
+        _ = peers[index].storeService?.take(answers, from: store, at: time)
+        let isOver = !node.isLeader || peers[index].storeService?.term != node.durable.term
+        if isOver { peers[index].storeService?.end(at: time) }
+        sendResponses(at: index)
+        guard isOver else { return }
+        peers[index].storeService = node.isLeader ? StoreService(in: node.durable.term) : nil
+    }
+
+    /// Delivers responses to the clients, which then close their connections.
+    private mutating func sendResponses(at index: Int) {
+        let time = clock(index)
+        for number in look(at: index, { $0.storeService?.server.numbers }) ?? [] {
+            var response: [UInt8] = []
+            while let output = peers[index].storeService?.server.output(of: number),
+                !output.isEmpty
+            {
+                response += output
+                peers[index].storeService?.server.noteSent(output.count, to: number, at: time)
+            }
+            guard !response.isEmpty else { continue }
+            peers[index].storeService?.forget(number)
+            guard let client = clients.firstIndex(where: { $0.connection == number }),
+                clients[client].operation != nil
+            else { continue }
+            guard let outcome = ReceivedResponse(response)?.outcome else {
+                report("a client of the socket gets a reply that it does not understand", by: index)
+                continue
+            }
+            end(outcome, of: client)
+        }
+    }
+
+    /// Drops all connections of a process that has ended.
+    mutating func closeSocket(of index: Int) {
+        peers[index].storeService = nil
+        for client in clients.indices
+        where clients[client].connection != nil && clients[client].home?.peer == index {
+            end(.unknown, of: client)
+        }
+    }
+}
+
+extension SimulatedClient.Operation {
+    /// The request as `curl` would send it.
+    fileprivate var request: [UInt8] {
+        let fields = expected.map {
+            [$0.revision == .zero ? "If-None-Match: *" : "If-Match: \"\($0.revision)\""]
+        }
+        let (method, content): (Request.Method, String) =
+            switch effect {
+            case .none: (.get, "")
+            case .value(let value?): (.put, value)
+            case .value(nil): (.delete, "")
+            }
+        return method.request("/store/\(key)", fields: fields ?? [], content: Array(content.utf8))
+    }
+}
+
+extension ReceivedResponse {
+    /// What a client learns from it; `nil` if the status is not one of the store's.
+    fileprivate var outcome: StoreChecker.Outcome? {
+        let revision = tag.flatMap { UInt64($0) }.map { LogIndex($0) }
+        return switch status {
+        case 200: .found(.init(body, at: revision ?? .zero))
+        case 204: .done(revision)
+        case 404: .found(.missing)
+        case 412: .conflict(revision ?? .zero)
+        case 409, 503, 507: .refused
+        case 504: .unknown
+        case _: nil
+        }
+    }
+}

@@ -1,0 +1,58 @@
+internal import Raft
+internal import RaftServer
+internal import RaftSafetyChecker
+
+// The disk and the files of each machine.
+extension SimulatedCluster {
+    /// Whether the cluster is guaranteed to survive replacing this disk now.
+    ///
+    /// All peers must have started before, and no other disk may be empty or still recovering.
+    func mayReplaceDisk(of victim: Int) -> Bool {
+        guard checker.elections.leaderCount > 0, peers.count > 1 else { return false }
+        return peers.indices.allSatisfy { $0 == victim || peers[$0].disk.hasRecovered }
+            && peers[victim].hasStarted
+    }
+
+    /// Gives a machine whose process is down an empty disk.
+    mutating func replaceDisk(of index: Int) {
+        peers[index].disk = SimulatedDisk()
+        checker.elections.noteWipe(of: peers[index].node.id)
+        checker.entries.noteWipe(of: peers[index].node.id, upTo: highestTerm)
+        record(.wiped, at: index)
+    }
+
+    /// Reloads a peer's files at the operator's request, with a random result.
+    mutating func readFiles(_ index: Int) {
+        take(configurationAsRead(), at: index)
+        guard settings.hasKeys, peers[index].isRunning else { return }
+        if chance.processes.oneIn(8) { return take(.keysRefused("no keys"), at: index) }
+        keyFiles.read(by: index)
+        take(.keysRead(keyFiles.ring(of: index)), at: index)
+    }
+
+    private mutating func configurationAsRead() -> ServerInput {
+        switch chance.processes.below(4) {
+        case 0: .configurationRefused("not JSON")
+        case 1: .configurationRead(ConfigurationChange(restartKeys: ["peers", "preempt"]))
+        case 2: .configurationRead(.init(logLevel: chance.processes.pick(LogLevel.allCases)))
+        case _: .configurationRead(ConfigurationChange())
+        }
+    }
+}
+
+/// A `cluster.json` that differs from the other machines' in a way that affects safety.
+enum StaleConfiguration: Hashable, Sendable {
+    /// It names only these peers, by their indices, as before the cluster grew.
+    case peers([Int])
+    /// It has another heartbeat, or another election timeout.
+    case timing(Timing)
+
+    var summary: String {
+        switch self {
+        case .peers(let indices): "a cluster.json of \(indices.count) peers"
+        case .timing(let timing):
+            "a cluster.json with an election timeout from "
+                + "\(timing.electionTimeout.lowerBound.milliseconds) ms on"
+        }
+    }
+}

@@ -1,0 +1,238 @@
+internal import Raft
+internal import RaftServer
+internal import RaftSafetyChecker
+
+extension SimulatedCluster {
+    /// Gives a process an input, which it handles at once with everything else that has come.
+    mutating func take(_ input: ServerInput, at index: Int) {
+        peers[index].loop.add(input)
+        takeTurn(at: index)
+    }
+
+    /// Runs the daemon's loop until a process has nothing left to do, or fails.
+    mutating func takeTurn(at index: Int) {
+        let life = peers[index].life
+        guard !peers[index].isInTurn, isGoing(index, in: life) else { return }
+        peers[index].isInTurn = true
+        repeat {
+            gather(at: index)
+            while isGoing(index, in: life), let effect = nextEffect(at: index) {
+                switch effect {
+                case .step(let inputs, let output): carryOut(inputs, output, at: index)
+                case .perform(let actions): perform(actions, at: index)
+                case .save(let change): beginWrite(of: change, at: index)
+                }
+            }
+        } while isGoing(index, in: life) && peers[index].hasNews
+        peers[index].isInTurn = false
+        if isGoing(index, in: life) { planWake(of: index) }
+    }
+
+    private mutating func gather(at index: Int) {
+        if let outcome = peers[index].writeOutcome.take() {
+            peers[index].loop.endWrite(outcome, at: clock(index))
+        }
+        let flights = peers[index].inbox.prefix(EventLoop.datagramsPerTurn)
+        peers[index].inbox.removeFirst(flights.count)
+        peers[index].reading += flights
+        peers[index].loop.add(flights.map(\.input))
+    }
+
+    private mutating func nextEffect(at index: Int) -> EventLoop.Effect? {
+        if look(at: index, { $0.node.isLeader }), !checker.leases.isRunning(for: index, at: now) {
+            report(checker.noteLease(of: index, peers, at: now), by: index)
+        }
+        var stepChance = chance.steps
+        let effect = peers[index].loop.next(at: clock(index), using: &stepChance)
+        // A completed write does not count as a step: none of its random draws are used.
+        if case .step(let inputs, _) = effect, !inputs.allSatisfy(\.isConfirmation) {
+            chance.steps = stepChance
+            statistics[.steps] += 1
+            if inputs.count > 1 { statistics[.batches] += 1 }
+        }
+        return effect
+    }
+
+    /// Checks a step, input by input, and sends its requests unless the process dies first.
+    private mutating func carryOut(_ inputs: [ServerInput], _ output: ServerOutput, at index: Int) {
+        for (place, input) in inputs.enumerated() {
+            let isFlight = peers[index].reading.first?.input == input
+            let flight = isFlight ? peers[index].reading.removeFirst() : nil
+            // The steps that follow from all inputs together count for the last one.
+            let steps = output.steps.filter { min($0.input, inputs.count - 1) == place }
+            trace.recorder?.noteReading(of: flight?.datagram)
+            trace.recorder?.noteStep(
+                of: index, by: input, steps,
+                to: steps.last?.new ?? output.steps.first { $0.input > place }?.old
+                    ?? peers[index].node, peers[index].clock, at: now)
+            for step in steps {
+                for observation in step.output.observations {
+                    statistics.note(observation, at: now)
+                    trace.add(observation, by: index, at: now)
+                }
+                report(checker.note(step, of: index, at: clock(index), now), by: index)
+            }
+            if input.isAboutFiles, inputs.count == 1 {
+                report(checker.noteReload(steps, output.log), by: index)
+            }
+            guard let flight else { continue }
+            let events = steps.filter { inputs.count == 1 || $0.input == place }.map(\.event)
+            let life = peers[index].life
+            report(checker.beliefs.note(events, of: index, in: life, from: flight), by: index)
+        }
+        report(checker.note(inputs, output, of: index, peers, at: clock(index)), by: index)
+        statistics.faults[.priority] += output.log.count(where: PriorityChecker.isGivingWay)
+        if !sendAll(output.requests, from: index) { tearStep(of: index) }
+    }
+
+    /// Begins a write: a slow disk delays it, and a crash or failure can leave it partial.
+    private mutating func beginWrite(of change: DurableChange, at index: Int) {
+        if case .writing(let extent)? = peers[index].crashPoint {
+            peers[index].disk.write(change, extent)
+            return tearStep(of: index)
+        }
+        guard let span = peers[index].nextFlush.take() ?? flushTime(of: change, at: index) else {
+            peers[index].disk.write(change, randomExtent())
+            return failDisk(of: index)
+        }
+        guard span > 0 else { return endWrite(of: change, at: index, after: 0) }
+        peers[index].written = change
+        if change.state != nil {
+            peers[index].hindrances += 1
+            excuseCommand(of: index)
+            checker.hooks[index].excuse()
+        }
+        plan(inLifeOf: index, after: span) {
+            $0.endWrite(of: change, at: index, after: span)
+            $0.alert(index)
+        }
+    }
+
+    /// Completes a write, which the process notices in its next turn.
+    private mutating func endWrite(of change: DurableChange, at index: Int, after span: Int64) {
+        let needsRoom = change.log != nil || change.snapshot != nil
+        let isFull = needsRoom && isFaulty && now < peers[index].fullUntil
+        save(isFull ? change.withoutLog : change, at: index)
+        peers[index].written = nil
+        peers[index].writeOutcome = isFull ? .full("no room") : .saved(.microseconds(span))
+    }
+
+    private func isGoing(_ index: Int, in life: Int) -> Bool {
+        peers[index].life == life && peers[index].isRunning
+    }
+
+    /// The process dies between two effects of a step.
+    private mutating func tearStep(of index: Int) {
+        statistics.faults[.tornStep] += 1
+        restart(index)
+    }
+
+    /// How many microseconds a write takes; `nil` if it fails.
+    private mutating func flushTime(of change: DurableChange, at index: Int) -> Int64? {
+        let flush = settings.flush + (change.state == nil ? 0 : settings.voteFlush)
+        if happensToDisk(.failingDisk, inTenThousand: 8) { return nil }
+        if happensToDisk(.fullDisk, inTenThousand: 2) {
+            peers[index].fullUntil = now + chance.disks.longTailed(from: 1_000, doublings: 14)
+        }
+        guard happensToDisk(.slowDisk, inTenThousand: 100) else { return flush }
+        return flush + chance.disks.longTailed(from: 500, doublings: 12)
+    }
+
+    private mutating func happensToDisk(_ kind: FaultKind, inTenThousand share: Int) -> Bool {
+        guard isFaulty, chance.disks.happens(inTenThousand: settings.mix[kind] * share)
+        else { return false }
+        statistics.faults[kind] += 1
+        return true
+    }
+
+    mutating func randomExtent() -> SimulatedDisk.Extent {
+        chance.disks.pick(SimulatedDisk.Extent.allCases)
+    }
+
+    private mutating func save(_ change: DurableChange, at index: Int) {
+        if let log = change.log {
+            let cut = DurableChange(
+                state: nil, snapshot: change.snapshot,
+                log: change.snapshot.map { _ in LogChange(start: log.start, entries: []) })
+            let before = peers[index].disk.log.saving(cut)
+            report(checker.entries.note(log, to: before), by: index)
+        }
+        peers[index].disk.write(change)
+    }
+
+    /// Executes the actions of a persisted step; the process can die partway through.
+    private mutating func perform(_ actions: ServerActions, at index: Int) {
+        if let isDrained = actions.isDrained { peers[index].disk.isDrained = isDrained }
+        if let memory = actions.memory { peers[index].disk.memory = memory }
+        report(checker.noteSaved(index, peers, at: now), by: index)
+        if settings.hasStateMachine || !clients.isEmpty {
+            let machine = look(at: index) { $0.server.machine }
+            report(checker.noteClients(actions, machine), by: index)
+        }
+        give(actions.guardOrders, at: index)
+        sendAll(actions.datagrams, from: index)
+        let hasGrantedVote = actions.datagrams.contains { $0.envelope?.message.grantsVote == true }
+        switch peers[index].crashPoint {
+        case .sending: tearStep(of: index)
+        case .forgettingVote where hasGrantedVote && isFaulty && mayReplaceDisk(of: index):
+            forgetVote(of: index)
+        case nil, .writing, .forgettingVote: finish(actions, at: index)
+        }
+    }
+
+    /// Sends the datagrams in order, and returns whether the process lived to send them all.
+    @discardableResult
+    private mutating func sendAll(_ datagrams: [OutgoingDatagram], from index: Int) -> Bool {
+        for (sent, datagram) in datagrams.enumerated() {
+            if peers[index].crashPoint == .sending(sent) { return false }
+            if let envelope = datagram.envelope {
+                report(checker.noteMessage(envelope, from: index, peers, at: now), by: index)
+            }
+            send(datagram, from: index)
+        }
+        return true
+    }
+
+    private mutating func finish(_ actions: ServerActions, at index: Int) {
+        serve(actions.answers, at: index)
+        for other in actions.lookups { startLookup(of: other.index, at: index) }
+        if actions.exitStatus != nil { leave(index) }
+        for action in actions.hook { perform(action, at: index) }
+        if actions.readsFiles, peers[index].isRunning { readFiles(index) }
+        for job in actions.jobs { start(job, at: index) }
+    }
+
+    /// Simulates the thread beside the loop; a paused process gets the result later.
+    private mutating func start(_ job: ServerJob, at index: Int) {
+        plan(inLifeOf: index, after: chance.disks.longTailed(from: 10, doublings: 14)) { cluster in
+            if case .snapshot = job { cluster.statistics[.snapshots] += 1 }
+            cluster.take(job.run(), at: index)
+        }
+    }
+
+    /// Crashes the host and replaces its disk.
+    private mutating func forgetVote(of index: Int) {
+        statistics.faults[.forgottenVote] += 1
+        crash(index, .host)
+        replaceDisk(of: index)
+        planRestart(of: index, after: chance.faults.longTailed(from: 500, doublings: 10))
+    }
+}
+
+extension ServerInput {
+    fileprivate var isConfirmation: Bool {
+        if case .event(.persisted) = self { true } else { false }
+    }
+
+    /// Whether it is part of reloading the configuration and the keys.
+    fileprivate var isAboutFiles: Bool {
+        switch self {
+        case .signal(.hangUp), .configurationRead, .configurationRefused, .keysRead, .keysRefused:
+            true
+        case .started, .datagram, .refused, .undelivered, .tick, .signal, .event, .guardReport,
+            .guardGone, .guardFailed, .hookEnded, .hookFailed, .resolved, .lookupFailed,
+            .command, .read, .listed, .diskFull:
+            false
+        }
+    }
+}

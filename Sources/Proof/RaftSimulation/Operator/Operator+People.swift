@@ -1,0 +1,162 @@
+internal import RaftAuthentication
+internal import Raft
+internal import RaftGuard
+internal import RaftServer
+internal import RaftWire
+
+// Actions of operators, clients and strangers.
+extension Operator {
+    mutating func strikeWithAdversary() {
+        let (adversary, addresses) = (cluster.network.adversary, cluster.network.addresses)
+        for _ in 0..<(1 << chance.below(6)) {
+            guard let flight = adversary.attack(addresses, using: &chance) else { continue }
+            cluster.plan(flight, at: now + chance.longTailed(from: 10, doublings: 10))
+        }
+    }
+
+    mutating func askForTransfer() -> Bool {
+        let target = chance.below(peers.count + 1)
+        guard let leader = cluster.leader else { return false }
+        cluster.ask(.transfer(to: target == peers.count ? nil : NodeID(at: target)), at: leader)
+        return true
+    }
+
+    mutating func query(_ victim: Int) {
+        let query = chance.pick([Query.state, .lease, .history(after: 0), .metrics(after: 0)])
+        let client = SocketAddress(.ipv4(0xC0A8_0000 | UInt32(chance.below(256))), port: 40_000)
+        cluster.ask(query, at: victim, from: client)
+    }
+
+    /// Changes a peer's key file, and tells it to read its files again.
+    mutating func askToReadFiles(_ victim: Int) {
+        if cluster.chance.processes.oneIn(2) { cluster.keyFiles.change(of: victim) }
+        cluster.take(.signal(.hangUp), at: victim)
+    }
+
+    /// Asks a peer to stop, and half of the time asks again a moment later.
+    mutating func askToStop(_ victim: Int) {
+        cluster.record(.told(.stopRequest, "is asked to stop"), at: victim)
+        let grace = settings.command?.plan.grace ?? .zero
+        let hindrances = peers[victim].hindrances
+        cluster.expectExit(of: victim, after: grace.microseconds + cluster.hookTime, hindrances)
+        if chance.oneIn(2) {
+            cluster.plan(
+                inLifeOf: victim, after: chance.longTailed(from: 1_000, doublings: 10),
+                Self.errand { $0.signalAgain(victim, hindrances) })
+        }
+        cluster.take(.signal(chance.oneIn(2) ? .terminate : .interrupt), at: victim)
+    }
+
+    /// The second signal kills the command, or ends the wait for the hook.
+    ///
+    /// If the peer is still handing off, the hook reports that change first.
+    private mutating func signalAgain(_ index: Int, _ hindrances: Int) {
+        guard peers[index].isRunning else { return }
+        cluster.record(.told(.stopRequest, "is asked to stop once more"), at: index)
+        let span = peers[index].server.isFinishing ? 0 : cluster.hookTime
+        cluster.expectExit(of: index, after: span, hindrances)
+        cluster.take(.signal(.terminate), at: index)
+    }
+
+    /// Kills a guard, and half of the time its peer in the same instant.
+    mutating func strikeGuard(_ victim: Int) {
+        cluster.record(.told(.guardFault, "'s guard is killed"), at: victim)
+        guard peers[victim].isUp, peers[victim].process != .leaving, chance.oneIn(2) else {
+            return cluster.killGuard(of: victim)
+        }
+        cluster.peers[victim].guardian = nil
+        cluster.killCommand(of: victim)
+        cluster.restart(victim)
+    }
+
+    /// Gives a host a new address, reusing that of a dead host if there is one.
+    mutating func move(_ victim: Int) {
+        let gone = peers.indices.first { $0 != victim && cluster.isHostGone($0) }
+        cluster.network.addresses.move(victim, inPlaceOf: gone)
+        cluster.record(.told(.move, "moves to \(cluster.network.addresses[victim])"), at: victim)
+    }
+
+    /// Sends a peer message, or garbage, from a stranger.
+    mutating func strangerWrites(to victim: Int) {
+        let input = ServerInput.datagram(strangersDatagram(for: victim))
+        cluster.peers[victim].inbox.append(Flight(sender: -1, receiver: victim, input: input))
+        cluster.takeTurn(at: victim)
+    }
+
+    private mutating func strangersDatagram(for victim: Int) -> ArrivedDatagram {
+        let other = chance.below(peers.count)
+        let id = NodeID(at: other)
+        let term = Term(peers[victim].node.durable.term.number + UInt64(chance.below(3)))
+        let messages: [Message] = [
+            .requestVote(RequestVote(term: term, candidate: id, lastLog: .zero)),
+            .timeoutNow(TimeoutNow(term: term, leader: id, lease: .zero)),
+            .appendEntries(AppendEntries(term: term, leader: id, previous: .zero, commit: .zero)),
+        ]
+        let envelope = Envelope(to: NodeID(at: victim), sequence: 1, message: chance.pick(messages))
+        let bytes = Wire.bytes(of: envelope, from: id)
+        let stranger = SocketAddress(.ipv4(0xC0A8_0100 | UInt32(chance.below(256))), port: 7_001)
+        switch chance.below(4) {
+        case 0: return ArrivedDatagram(bytes, from: stranger)
+        // The other cases: a peer impersonates another, a peer of another cluster, a truncated
+        // datagram. If hosts move, the impersonator can have the other peer's old address, and only
+        // keys would expose it.
+        case 1 where !cluster.network.addresses.areNames || settings.hasKeys:
+            let speaker = (other + 1) % peers.count
+            return ArrivedDatagram(bytes, from: cluster.network.addresses[speaker])
+        case 2:
+            let foreign = Wire.bytes(of: envelope, from: id, in: Wire.cluster + "2")
+            return ArrivedDatagram(foreign, from: cluster.network.addresses[other])
+        case _:
+            let half = Array(bytes.prefix(chance.below(bytes.count)))
+            return ArrivedDatagram(half, from: cluster.network.addresses[other])
+        }
+    }
+
+    // MARK: Old files
+
+    /// Restarts a machine with an old file; the next call restores the right file.
+    ///
+    /// Only one machine at a time, because several could form a majority under the same old file.
+    mutating func bringStaleConfiguration(to victim: Int) -> Bool {
+        if let index = peers.firstIndex(where: { $0.staleConfiguration != nil }) {
+            replaceConfiguration(of: index, by: nil)
+            return false
+        }
+        guard peers.count > 1, peers[victim].isUp else { return false }
+        replaceConfiguration(of: victim, by: randomConfiguration(of: victim))
+        return true
+    }
+
+    mutating func replaceConfiguration(
+        of index: Int, by stale: StaleConfiguration?, called words: String? = nil
+    ) {
+        cluster.crash(index, .process)
+        cluster.peers[index].staleConfiguration = stale
+        let words = words ?? stale?.summary ?? "the cluster.json of all"
+        cluster.record(.told(.configuration, "comes back with \(words)"), at: index)
+        cluster.planRestart(of: index)
+    }
+
+    /// Picks a stale configuration with at least two peers.
+    ///
+    /// A peer that is alone in its file needs no votes, so nothing could stop it from leading.
+    private mutating func randomConfiguration(of victim: Int) -> StaleConfiguration {
+        guard peers.count > 2, chance.oneIn(2) else { return .timing(randomOtherTiming()) }
+        let others = peers.indices.filter { $0 != victim }.shuffled(using: &chance)
+        let count = 1 + chance.below(others.count - 1)
+        return .peers((others.prefix(count) + [victim]).sorted())
+    }
+
+    private mutating func randomOtherTiming() -> Timing {
+        let spans: [(heartbeat: Int64, shortest: Int64, longest: Int64)] = [
+            (100, 200, 400), (100, 300, 600), (200, 1_000, 2_000), (500, 3_000, 5_000),
+        ]
+        let timings = spans.map { heartbeat, shortest, longest in
+            Timing(
+                heartbeatInterval: .milliseconds(heartbeat),
+                electionTimeout: .milliseconds(shortest) ... .milliseconds(longest),
+                isProbing: settings.timing.isProbing)
+        }.filter { $0 != settings.timing }
+        return chance.pick(timings)
+    }
+}

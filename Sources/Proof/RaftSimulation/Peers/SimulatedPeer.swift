@@ -1,0 +1,127 @@
+internal import Raft
+internal import RaftGuard
+internal import RaftServer
+internal import RaftStoreHTTP
+
+/// One peer: the production server, and the machine that it runs on.
+struct SimulatedPeer: Sendable {
+    /// The daemon's loop and its server, or their last state if the process is down.
+    var loop: EventLoop
+
+    var clock: SimulatedClock
+
+    var disk = SimulatedDisk()
+
+    var process = Process.running
+
+    /// Datagrams received but not yet read.
+    var inbox: [Flight] = []
+
+    /// Whether a process was ever started here.
+    var hasStarted = true
+
+    /// The number of the process's current life; actions scheduled in earlier lives are dropped.
+    var life = 0
+
+    /// Until when the host is busy with the datagrams that have reached it, or that it has sent.
+    var busyUntil = TrueTime.zero
+
+    /// The time of the server's next wake-up.
+    var wakeTime = TrueTime.never
+
+    /// Whether the process is carrying out effects, so that new inputs join the present turn.
+    var isInTurn = false
+
+    /// The datagrams that were added to the loop for its next step.
+    var reading: [Flight] = []
+
+    /// The change that the disk is writing, and the end of a write that the loop has not seen yet.
+    var written: DurableChange?, writeOutcome: EventLoop.WriteOutcome?
+
+    /// The duration of the next flush in microseconds, if a script sets it.
+    var nextFlush: Int64?
+
+    /// Until when the disk has no room for the log.
+    var fullUntil = TrueTime.zero
+
+    /// Where in its next step the process will die.
+    var crashPoint: CrashPoint?
+
+    var guardian: SimulatedGuard?
+
+    /// The process's end of the connection to its guard.
+    var supervisor = GuardSupervisor(GuardPlan(), at: .zero)
+
+    /// Unread reports from the guard, and the notice of its exit.
+    var guardEvents = EventQueue<GuardSupervisor.Input>()
+
+    var command: SimulatedCommand?
+
+    /// The socket for the service of the leadership that this peer has, or has just had.
+    var storeService: StoreService?
+
+    /// The serial number of the running hook, if any.
+    var hook: Int?
+
+    /// The machine's `cluster.json`, if it differs from that of the other machines.
+    var staleConfiguration: StaleConfiguration?
+
+    /// Whether the process starts as soon as the previous process's guard has exited.
+    var awaitsGuard = false
+
+    /// How often a fault has kept the process from responding in time.
+    var hindrances = 0
+
+    enum Process: Hashable, Sendable {
+        /// It takes events as they come.
+        case running
+        /// It is stopped; datagrams pile up in its socket, its clock runs on.
+        case paused
+        /// It has taken its last step, and waits for its guard to end.
+        case leaving
+        /// It is dead; if its host is up, senders get a refusal.
+        case down(isHostUp: Bool)
+    }
+
+    var server: RaftServer { loop.server }
+
+    var node: RaftNode { loop.server.node }
+
+    /// Whether there is a process.
+    var isUp: Bool { if case .down = process { false } else { true } }
+
+    /// Whether the process has something to read in another turn.
+    var hasNews: Bool { writeOutcome != nil || !inbox.isEmpty }
+
+    var isRunning: Bool { process == .running }
+
+    var isCleaningUp: Bool { guardian?.shell?.task == .cleanup }
+
+    /// Whether the term, vote and entries that this message acknowledges are on disk.
+    func hasSaved(before message: Message, to receiver: NodeID) -> Bool {
+        guard message.kind != .request, !message.grantsPreVote else { return true }
+        guard disk.state.term >= message.term else { return false }
+        switch message {
+        case .requestVoteReply(let reply) where reply.isGranted:
+            return disk.state.term > reply.term || disk.state.vote == receiver
+        case .appendEntriesReply(let reply):
+            return disk.state.term > reply.term || reply.match ?? .zero <= disk.log.last.index
+        default: return true
+        }
+    }
+
+    var isLeading: Bool { isRunning && node.isLeader }
+
+    /// What is left of its lease, by its own clock.
+    func lease(at time: TrueTime) -> Duration? { node.lease(at: clock.instant(at: time)) }
+}
+
+/// Where within a step a process dies.
+enum CrashPoint: Hashable, Sendable {
+    /// While the step's changes are written: this much of them is on the disk.
+    case writing(SimulatedDisk.Extent)
+    /// After this many of the step's datagrams have left.
+    case sending(Int)
+    /// After granting a vote: the host crashes too, and its disk is replaced.
+    case forgettingVote
+}

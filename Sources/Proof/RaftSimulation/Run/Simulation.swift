@@ -1,0 +1,68 @@
+internal import RaftSafetyChecker
+
+/// One run: a cluster under one seed, first with faults, then healed.
+package struct Simulation: Hashable, Sendable {
+    package var settings: Settings
+
+    /// For how many milliseconds faults strike before a majority is healed.
+    package var faultyMilliseconds: Int64
+
+    /// A run with the mix of faults that a seed draws, which strike for this many seconds.
+    package init(peers: Int, seed: UInt64, seconds: Double = 20) {
+        settings = .swarm(peers: peers, seed: seed)
+        faultyMilliseconds = Int64((seconds * 1_000).rounded())
+    }
+
+    /// Runs to the end, or to the first violation.
+    package func run() -> SimulatedCluster {
+        var run = Operator(settings)
+        run.cluster.run(for: .milliseconds(faultyMilliseconds))
+        run.proveLiveness()
+        run.healEverybody()
+        run.provePriorities()
+        run.proveTrial()
+        run.proveMemory()
+        run.proveStore()
+        var cluster = run.cluster
+        cluster.statistics[.runs] = 1
+        cluster.statistics[.simulatedMilliseconds] = Int(cluster.now.microseconds / 1_000)
+        cluster.statistics[.committed] = cluster.checker.entries.committed.count
+        cluster.statistics[.applied] = cluster.checker.clients.appliedCommands
+        return cluster
+    }
+
+    /// Shrinks the run to the shortest and simplest one that still has a violation, of any kind.
+    ///
+    /// Kinds of faults are switched off one by one and the time with faults is cut, as long as a
+    /// violation remains. Each attempt is a separate run with the same seed. `report` gets each simpler
+    /// run that still fails. A run without a violation stays as it is.
+    package func shrunk(report: (Simulation) -> Void = { _ in }) -> Simulation {
+        guard isBroken else { return self }
+        var best = self
+        while let simpler = best.simpler.first(where: \.isBroken) {
+            best = simpler
+            report(best)
+        }
+        return best
+    }
+
+    private var isBroken: Bool { !run().violations.isEmpty }
+
+    /// The runs that are one step simpler than this one.
+    ///
+    /// They differ only in what the flags of `raftsim` can express, so a command reproduces each.
+    private var simpler: [Simulation] {
+        var candidates: [Simulation] = []
+        for share in [Int64(2), 4, 8] where faultyMilliseconds >= share {
+            var shorter = self
+            shorter.faultyMilliseconds -= faultyMilliseconds / share
+            candidates.append(shorter)
+        }
+        for kind in settings.mix.kinds {
+            var calmer = self
+            calmer.settings.mix[kind] = 0
+            candidates.append(calmer)
+        }
+        return candidates
+    }
+}

@@ -1,0 +1,76 @@
+import RaftCommandLine
+import RaftPOSIX
+
+/// A command of `raftbench`: its syntax and its measurement.
+struct Benchmark: Sendable {
+    /// The benchmarks, in the order of the help.
+    static let all: [Benchmark] = [.failover, .start, .rest, .calm, .service, .store, .log, .hash]
+
+    let syntax: CommandSyntax
+
+    /// The smallest useful cluster; a benchmark that takes a peer down needs three.
+    var leastPeers: UInt64 = 1
+
+    /// The signals that it can send.
+    var signals: [Signal] = []
+
+    let measure: @Sendable (Options, Progress) throws -> [Report]
+}
+
+extension Flag {
+    static let peers = Flag("--peers", .required("N"), "how many peers (default 3)")
+    static let raftd = Flag(
+        "--raftd", .file, "the daemon to measure (default: raftd beside raftbench)")
+    static let against = Flag(
+        "--against", .file, "measure this daemon too, an older version for instance")
+    static let etcd = Flag(
+        "--etcd", .file, "the etcd to measure beside it (default: etcd on PATH)")
+    static let json = Flag("--json", "print one JSON object instead of a table")
+    static let rounds = Flag("--rounds", .required("N"), "number of rounds (default 50)")
+    static let compare = Flag("--compare", "alternate with runs that have probing off")
+    static let keys = Flag("--keys", "measure a cluster with keys beside the usual one")
+    static let memory = Flag(
+        "--memory", "also with the state in memory: what the disk's flushes cost")
+    static let withGuard = Flag(
+        "--with-guard", "send the leader's guard the signal in the same instant")
+    static let deaf = Flag("--deaf", "instead of a signal: the leader hears nobody any more")
+    static let seconds = Flag("--seconds", .required("N"), "for how long (default 20)")
+    static let minutes = Flag("--minutes", .required("N"), "for how long (default 5)")
+    static let loss = Flag("--loss", .required("P"), "lose P percent of all datagrams")
+    static let delay = Flag(
+        "--delay", .required("MS"), "delay each datagram by 0 to MS milliseconds")
+    static let restarts = Flag(
+        "--restarts", .required("N"), "kill and restart a follower N times, then stop")
+    static let busy = Flag("--busy", .required("N"), "keep N other processes busy")
+
+    static func signal(_ signals: [Signal]) -> Flag {
+        Flag("--signal", .choice(signals.map(\.shortName)), "which signal to send (default KILL)")
+    }
+}
+
+let syntax = ProgramSyntax(
+    "raftbench", "measure real raftd processes",
+    explanation: """
+        Measures real raftd processes on the loopback interface, with default settings. Build it,
+        and raftd, with: swift build -c release --static-swift-stdlib
+        """,
+    flags: [.peers, .raftd, .json], commands: Benchmark.all.map(\.syntax), needsCommand: true,
+    sections: [
+        .init(
+            "Exit status",
+            """
+            0   measured
+            1   it could not be measured
+            64  usage error
+            71  a system call failed
+            """)
+    ],
+    examples: ["raftbench failover --peers 5 --rounds 200 --signal KILL"])
+
+extension Signal {
+    /// The name without `SIG`, or the number for a signal that no benchmark sends.
+    var shortName: String {
+        let names: [Signal: String] = [.kill: "KILL", .stop: "STOP", .terminate: "TERM"]
+        return names[self] ?? "\(rawValue)"
+    }
+}

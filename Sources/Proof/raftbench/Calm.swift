@@ -1,0 +1,143 @@
+import RaftCommandLine
+import RaftJSON
+import RaftPOSIX
+import Raft
+import RaftClient
+import RaftTesting
+import RaftWire
+
+extension Benchmark {
+    static let calm = Benchmark(
+        syntax: CommandSyntax(
+            "calm", "how often the leader changes although it should not",
+            explanation: """
+                Counts changes of leader while the network loses and delays datagrams, followers
+                restart, or other processes keep the machine busy.
+                """,
+            flags: [.minutes, .loss, .delay, .restarts, .busy, .against],
+            examples: ["raftbench calm --loss 10 --delay 27 --minutes 10"]),
+        measure: Calm.measure)
+}
+
+/// Watches a cluster whose leader should stay, while the network, the followers or the machine
+/// give it a hard time.
+struct Calm {
+    private let cluster: Cluster
+    private let options: Options
+    private let start = Instant.now
+    private let first: Leadership
+    private var newest: Leadership
+    private var highestTerm: Term
+    private var changes: [(after: Duration, to: Leadership, cause: String)] = []
+    private let progress: Progress
+
+    /// The argument that runs `raftbench` as a process that keeps a core busy.
+    static let spinArgument = "--spin"
+
+    /// The main loop of that process.
+    static func spin() -> Never {
+        var state: UInt64 = 1
+        while true { state = state &* 6_364_136_223_846_793_005 &+ 1 }
+    }
+
+    /// Watches for the requested time, or for the requested number of follower restarts.
+    static func measure(_ options: Options, _ progress: Progress) throws -> [Report] {
+        let busy = try (0..<options.busy).map { _ in
+            try OwnedProcess(Launch(ownProgram, [spinArgument], diesWithParent: true))
+        }
+        defer { withExtendedLifetime(busy) {} }
+        return try options.variants.map { variant in
+            var calm = try Calm(variant, options, progress)
+            try calm.watch()
+            return calm.report(of: variant)
+        }
+    }
+
+    private init(_ variant: Variant, _ options: Options, _ progress: Progress) throws {
+        var plan = options.plan(variant)
+        plan.isProxied = options.loss > 0 || options.delay > 0
+        cluster = try .started(plan)
+        self.options = options
+        self.progress = progress
+        first = try cluster.waitUntilCalm()
+        newest = first
+        highestTerm = first.term
+        cluster.proxy?.isRecording = false
+        cluster.proxy?.setAll(
+            LinkQuality(
+                loss: Double(options.loss) / 100, delay: .zero ... .milliseconds(options.delay)))
+    }
+
+    private mutating func watch() throws {
+        guard options.restarts == 0 else {
+            for round in 0..<options.restarts {
+                try restartFollower(by: round.isMultiple(of: 2) ? .kill : .terminate)
+            }
+            return
+        }
+        let span = Duration.seconds(60 * options.minutes)
+        while Instant.now < start + span { try look(for: .seconds(1)) }
+    }
+
+    /// Polls for changes of leader; one that falls between two polls still shows in the term.
+    private mutating func look(for span: Duration) throws {
+        let end = Instant.now + span
+        while Instant.now < end {
+            var newest: Cluster.Reports = [:]
+            _ = try cluster.poll(for: .milliseconds(100), every: .milliseconds(100)) { reports in
+                newest = reports
+                return nil as Never?
+            }
+            note(newest)
+        }
+        let elapsed = Instant.now - start
+        try progress.show("\(elapsed.components.seconds) s, changes of leader: \(changes.count)")
+    }
+
+    private mutating func note(_ reports: Cluster.Reports) {
+        highestTerm = max(highestTerm, reports.values.map(\.term).max() ?? .zero)
+        for report in reports.values where report.isLeader && report.term > newest.term {
+            newest = Leadership(leader: report.id, term: report.term)
+            changes.append((Instant.now - start, newest, report.cause ?? "unknown"))
+        }
+    }
+
+    /// Restarts a random follower, after a crash or a clean stop.
+    private mutating func restartFollower(by signal: Signal) throws {
+        let followers = cluster.ids.filter { $0 != newest.leader }
+        guard let id = followers.randomElement() else { throw Timeout("there is no follower") }
+        cluster[id].send(signal)
+        try cluster.revive(id, after: signal)
+        try look(for: .milliseconds(Int.random(in: 50...1_000)))
+    }
+
+    private func report(of variant: Variant) -> Report {
+        let (span, terms) = (Instant.now - start, highestTerm.number - first.term.number)
+        var conditions = ["\(options.peers) peers", "\(span.components.seconds) s"]
+        if options.loss > 0 { conditions.append("\(options.loss) % loss") }
+        if options.delay > 0 { conditions.append("0 to \(options.delay) ms delay") }
+        if options.restarts > 0 { conditions.append("\(options.restarts) restarts of followers") }
+        if options.busy > 0 { conditions.append("\(options.busy) busy processes") }
+        let head = [
+            conditions.joined(separator: ", ") + variant.title,
+            "  changes of leader: \(changes.count), terms used: \(terms)",
+        ]
+        let lines = changes.map { "  after \($0.after.inMilliseconds) ms: \($0.to), \($0.cause)" }
+        return Report(lines: head + lines) { [options, changes] json in
+            json.write(UInt64(options.peers), "peers")
+            if let program = variant.program { json.write(program, "program") }
+            json.write(UInt64(options.loss), "lossPercent")
+            json.write(UInt64(options.delay), "delayMilliseconds")
+            json.write(UInt64(options.restarts), "restarts")
+            json.write(UInt64(options.busy), "busy")
+            json.write(span.wholeMicroseconds, "span")
+            json.write(terms, "terms")
+            json.writeList(of: changes, "changes") { change, json in
+                json.write(change.after.wholeMicroseconds, "after")
+                json.write(change.to.leader.number, "leader")
+                json.write(change.to.term.number, "term")
+                json.write(change.cause, "cause")
+            }
+        }
+    }
+}

@@ -1,0 +1,172 @@
+import RaftCommandLine
+import RaftJSON
+import RaftPOSIX
+import Raft
+import RaftClient
+import RaftTesting
+import RaftWire
+
+extension Benchmark {
+    static let failover = Benchmark(
+        syntax: CommandSyntax(
+            "failover", "the time from a signal to the leader until the next one",
+            explanation: """
+                Measures from a signal to the leader, at a random moment between two
+                heartbeats, until a majority of the others name one new leader in one term and
+                that one says so. KILL is a crash, TERM a clean stop, STOP a silent host.
+                """,
+            flags: [
+                .rounds, .signal([.kill, .terminate, .stop]), .deaf, .compare, .against, .keys,
+                .memory,
+                .withGuard,
+            ],
+            examples: [
+                "raftbench failover --peers 5 --rounds 200 --signal KILL",
+                "raftbench failover --rounds 100 --signal STOP --compare",
+                "raftbench failover --against ../before/raftd",
+            ]),
+        leastPeers: 3, signals: [.kill, .terminate, .stop], measure: Failover.measure)
+
+    static let service = Benchmark(
+        syntax: CommandSyntax(
+            "service", "the time until a guarded command runs elsewhere",
+            explanation: """
+                Measures from a signal to the leader until the command that it guards has
+                started elsewhere; the command itself exits at once.
+                """,
+            flags: [.rounds, .signal([.kill, .terminate]), .withGuard, .against],
+            examples: ["raftbench service --signal TERM"]),
+        leastPeers: 3, signals: [.kill, .terminate], measure: Failover.measure)
+}
+
+/// Repeatedly takes the leader down, and measures the time until another peer leads or runs the
+/// command.
+struct Failover {
+    let cluster: Cluster
+    let fault: Fault
+
+    /// Whether a round lasts until the command has started, instead of until the election.
+    let isOfCommand: Bool
+
+    private(set) var rounds: [Round] = []
+
+    /// One change of leader.
+    struct Round {
+        /// The time from the fault to the end of the round.
+        let span: Duration
+        let terms: UInt64
+        /// The cause of the election, as the new leader reports it.
+        let cause: String
+    }
+
+    /// The time without queries before the signal.
+    ///
+    /// A client that has learnt of a lease may rely on it, so the next leader would wait until that
+    /// lease expires.
+    private static let quiet = Duration.milliseconds(450)
+
+    /// Measures each variant, a round of each in turn.
+    static func measure(_ options: Options, _ progress: Progress) throws -> [Report] {
+        let isOfCommand = options.benchmark.syntax.name == "service"
+        var runs = try options.variants.map { variant in
+            Failover(
+                cluster: try .started(
+                    options.plan(variant), guarding: isOfCommand ? CommandStart.stamp : nil),
+                fault: options.fault, isOfCommand: isOfCommand)
+        }
+        progress.title += " after \(options.fault.name)"
+        try progress.rounds(options.rounds) {
+            for index in runs.indices { try runs[index].perform() }
+        }
+        return zip(runs, options.variants).map { $0.report(of: $1) }
+    }
+
+    mutating func perform() throws {
+        let old = try cluster.waitUntilCalm()
+        let phase = Duration.microseconds(
+            Int64.random(in: 0..<Timing().heartbeatInterval.microseconds))
+        try cluster.rest(for: isOfCommand ? Self.quiet + phase : phase)
+        rounds.append(
+            try isOfCommand ? replaceCommand(of: old) : cluster.replace(old, by: fault).round)
+        try fault.heal(old.leader, of: cluster)
+    }
+
+    private func replaceCommand(of old: Leadership) throws -> Round {
+        guard try start(where: { $0.term == old.term }) != nil else {
+            throw Timeout("the command does not run on \(old)")
+        }
+        let signal = Instant.now
+        fault.inject(into: old.leader, of: cluster)
+        guard let start = try start(where: { $0.term > old.term }) else {
+            throw Timeout("the command has not started again after \(old)")
+        }
+        return Round(
+            span: start.at - signal, terms: start.term.number - old.term.number, cause: "started")
+    }
+
+    /// Waits for a start of the command that matches `isWanted`.
+    ///
+    /// The command reports its own start time, so the polling interval does not affect the result.
+    private func start(where isWanted: (CommandStart) -> Bool) throws -> CommandStart? {
+        try cluster.poll(for: .seconds(30), asking: [], every: .milliseconds(10)) { _ in
+            cluster.commandStarts.filter(isWanted).min { $0.at < $1.at }
+        }
+    }
+
+    private func report(of variant: Variant) -> Report {
+        let sample = Sample(rounds.map(\.span))
+        let terms = rounds.map(\.terms).reduce(0, +)
+        // These terms had no leader, or lost their leader at once.
+        let splitVotes = terms - UInt64(rounds.count)
+        let causes = Dictionary(grouping: rounds, by: \.cause).map { (name: $0, count: $1.count) }
+            .sorted { ($1.count, $0.name) < ($0.count, $1.name) }
+        let peers = cluster.ids.count
+        let end = isOfCommand ? "its command has started elsewhere" : "another one leads"
+        let title = "\(peers) peers, from \(fault.title) until \(end), \(rounds.count) rounds"
+        let totals = [
+            "  split votes \(splitVotes), terms used \(terms)",
+            "  " + causes.map { "\($0.name) \($0.count)" }.joined(separator: ", "),
+        ]
+        return Report(lines: [title + variant.title] + sample.chart + totals) { [fault] json in
+            json.write(UInt64(peers), "peers")
+            json.write(fault.name, "signal")
+            json.write(variant.isProbing, "probing")
+            json.write(variant.hasKeys, "keys")
+            if let program = variant.program { json.write(program, "program") }
+            json.write(variant.isInMemory, "inMemory")
+            json.write(fault.hitsGuard, "withGuard")
+            sample.write(to: &json)
+            json.write(splitVotes, "splitVotes")
+            json.write(terms, "terms")
+            json.writeObject("causes") { json in
+                for cause in causes { json.write(UInt64(cause.count), cause.name) }
+            }
+        }
+    }
+}
+
+extension Cluster {
+    /// Takes the leader down, and waits until a majority agrees on a new one.
+    ///
+    /// Polls just often enough for a resolution of one millisecond.
+    func replace(
+        _ old: Leadership, by fault: Fault
+    ) throws -> (round: Failover.Round, start: Instant) {
+        let survivors = ids.filter { $0 != old.leader }
+        let majority = ids.count / 2 + 1
+        let start = Instant.now
+        fault.inject(into: old.leader, of: self)
+        let round = try poll(for: .seconds(30), asking: survivors, every: .milliseconds(1)) {
+            reports in
+            let others = survivors.compactMap { reports[$0] }
+            guard let new = others.leadership(namedBy: majority), new.term > old.term else {
+                return nil as Failover.Round?
+            }
+            return Failover.Round(
+                span: Instant.now - start, terms: new.term.number - old.term.number,
+                cause: reports[new.leader]?.cause ?? "unknown")
+        }
+        guard let round else { throw Timeout("nobody has replaced \(old) within 30 seconds") }
+        return (round, start)
+    }
+}

@@ -1,0 +1,102 @@
+import RaftHTTP
+import RaftPOSIX
+import Raft
+import RaftTesting
+
+/// An HTTP client that sends one request at a time over a Unix socket.
+final class HTTPClient {
+    private let connection: FileDescriptor
+    private var received: [UInt8] = []
+    private var askedAt = Instant.zero
+
+    /// How long an answer may take.
+    private static let patience = Duration.seconds(10)
+
+    /// - Throws: `SystemError`, if nothing listens at this path.
+    init(at path: String) throws {
+        connection = try FileDescriptor(connectedTo: path)
+        try connection.makeBlocking()
+    }
+
+    static func request(_ method: Request.Method, _ target: String, _ text: String = "") -> [UInt8]
+    {
+        method.request(target, content: Array(text.utf8))
+    }
+
+    /// Sends a request, and returns the body of the response.
+    ///
+    /// - Throws: ``Timeout``, if there is no response, or its status is neither 2xx nor 404.
+    func ask(_ request: [UInt8]) throws -> [UInt8] {
+        try send(request)
+        while true {
+            guard try !Poll.wait(for: [connection.rawValue], until: limit)[0].isEmpty
+            else { throw Timeout("no answer within \(Self.patience)") }
+            if let answer = try take() { return answer.body }
+        }
+    }
+
+    /// Runs the clients concurrently; each repeats its request as soon as it has a response.
+    ///
+    /// Returns how long each response took. If `isLeft`, it does not wait for the last responses.
+    static func ask(
+        _ clients: [HTTPClient], for span: Duration, _ requests: [[UInt8]], isLeft: Bool = false
+    ) throws -> [Duration] {
+        let end = Instant.now + span
+        let descriptors = clients.map { $0.connection.rawValue }
+        var (spans, waiting) = ([Duration](), clients.count)
+        for (client, request) in zip(clients, requests) { try client.send(request) }
+        while waiting > 0, !isLeft || Instant.now < end {
+            let states = try Poll.wait(for: descriptors, until: end + patience)
+            guard states.contains(where: { !$0.isEmpty }) else {
+                throw Timeout("\(waiting) clients have no answer within \(patience)")
+            }
+            for index in states.indices where !states[index].isEmpty {
+                guard let answer = try clients[index].take() else { continue }
+                spans.append(answer.span)
+                if Instant.now < end {
+                    try clients[index].send(requests[index])
+                } else {
+                    waiting -= 1
+                }
+            }
+        }
+        return spans
+    }
+
+    /// Runs the clients in the same way, and returns their responses a second and in all.
+    static func rate(of clients: [HTTPClient], for span: Duration, _ requests: [[UInt8]]) throws
+        -> (perSecond: Int, count: Int)
+    {
+        let start = Instant.now
+        let count = try ask(clients, for: span, requests).count
+        return (count * 1_000_000 / Int((Instant.now - start).wholeMicroseconds), count)
+    }
+
+    private var limit: Instant { askedAt + Self.patience }
+
+    private func send(_ request: [UInt8]) throws {
+        askedAt = .now
+        var rest = request[...]
+        while !rest.isEmpty {
+            guard case .written(let count) = try connection.write(rest) else { throw Self.closed }
+            rest = rest.dropFirst(count)
+        }
+    }
+
+    /// Reads from the connection; `nil` until the response is complete.
+    private func take() throws -> (body: [UInt8], span: Duration)? {
+        guard case .bytes(let bytes) = try connection.read(maximumBytes: 1 << 16) else {
+            throw Self.closed
+        }
+        received += bytes
+        guard let response = ReceivedResponse(received) else { return nil }
+        defer { received = [] }
+        // A missing key (404) is a valid result too.
+        guard 200..<300 ~= response.status || response.status == 404 else {
+            throw Timeout("the answer is \(String(decoding: received, as: UTF8.self))")
+        }
+        return (response.body, Instant.now - askedAt)
+    }
+
+    private static let closed = Timeout("the connection was closed")
+}

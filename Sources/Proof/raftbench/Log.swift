@@ -1,0 +1,210 @@
+import RaftCommandLine
+import RaftHTTP
+import RaftJSON
+import RaftPOSIX
+import Raft
+import RaftClient
+import RaftStore
+import RaftTesting
+import RaftWire
+
+extension Benchmark {
+    static let log = Benchmark(
+        syntax: CommandSyntax(
+            "log", "how fast the replicated log is",
+            explanation: """
+                Measures commands of 100 bytes, a failover while 32 clients write, how long a
+                follower takes to get 4 MiB, and a start with 8 MiB of log.
+                """,
+            flags: [.rounds], excluding: [.peers], examples: ["raftbench log"]),
+        leastPeers: 3, measure: Log.measure)
+}
+
+/// Measures the replicated log through the store, which is the only way into it.
+struct Log {
+    private let cluster: Cluster
+    private let progress: Progress
+
+    /// How many clients write at the same time.
+    private static let writers = 32
+
+    /// A change whose command has 100 bytes, for each writer.
+    private static let changes = (10..<10 + writers).map {
+        HTTPClient.request(.put, "/store/k\($0)", String(repeating: "x", count: 48))
+    }
+
+    /// The number of maximum-size values that fit into the store.
+    private static let values = 62
+
+    static func measure(_ options: Options, _ progress: Progress) throws -> [Report] {
+        let log = Log(
+            cluster: try .started(options.plan(), guarding: CommandStart.stamp), progress: progress)
+        let flushes = try log.flushes()
+        let commands = try log.commands(options.rounds)
+        let failovers = try log.failovers(options.rounds)
+        let catchUps = try log.catchUps()
+        let samples = [
+            ("flush", "a flush of this disk", flushes),
+            ("command", "a command of 100 bytes, one after the other", commands.single),
+            (
+                "processorTime", "processor time of all peers for one of 32 at a time",
+                commands.costs
+            ),
+            (
+                "failover", "from kill -9 under 32 writers until another peer leads",
+                failovers.leader
+            ),
+            ("nextCommand", "the same until the next command is committed", failovers.command),
+            ("catchUp", "a follower without a log gets 4 MiB", catchUps.spans),
+            ("start", "a start with 8 MiB of log", try log.starts()),
+        ].map { (key: $0, title: $1, sample: Sample($2)) }
+        var lines = ["three peers", "  commands a second, 32 at a time: \(commands.rates.spread)"]
+        lines += samples.flatMap { ["  \($0.title):", "    \($0.sample.fineSummary)"] }
+        lines.append("  late heartbeats while the follower caught up: \(catchUps.lateHeartbeats)")
+        let report = Report(lines: lines) { json in
+            json.write(UInt64(commands.rates.median), "commandsPerSecond")
+            for (key, _, sample) in samples { json.writeObject(key) { sample.write(to: &$0) } }
+            json.write(UInt64(catchUps.lateHeartbeats), "lateHeartbeats")
+        }
+        return [report]
+    }
+
+    /// Measures writing and flushing a few bytes in a file that does not grow.
+    private func flushes() throws -> [Duration] {
+        let directory = try TemporaryDirectory(isInMemory: false)
+        let file = try LocalFiles().openDirectory(directory.path).create("flushes")
+        try file.write([UInt8](repeating: 0, count: 1 << 20), at: 0)
+        try file.flush()
+        return try (0..<500).map { number in
+            try Duration {
+                try file.write([UInt8](repeating: 1, count: 150), at: 150 * number)
+                try file.flush()
+            }
+        }
+    }
+
+    private func connect(_ count: Int) throws -> [HTTPClient] {
+        let path = try cluster.storeSocket()
+        return try (0..<count).map { _ in try HTTPClient(at: path) }
+    }
+
+    /// Measures commands one after the other, and their rate and processor time under load.
+    private func commands(_ rounds: Int) throws -> (
+        single: [Duration], rates: [Int], costs: [Duration]
+    ) {
+        let clients = try connect(Self.writers)
+        var (single, rates, costs) = ([Duration](), [Int](), [Duration]())
+        try progress.rounds(rounds, "commands, round") {
+            single += try HTTPClient.ask([clients[0]], for: .milliseconds(100), Self.changes)
+            let before = try processorTime()
+            let (rate, count) = try HTTPClient.rate(
+                of: clients, for: .milliseconds(200), Self.changes)
+            rates.append(rate)
+            costs.append(.microseconds((try processorTime() - before) / count))
+        }
+        return (single, rates, costs)
+    }
+
+    /// The total processor time of all peers, in microseconds.
+    private func processorTime() throws -> Int {
+        try cluster.peers.compactMap(\.processID).reduce(0) { sum, process in
+            sum + Int(try ProcessStatistics(of: process).processorMicroseconds)
+        }
+    }
+
+    /// Kills the leader under write load, and writes again as soon as there is a new leader.
+    private func failovers(_ rounds: Int) throws -> (leader: [Duration], command: [Duration]) {
+        let key = try StoreKey(checking: Array("failover".utf8))
+        var spans = (leader: [Duration](), command: [Duration]())
+        try progress.rounds(rounds, "failover, round") {
+            let old = try cluster.waitUntilCalm()
+            _ = try HTTPClient.ask(
+                try connect(Self.writers), for: .milliseconds(100), Self.changes, isLeft: true)
+            let (next, start) = try cluster.replace(old, by: .signal(.kill, withGuard: false))
+            spans.leader.append(next.span)
+            var client = StoreClient(
+                try ClusterClient(cluster.configuration), patience: .seconds(10))
+            _ = try client.change(in: nil, if: [], [.put(key, value: [])])
+            spans.command.append(Instant.now - start)
+            try cluster.revive(old.leader, after: .kill)
+        }
+        return spans
+    }
+
+    /// Wipes a follower's disk, and waits until the follower has caught up.
+    private func catchUps() throws -> (spans: [Duration], lateHeartbeats: Int) {
+        let (leader, follower) = try roles()
+        let client = try connect(1)[0]
+        for number in 0..<Self.values { try fill(number, client) }
+        var result = (spans: [Duration](), lateHeartbeats: 0)
+        try progress.rounds(5, "a follower without a log, round") {
+            try cluster[follower].kill()
+            let late = try lateHeartbeats(ofPeers: cluster.ids.count - 1)
+            cluster.wipe(follower)
+            let start = Instant.now
+            try cluster[follower].start()
+            try cluster.wait(for: "the follower to have everything", upTo: .seconds(60)) {
+                guard let last = $0[leader]?.commitIndex else { return nil as Void? }
+                return $0[follower]?.commitIndex == last ? () : nil
+            }
+            result.spans.append(Instant.now - start)
+            result.lateHeartbeats += try lateHeartbeats(ofPeers: cluster.ids.count) - late
+        }
+        return result
+    }
+
+    /// The leader of the calm cluster, and one of its followers.
+    private func roles() throws -> (leader: NodeID, follower: NodeID) {
+        let leader = try cluster.waitUntilCalm().leader
+        return (leader, cluster.ids.filter { $0 != leader }[0])
+    }
+
+    private func fill(_ number: Int, _ client: HTTPClient) throws {
+        let value = String(repeating: "x", count: 65_536)
+        _ = try client.ask(HTTPClient.request(.put, "/store/s\(number)", value))
+    }
+
+    /// The total of late heartbeats that the running peers report.
+    ///
+    /// - Throws: `Timeout`, unless this many peers report a number.
+    private func lateHeartbeats(ofPeers running: Int) throws -> Int {
+        let client = try ClusterClient(cluster.configuration)
+        let counts = try client.replies(to: .metrics(after: 0), until: .now + .seconds(1))
+            .flatMap(\.replies).compactMap { received -> Int? in
+                guard case .metrics(let page) = received.reply else { return nil }
+                let line = page.text.split(separator: "\n").first {
+                    $0.hasPrefix("raft_heartbeats_late_total{")
+                }
+                return line?.split(separator: " ").last.flatMap { Int($0) }
+            }
+        guard counts.count == running else {
+            throw Timeout("\(counts.count) of \(running) peers report their late heartbeats")
+        }
+        return counts.reduce(0, +)
+    }
+
+    /// Repeatedly restarts a follower that has 8 MiB of log.
+    private func starts() throws -> [Duration] {
+        let follower = try roles().follower
+        let client = try connect(1)[0]
+        var bytes: UInt64 = 0
+        while bytes < 8 << 20 {
+            for number in 0..<16 { try fill(number, client) }
+            bytes = try cluster.wait(for: "the follower's state", upTo: .seconds(10)) {
+                $0[follower]?.store?.logBytes
+            }
+        }
+        var spans: [Duration] = []
+        try progress.rounds(10, "a start, round") {
+            try cluster[follower].kill()
+            let before = cluster[follower].logged("listening").count
+            let start = Instant.now
+            try cluster[follower].start()
+            _ = try cluster.poll(for: .seconds(10), asking: []) { _ in
+                cluster[follower].logged("listening").count > before ? () : nil
+            }
+            spans.append(Instant.now - start)
+        }
+        return spans
+    }
+}

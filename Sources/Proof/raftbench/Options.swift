@@ -1,0 +1,96 @@
+import RaftCommandLine
+import RaftPOSIX
+import Raft
+import RaftTesting
+
+struct Options {
+    let benchmark: Benchmark
+    let peers: Int
+    let rounds: Int
+    let fault: Fault
+    let isJSON: Bool
+    let variants: [Variant]
+    let program: String
+
+    /// The etcd to measure as well; `nil` if there is none.
+    let etcd: String?
+    let seconds: Int
+    let minutes: Int
+    let loss: Int
+    let delay: Int
+    let restarts: Int
+    let busy: Int
+
+    init(_ arguments: ParsedArguments) throws(UsageError) {
+        guard let benchmark = Benchmark.all.first(where: { $0.syntax.name == arguments.command })
+        else {
+            preconditionFailure("the syntax has no other commands")
+        }
+        self.benchmark = benchmark
+        peers = try arguments.count(.peers, in: benchmark.leastPeers...101, default: 3)
+        rounds = try arguments.count(.rounds, in: 1...100_000, default: 50)
+        fault = try arguments.fault(among: benchmark.signals)
+        isJSON = arguments.has(.json)
+        variants =
+            [Variant()] + (arguments.has(.compare) ? [Variant(isProbing: false)] : [])
+            + (arguments.has(.keys) ? [Variant(hasKeys: true)] : [])
+            + (arguments.has(.memory) ? [Variant(isInMemory: true)] : [])
+            + (arguments.value(.against).map { [Variant(program: $0)] } ?? [])
+        program = arguments.value(.raftd) ?? siblingProgram("raftd")
+        etcd = arguments.value(.etcd) ?? (Launch.problem(ofProgram: "etcd") == nil ? "etcd" : nil)
+        seconds = try arguments.count(.seconds, in: 1...86_400, default: 20)
+        minutes = try arguments.count(.minutes, in: 1...10_000, default: 5)
+        loss = try arguments.count(.loss, in: 0...99, default: 0)
+        delay = try arguments.count(.delay, in: 0...10_000, default: 0)
+        restarts = try arguments.count(.restarts, in: 1...100_000, default: 0)
+        busy = try arguments.count(.busy, in: 1...1_024, default: 0)
+    }
+
+    /// The requested cluster in this variant.
+    func plan(_ variant: Variant = Variant()) -> ClusterPlan {
+        var plan = ClusterPlan(variant.program ?? program, peers: peers)
+        plan.timing = Timing(isProbing: variant.isProbing)
+        plan.isInMemory = variant.isInMemory
+        plan.isProxied = fault == .deafness
+        if variant.hasKeys { plan.keys = [String(repeating: "0f", count: 32)] }
+        return plan
+    }
+}
+
+extension ParsedArguments {
+    fileprivate func count(
+        _ flag: Flag, in range: ClosedRange<UInt64>, default fallback: Int
+    ) throws(UsageError) -> Int {
+        try number(flag, in: range).map { Int($0) } ?? fallback
+    }
+
+    fileprivate func fault(among signals: [Signal]) throws(UsageError) -> Fault {
+        let flag = Flag.signal(signals)
+        if has(.deaf) {
+            guard has(flag) || has(.withGuard) else { return .deafness }
+            throw UsageError("--deaf sends no signal: leave out --signal and --with-guard")
+        }
+        guard let text = value(flag) else { return .signal(.kill, withGuard: has(.withGuard)) }
+        guard let signal = signals.first(where: { $0.shortName == text }) else {
+            throw refusal(flag, "one of " + signals.map(\.shortName).joined(separator: ", "), text)
+        }
+        return .signal(signal, withGuard: has(.withGuard))
+    }
+}
+
+/// How a cluster differs from the baseline that is measured in the same run.
+struct Variant {
+    var isProbing = true
+    var hasKeys = false
+    var isInMemory = false
+
+    /// Another version of the daemon; `nil` for the baseline's.
+    var program: String?
+
+    /// The suffix for a report's title; empty for the baseline.
+    var title: String {
+        (isProbing ? "" : ", without probing") + (hasKeys ? ", with keys" : "")
+            + (isInMemory ? ", state in memory" : "") + (program.map { ", \($0)" } ?? "")
+    }
+
+}

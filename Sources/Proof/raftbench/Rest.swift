@@ -1,0 +1,134 @@
+import RaftCommandLine
+import RaftJSON
+import RaftPOSIX
+import Raft
+import RaftClient
+import RaftTesting
+
+extension Benchmark {
+    static let rest = Benchmark(
+        syntax: CommandSyntax(
+            "rest", "what each peer costs while nothing happens",
+            explanation: "Measures processor time, memory and datagrams of an idle cluster.",
+            flags: [.seconds, .keys, .against],
+            examples: ["raftbench rest --peers 3 --json", "raftbench rest --keys"])
+    ) { options, progress in
+        try options.variants.flatMap { try Rest($0, options, progress).reports }
+    }
+}
+
+/// What each peer costs while nothing happens.
+///
+/// All datagrams go through a proxy in this process, which counts them and costs the peers nothing.
+private struct Rest {
+    /// The statistics of a peer and of its guard; a version of `raftd` may have no guard.
+    private typealias Use = (peer: ProcessStatistics, guardian: ProcessStatistics?)
+
+    private let variant: Variant
+    private let ids: [NodeID]
+    private let leader: NodeID
+    private let span: Duration
+    private let before: [Use]
+    private let after: [Use]
+    private let captured: [CapturedDatagram]
+
+    init(_ variant: Variant, _ options: Options, _ progress: Progress) throws {
+        var plan = options.plan(variant)
+        plan.isProxied = true
+        let cluster = try Cluster.started(plan)
+        self.variant = variant
+        ids = cluster.ids
+        leader = try cluster.waitUntilCalm().leader
+        // Let the peers settle after the queries.
+        try cluster.rest(for: .seconds(1))
+        _ = cluster.proxy?.takeCaptured()
+        let start = Instant.now
+        before = try cluster.peers.map(Self.use)
+        for second in 0..<options.seconds {
+            try progress.show("\(second) of \(options.seconds) s")
+            try cluster.rest(for: .seconds(1))
+        }
+        span = Instant.now - start
+        after = try cluster.peers.map(Self.use)
+        captured = (cluster.proxy?.takeCaptured() ?? []).filter { $0.message != nil }
+    }
+
+    private static func use(of peer: PeerProcess) throws -> Use {
+        guard let process = peer.processID else { throw Timeout("\(peer.id) does not run") }
+        return try (
+            ProcessStatistics(of: process), peer.guards.first.map { try ProcessStatistics(of: $0) }
+        )
+    }
+
+    var reports: [Report] { ids.indices.map { report(of: ids[$0], before[$0], after[$0]) } }
+
+    private func report(of id: NodeID, _ before: Use, _ after: Use) -> Report {
+        let processorTime = after.peer.processorMicroseconds - before.peer.processorMicroseconds
+        let wakeUps = after.peer.voluntarySwitches - before.peer.voluntarySwitches
+        let guardian = before.guardian.flatMap { first in
+            after.guardian.map {
+                (bytes: $0.privateBytes, wakeUps: $0.voluntarySwitches - first.voluntarySwitches)
+            }
+        }
+        let sent = UInt64(captured.count { $0.route.from == id })
+        let received = UInt64(captured.count { $0.route.to == id })
+        let heartbeats = captured.mostHeartbeatsInASecond(from: id)
+        let role = id == leader ? "leader" : "follower"
+        var lines = [
+            "peer \(id) of \(ids.count), \(role)\(variant.title), over \(rounded(seconds)) s",
+            "  \(megabytes(after.peer.residentBytes)) MB resident, "
+                + "\(rounded(Double(processorTime) / seconds / 10_000, digits: 3)) % of a core, "
+                + "\(rate(wakeUps)) wake-ups a second",
+            "  datagrams a second: \(rate(sent)) sent, \(rate(received)) received; "
+                + "at most \(heartbeats) heartbeats to a peer in any second",
+        ]
+        if let (bytes, wakeUps) = guardian {
+            lines.append(
+                "  its guard: \(megabytes(bytes)) MB of its own, \(rate(wakeUps)) wake-ups a second"
+            )
+        }
+        return Report(lines: lines) { json in
+            json.write(id.number, "id")
+            json.write(id == leader, "leader")
+            json.write(variant.hasKeys, "keys")
+            if let program = variant.program { json.write(program, "program") }
+            json.write(span.wholeMicroseconds, "span")
+            json.write(after.peer.residentBytes, "residentBytes")
+            json.write(processorTime, "processorMicroseconds")
+            json.write(wakeUps, "wakeUps")
+            if let guardian {
+                json.write(guardian.bytes, "guardPrivateBytes")
+                json.write(guardian.wakeUps, "guardWakeUps")
+            }
+            json.write(sent, "sent")
+            json.write(received, "received")
+            json.write(UInt64(heartbeats), "mostHeartbeatsToAPeerInASecond")
+        }
+    }
+
+    private var seconds: Double { Double(span.microseconds) / 1_000_000 }
+
+    private func rate(_ count: UInt64) -> String { rounded(Double(count) / seconds) }
+
+    private func megabytes(_ bytes: UInt64) -> String { rounded(Double(bytes) / 1_000_000) }
+
+    private func rounded(_ number: Double, digits: Int = 1) -> String {
+        let factor = Int64((0..<digits).reduce(1) { product, _ in product * 10 })
+        let whole = Int64((number * Double(factor)).rounded())
+        return "\(whole / factor)." + String("\(factor + whole % factor)".dropFirst())
+    }
+}
+
+extension [CapturedDatagram] {
+    /// The most heartbeats that a peer sent to any one follower in any one-second window.
+    fileprivate func mostHeartbeatsInASecond(from id: NodeID) -> Int {
+        let heartbeats = filter { datagram in
+            if case .appendEntries = datagram.message { datagram.route.from == id } else { false }
+        }
+        return Dictionary(grouping: heartbeats, by: \.route).values.map { captured in
+            captured.indices.map { first in
+                captured[first...].prefix { $0.at - captured[first].at < .seconds(1) }.count
+            }.max() ?? 0
+        }.max() ?? 0
+    }
+}

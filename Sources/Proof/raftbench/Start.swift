@@ -1,0 +1,50 @@
+import RaftCommandLine
+import RaftJSON
+import RaftPOSIX
+import Raft
+import RaftClient
+import RaftTesting
+
+extension Benchmark {
+    static let start = Benchmark(
+        syntax: CommandSyntax(
+            "start", "the time until a new cluster has a leader",
+            explanation: """
+                Measures from the launch of a new cluster until all peers agree on a leader.
+                """,
+            flags: [.rounds, .against], examples: ["raftbench start --peers 5"]),
+        measure: measureStarts)
+}
+
+/// Measures each variant, a round of each in turn.
+private func measureStarts(_ options: Options, _ progress: Progress) throws -> [Report] {
+    var launches = options.variants.map { _ in [(span: Duration, term: Term)]() }
+    try progress.rounds(options.rounds) {
+        for (index, variant) in options.variants.enumerated() {
+            launches[index].append(try launch(Cluster(options.plan(variant))))
+        }
+    }
+    return zip(options.variants, launches).map { variant, launches in
+        let sample = Sample(launches.map(\.span))
+        let terms = launches.reduce(0) { $0 + $1.term.number }
+        let title = "\(options.peers) new peers, from launch to agreement, \(launches.count) rounds"
+        return Report(lines: [title + variant.title] + sample.chart + ["  terms used \(terms)"]) {
+            json in
+            json.write(UInt64(options.peers), "peers")
+            if let program = variant.program { json.write(program, "program") }
+            sample.write(to: &json)
+            json.write(terms, "terms")
+        }
+    }
+}
+
+/// From the moment before the first process is launched until all peers agree.
+private func launch(_ cluster: Cluster) throws -> (span: Duration, term: Term) {
+    let start = Instant.now
+    try cluster.startAll()
+    let found = try cluster.poll(for: .seconds(30), every: .milliseconds(1)) { reports in
+        reports.values.leadership(namedBy: cluster.ids.count)
+    }
+    guard let found else { throw Timeout("new peers have not agreed within 30 seconds") }
+    return (Instant.now - start, found.term)
+}

@@ -1,0 +1,174 @@
+import RaftCommandLine
+import RaftHTTP
+import RaftJSON
+import RaftPOSIX
+import Raft
+import RaftTesting
+
+extension Benchmark {
+    static let store = Benchmark(
+        syntax: CommandSyntax(
+            "store", "how fast the store is, and an etcd beside it",
+            explanation: """
+                Measures changes and reads through the socket of the guarded command, and the same
+                with three members of etcd through its JSON gateway, in turn. Without etcd on PATH it
+                measures raftd alone.
+                """,
+            flags: [.rounds, .etcd], excluding: [.peers], examples: ["raftbench store"]),
+        leastPeers: 3, measure: measureStores)
+}
+
+/// Measures the store as the guarded command uses it, alternating rounds with etcd.
+private func measureStores(_ options: Options, _ progress: Progress) throws -> [Report] {
+    let cluster = try Cluster.started(options.plan(), guarding: CommandStart.stampWithCursor)
+    let etcd = try options.etcd.map { try Etcd($0) }
+    defer { withExtendedLifetime(etcd) {} }
+    var contenders = [try Contender(cluster)]
+    if let etcd { contenders.append(try Contender(etcd)) }
+    try progress.rounds(options.rounds) {
+        for index in contenders.indices { try contenders[index].perform() }
+    }
+    for index in contenders.indices { try contenders[index].measureMemory() }
+    var failover = Failover(
+        cluster: cluster, fault: .signal(.kill, withGuard: false), isOfCommand: true)
+    try progress.rounds(options.rounds, "failover") { try failover.perform() }
+    contenders[0].recovery = Sample(failover.rounds.map(\.span))
+    return contenders.map(\.report)
+}
+
+/// A store that is measured.
+private struct Contender {
+    /// How many clients there are when throughput is measured.
+    private static let clientCount = 32
+
+    private let name: String
+    private let processes: [ProcessID]
+    private let clients: [HTTPClient]
+    private let changes: [[UInt8]]
+    private let reads: [[UInt8]]
+
+    /// The latencies of changes and of reads, with one client.
+    private var (changeSpans, readSpans) = ([Duration](), [Duration]())
+
+    /// The changes and the reads per second in each round, with 32 clients.
+    private var (changeRates, readRates) = ([Int](), [Int]())
+
+    /// The average private memory of a peer after the last round, in bytes.
+    private var memory: UInt64 = 0
+
+    /// From `kill -9` of the leader until the service runs elsewhere and has read its cursor.
+    var recovery: Sample?
+
+    /// Measures a `raftd` cluster, including its guards.
+    init(_ cluster: Cluster) throws {
+        name = "raftd"
+        processes = cluster.peers.flatMap { peer in
+            (peer.processID.map { [$0] } ?? []) + peer.guards
+        }
+        let path = try cluster.storeSocket()
+        clients = try (0..<Self.clientCount).map { _ in try HTTPClient(at: path) }
+        let value = String(repeating: "x", count: 100)
+        changes = clients.indices.map { HTTPClient.request(.put, "/store/k\($0)", value) }
+        reads = clients.indices.map { HTTPClient.request(.get, "/store/k\($0)") }
+    }
+
+    init(_ etcd: Etcd) throws {
+        name = "etcd"
+        processes = etcd.processes
+        let path = try etcd.leader()
+        clients = try (0..<Self.clientCount).map { _ in try HTTPClient(at: path) }
+        let value = Base64.text(of: [UInt8](repeating: 0x78, count: 100))
+        let keys = clients.indices.map { Base64.text(of: Array("k\($0)".utf8)) }
+        changes = keys.map {
+            HTTPClient.request(.post, "/v3/kv/put", #"{"key":"\#($0)","value":"\#(value)"}"#)
+        }
+        reads = keys.map { HTTPClient.request(.post, "/v3/kv/range", #"{"key":"\#($0)"}"#) }
+    }
+
+    mutating func perform() throws {
+        changeSpans += try HTTPClient.ask([clients[0]], for: .milliseconds(60), changes)
+        changeRates.append(
+            try HTTPClient.rate(of: clients, for: .milliseconds(100), changes).perSecond)
+        readSpans += try HTTPClient.ask([clients[0]], for: .milliseconds(30), reads)
+        readRates.append(try HTTPClient.rate(of: clients, for: .milliseconds(60), reads).perSecond)
+    }
+
+    mutating func measureMemory() throws {
+        memory = try processes.reduce(0) { try $0 + ProcessStatistics(of: $1).privateBytes } / 3
+    }
+
+    var report: Report {
+        let (change, read) = (Sample(changeSpans), Sample(readSpans))
+        var lines = [
+            "\(name), three peers, \(changeRates.count) rounds",
+            "  a change, one client: " + change.fineSummary,
+            "  changes a second, 32 clients: \(changeRates.spread)",
+            "  a read, one client: " + read.fineSummary,
+            "  reads a second, 32 clients: \(readRates.spread)",
+            "  memory of a peer: \(memory / 100_000 / 10).\(memory / 100_000 % 10) MB",
+        ]
+        if let recovery {
+            lines.append(
+                "  after kill -9 of the leader, the service has read its cursor: \(recovery.summary)"
+            )
+        }
+        return Report(lines: lines) { json in
+            json.write(name, "name")
+            json.writeObject("change") { change.write(to: &$0) }
+            json.write(UInt64(changeRates.median), "changesPerSecond")
+            json.writeObject("read") { read.write(to: &$0) }
+            json.write(UInt64(readRates.median), "readsPerSecond")
+            json.write(memory, "privateBytes")
+            if let recovery { json.writeObject("recovery") { recovery.write(to: &$0) } }
+        }
+    }
+}
+
+/// Three members of etcd with default settings, on this machine's disk.
+///
+/// Clients use its JSON gateway, on a Unix socket.
+private final class Etcd {
+    private let directory: TemporaryDirectory
+    private var members: [OwnedProcess] = []
+
+    init(_ program: String) throws {
+        directory = try TemporaryDirectory(isInMemory: false)
+        let host = "127." + (0..<3).map { _ in "\(Int.random(in: 1...254))" }.joined(separator: ".")
+        let peers = (1...3).map { "http://\(host):\(7_000 + $0)" }
+        let cluster = (1...3).map { "m\($0)=\(peers[$0 - 1])" }.joined(separator: ",")
+        for number in 1...3 {
+            let (client, peer) = ("unix://m\(number):1", peers[number - 1])
+            // etcd looks for the socket in its working directory.
+            let command = """
+                cd '\(directory.path)' && exec '\(program)' --name m\(number) --data-dir d\(number) \
+                --listen-client-urls \(client) --advertise-client-urls \(client) \
+                --listen-peer-urls \(peer) --initial-advertise-peer-urls \(peer) \
+                --initial-cluster \(cluster) >log\(number) 2>&1
+                """
+            members.append(try OwnedProcess(.shell(command)))
+        }
+    }
+
+    var processes: [ProcessID] { members.map { $0.process.id } }
+
+    /// The socket of the leader, as soon as there is one.
+    func leader() throws -> String {
+        let end = Instant.now + .seconds(20)
+        while Instant.now < end {
+            for number in 1...3 {
+                let path = directory.file("m\(number):1")
+                let status = try? HTTPClient(at: path).ask(
+                    HTTPClient.request(.post, "/v3/maintenance/status", "{}"))
+                let words = String(decoding: status ?? [], as: UTF8.self)
+                    .split(whereSeparator: #"{}:,""#.contains)
+                func value(_ name: String) -> Substring? {
+                    words.firstIndex { $0 == name }.map { words[$0 + 1] }
+                }
+                guard let leader = value("leader"), leader == value("member_id") else { continue }
+                return path
+            }
+            Poll.pause(for: .milliseconds(50))
+        }
+        throw Timeout("etcd has no leader: \(directory.read("log1").suffix(500))")
+    }
+}

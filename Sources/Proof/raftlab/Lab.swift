@@ -1,0 +1,206 @@
+import RaftJSON
+import RaftPOSIX
+import Raft
+import RaftServer
+import RaftStorage
+
+/// One peer whose network and service are the program that started it.
+struct Lab: ~Copyable {
+    private let peers: [NodeID]
+    private var server: RaftServer
+    private var storage: Storage
+    private var generator = SystemRandomNumberGenerator()
+
+    /// How many commands the last snapshot has, and where those after it stand in the log.
+    private var snapshotCount: UInt64 = 0
+    private var positions: [LogPosition] = []
+
+    init(_ options: Options) throws {
+        peers = options.peers
+        storage = try Storage.open(
+            options.directory, of: Owner(cluster: "lab", id: options.id), in: LocalFiles())
+        var settings = ServerSettings(
+            cluster: "lab", id: options.id,
+            peers: peers.indices.map { place in
+                ServerSettings.Peer(
+                    id: options.peers[place], address: "\(options.peers[place])",
+                    endpoint: Self.endpoint(at: place))
+            })
+        settings.datagramBytes = options.datagramBytes
+        // The program outside decides when a snapshot is taken, and how much it proposes.
+        (settings.leastLogBytes, settings.waitingBytes) = (.max, .max)
+        server = RaftServer(
+            settings, restoring: storage.state, log: storage.log, snapshot: storage.snapshot,
+            machine: Service(), at: .now, using: &generator)
+    }
+
+    /// The address that stands for a peer: the network is outside, and knows only ids.
+    private static func endpoint(at place: Int) -> SocketAddress {
+        SocketAddress(.ipv4(0x7F00_0001), port: UInt16(place + 1))
+    }
+
+    /// Runs until the input ends.
+    mutating func run() throws {
+        let input = FileDescriptor(owning: 0)
+        var buffer: [UInt8] = []
+        if let snapshot = storage.snapshot { tell(installed: snapshot) }
+        guard let place = peers.firstIndex(of: server.settings.id) else { return }
+        try take(.started(Startup(at: Self.endpoint(at: place))))
+        while true {
+            let states = try Poll.wait(
+                for: [input.rawValue], until: server.deadline)
+            if states.first?.isEmpty == false {
+                guard case .bytes(let bytes) = try input.read(maximumBytes: 1 << 16) else { return }
+                let hasLine = bytes.contains(UInt8(ascii: "\n"))
+                buffer += bytes
+                if hasLine { try takeLines(&buffer) }
+            }
+            if Instant.now >= server.deadline { try take(.tick) }
+        }
+    }
+
+    private mutating func takeLines(_ buffer: inout [UInt8]) throws {
+        var rest = buffer[...]
+        while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
+            let line = rest[..<end]
+            rest = rest[(end + 1)...]
+            if !line.isEmpty { try take(try Line(Array(line))) }
+        }
+        buffer = Array(rest)
+    }
+
+    private mutating func take(_ line: Line) throws {
+        switch line {
+        case .receive(let datagram, let id):
+            guard let place = peers.firstIndex(of: NodeID(id)) else {
+                throw UnreadableLine(description: "peer \(id) is none of --peers")
+            }
+            try take(.datagram(ArrivedDatagram(datagram, from: Self.endpoint(at: place))))
+        case .propose(let command): try propose(command)
+        case .state:
+            write("state") {
+                $0.write(server.node.durable.term.number, "term")
+                $0.write(server.node.isLeader, "isLeader")
+            }
+        case .snapshot(let index, let data): try takeSnapshot(after: index, data)
+        }
+    }
+
+    /// Answers before anything else comes of the command.
+    private mutating func propose(_ command: [UInt8]) throws {
+        let last = server.node.log.last
+        let output = server.handle(.command(command, ticket: 0), at: .now, using: &generator)
+        let (node, index) = (server.node, commandsInLog)
+        write("proposed") {
+            if node.log.last != last {
+                $0.write(index, "index")
+            } else if let leader = node.leader, leader != node.id {
+                $0.write(leader.number, "leader")
+            } else {
+                $0.writeNull("leader")
+            }
+            $0.write(node.durable.term.number, "term")
+        }
+        try perform(output)
+    }
+
+    /// How many commands there are in all, with those that are not committed.
+    private var commandsInLog: UInt64 {
+        let applied = positions.last?.index ?? storage.snapshot?.last.index ?? .zero
+        let waiting = server.node.log.suffix(after: applied).count {
+            $0.command.first == EntryKind.command.rawValue
+        }
+        return snapshotCount + UInt64(positions.count + waiting)
+    }
+
+    private mutating func takeSnapshot(after index: UInt64, _ data: [UInt8]) throws {
+        if index > snapshotCount, index - snapshotCount <= UInt64(positions.count) {
+            let count = Int(index - snapshotCount)
+            let snapshot = Snapshot(
+                last: positions[count - 1], data: Service(count: index, data: data).snapshot())
+            (snapshotCount, positions) = (index, Array(positions.dropFirst(count)))
+            try take(.event(.snapshotTaken(snapshot)))
+        }
+        write("snapshot") { $0.write(UInt64(storage.logBytes), "logBytes") }
+    }
+
+    private mutating func take(_ input: ServerInput) throws {
+        try perform(server.handle(input, at: .now, using: &generator))
+    }
+
+    /// Requests leave at once; all else rests on what is on the disk by then.
+    private mutating func perform(_ output: ServerOutput) throws {
+        send(output.requests)
+        let actions = try output.release { change throws(StorageError) in try storage.save(change) }
+        send(actions.datagrams)
+        if let snapshot = actions.installed { tell(installed: snapshot) }
+        for applied in actions.applied { tell(applied) }
+        if let change = actions.persisted { try take(.event(.persisted(change))) }
+    }
+
+    // MARK: What it writes
+
+    private func send(_ datagrams: [OutgoingDatagram]) {
+        for datagram in datagrams {
+            guard let envelope = datagram.envelope else { continue }
+            write("send") {
+                $0.write(envelope.to.number, "to")
+                $0.write(Base64.text(of: datagram.bytes), "datagram")
+                $0.write(envelope.message.isReply, "isReply")
+            }
+        }
+    }
+
+    private mutating func tell(_ applied: AppliedCommand) {
+        positions.append(applied.position)
+        write("applied") {
+            $0.write(snapshotCount + UInt64(positions.count), "index")
+            $0.write(applied.position.term.number, "term")
+            $0.write(Base64.text(of: applied.command), "command")
+            $0.write(UInt64(storage.logBytes), "logBytes")
+        }
+    }
+
+    private mutating func tell(installed snapshot: Snapshot) {
+        guard let service = Service(snapshot: snapshot.data) else { return }
+        (snapshotCount, positions) = (service.count, [])
+        write("installed") {
+            $0.write(service.count, "index")
+            $0.write(snapshot.last.term.number, "term")
+            $0.write(Base64.text(of: service.data), "data")
+            $0.write(UInt64(storage.logBytes), "logBytes")
+        }
+    }
+
+    private func write(_ key: String, _ body: (inout JSONWriter) -> Void) {
+        var line = JSONWriter()
+        line.writeObject(key, body)
+        StandardStream.output.write(String(decoding: line.object, as: UTF8.self) + "\n")
+    }
+}
+
+/// The state machine of the peer: it counts commands, and the program outside does the rest.
+struct Service {
+    /// How many commands were applied.
+    var count: UInt64 = 0
+
+    /// The state of the program outside, as the last snapshot has it.
+    var data: [UInt8] = []
+}
+
+extension Service: StateMachine {
+    init?(snapshot: [UInt8]) {
+        guard snapshot.count >= 8 else { return nil }
+        count = snapshot.prefix(8).reversed().reduce(0) { $0 << 8 | UInt64($1) }
+        data = Array(snapshot.dropFirst(8))
+    }
+
+    mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
+        count += 1
+        return []
+    }
+
+    func snapshot() -> [UInt8] {
+        (0..<8).map { UInt8(truncatingIfNeeded: count >> (8 * $0)) } + data
+    }
+}

@@ -1,0 +1,113 @@
+internal import RaftPOSIX
+internal import Raft
+package import RaftGuard
+
+/// The guard's duties, which `raftd` gets from its own command line and passes on.
+package struct GuardOptions: Hashable, Sendable {
+    /// The program that runs under the lease, and its arguments; empty for none.
+    package var command: [String] = []
+
+    /// A shell command to run after each end of the command.
+    package var cleanup: String?
+
+    /// A shell command that succeeds as long as the command is healthy; `nil` for no check.
+    package var check: String?
+
+    /// When the check is run, and how often it may fail.
+    package var checkPlan = CheckPlan()
+
+    /// How long the command and its descendants may take to end before they are killed.
+    package var grace = Duration.seconds(10)
+
+    /// The signal that asks the command to end.
+    package var stopSignal = StopSignal.terminate
+
+    /// Whether only the main process gets the stop signal at first, and the others after its end.
+    package var stopsMainFirst = false
+
+    /// The term of a lost guard's command, if this guard has to clean up after that first.
+    var lostTerm: Term?
+
+    /// No command: the guard only announces the daemon's death.
+    package static let defaults = GuardOptions()
+
+    /// The same duties for the guard as a value, which does not need the text of the commands.
+    package var plan: GuardPlan {
+        GuardPlan(
+            hasCleanup: cleanup != nil, check: check == nil ? nil : checkPlan, grace: grace,
+            stopSignal: stopSignal, stopsMainFirst: stopsMainFirst)
+    }
+}
+
+extension GuardOptions {
+    /// The outcome of the clean-up at the start of `raftd`.
+    enum CleanupOutcome: Hashable {
+        case done
+        case failed(String)
+        /// The peer was asked to stop meanwhile.
+        case stopped
+
+        var problem: String? { if case .failed(let problem) = self { problem } else { nil } }
+    }
+
+    /// The most time for the clean-up at the start of `raftd`, which delays the peer.
+    private static let limit = Duration.seconds(10)
+
+    /// Runs the clean-up, if there is one: an earlier run may have ended without it.
+    func cleanUp(
+        in environment: Environment, until signals: borrowing SignalPipe
+    ) -> CleanupOutcome {
+        guard let cleanup else { return .done }
+        let end = Instant.now + Self.limit
+        do throws(SystemError) {
+            // If it still runs when this function returns, it is killed with its whole group.
+            var child = try ChildProcess(.shell(cleanup, environment: environment))
+            while Instant.now < end {
+                if let exit = try child.reap() {
+                    return exit == .status(0) ? .done : .failed("\(ProcessEnd(exit))")
+                }
+                if signals.asksToStop() { return .stopped }
+                Poll.pause(for: .milliseconds(1))
+            }
+            return .failed("took too long")
+        } catch {
+            return .failed("could not be run: \(error.number)")
+        }
+    }
+}
+
+/// The guard's own command line: only `raftd` writes it, and only the guard reads it.
+extension GuardOptions {
+    /// The first argument that makes `raftd` a guard.
+    private static let flag = "--guard"
+
+    /// The arguments that make `raftd` a guard with these duties.
+    package var arguments: [String] {
+        let spans = [grace, checkPlan.interval, checkPlan.timeout, checkPlan.grace]
+        return [Self.flag] + spans.map { "\($0.microseconds)" } + ["\(checkPlan.failures)"]
+            + [lostTerm.map { "after \($0)" } ?? "-"]
+            + [cleanup.map { "cleanup \($0)" } ?? "-", check.map { "check \($0)" } ?? "-"]
+            + ["\(stopSignal)", stopsMainFirst ? "main-first" : "-"] + command
+    }
+
+    /// Reads the arguments of a guard; `nil` if these are not.
+    init?(_ arguments: [String]) {
+        guard arguments.count >= 11, arguments[0] == Self.flag else { return nil }
+        let spans = arguments[1...4].compactMap { Int64($0).map { Duration.microseconds($0) } }
+        guard spans.count == 4, let failures = UInt32(arguments[5]),
+            let stopSignal = StopSignal(arguments[9])
+        else { return nil }
+        self.init(
+            command: Array(arguments[11...]), cleanup: Self.value(of: "cleanup ", in: arguments[7]),
+            check: Self.value(of: "check ", in: arguments[8]),
+            checkPlan: CheckPlan(
+                interval: spans[1], timeout: spans[2], failures: failures, grace: spans[3]),
+            grace: spans[0], stopSignal: stopSignal, stopsMainFirst: arguments[10] == "main-first")
+        let lostTerm = Self.value(of: "after ", in: arguments[6]).flatMap { UInt64($0) }
+        self.lostTerm = lostTerm.map { Term($0) }
+    }
+
+    private static func value(of name: String, in argument: String) -> String? {
+        argument.hasPrefix(name) ? String(argument.dropFirst(name.count)) : nil
+    }
+}

@@ -1,0 +1,94 @@
+internal import RaftPOSIX
+internal import Raft
+internal import RaftGuard
+internal import RaftServer
+internal import RaftStore
+
+/// The guarded command's access to the store: one socket for each leadership, which exists before
+/// the command starts and is closed when the leadership ends.
+struct StoreDoor {
+    /// The directory of the sockets; `nil` if there is no command, or no suitable directory.
+    private let directory: SocketDirectory?
+
+    /// Why there is no socket, in a sentence for the log.
+    let problems: [String]
+
+    private var socket: StoreSocket?
+
+    /// Chooses the directory of the sockets, if there is a command.
+    ///
+    /// The data directory is the last resort. Its path may be too long for the address of a socket,
+    /// and other users cannot pass through it.
+    ///
+    /// - Parameters:
+    ///   - options: The guard's duties.
+    ///   - lock: The descriptor of the data directory.
+    ///   - data: The path of the data directory.
+    init(for options: GuardOptions, lock: CInt, in data: String) {
+        guard !options.command.isEmpty else {
+            (directory, problems) = (nil, [])
+            return
+        }
+        // systemd separates the directories of a service with colons.
+        let given = Environment.inherited["RUNTIME_DIRECTORY"]?.split(separator: ":").first
+        directory = SocketDirectory(
+            named: SocketDirectory.name(for: lock, of: "raftd"),
+            in: (given.map { [String($0)] } ?? []) + ["/run", "/tmp", data])
+        let problem = "cannot create a socket in /run or /tmp, so the command has no RAFT_SOCKET"
+        problems = directory == nil ? [problem] : []
+    }
+
+    /// The guard's environment: `RAFT_SOCKET` is the directory, from which the guard makes the path
+    /// of the command's socket.
+    func announced(in environment: Environment) -> Environment {
+        var environment = environment
+        environment["RAFT_SOCKET"] = directory?.path
+        return environment
+    }
+
+    /// The descriptor to wait on; `nil` if there is no socket.
+    var descriptor: CInt? { socket?.descriptor }
+
+    /// When to call ``receive(from:)``, if nothing comes in before.
+    var deadline: Instant? { socket?.deadline }
+
+    /// Opens the socket of a leadership if its command is about to start.
+    ///
+    /// - Returns: A record for the log if this fails.
+    mutating func open(for orders: [GuardOrder]) -> LogRecord? {
+        guard let directory else { return nil }
+        for case .start(let term, _) in orders where socket?.term != term {
+            closeSocket()
+            do throws(SystemError) {
+                socket = try StoreSocket(at: "\(directory.path)/\(term)", in: term)
+            } catch {
+                return .socketFailed("\(error)")
+            }
+        }
+        return nil
+    }
+
+    /// Reads the requests of the clients that are admitted, as inputs for the server.
+    func receive(from isAdmitted: (LocalClient) -> Bool) -> [ServerInput] {
+        // After an error of the system, the next turn tries again; a client that waits too long
+        // gets an error.
+        (try? socket?.receive(from: isAdmitted, at: .now)) ?? []
+    }
+
+    /// Answers clients, and closes the socket if the leadership is over.
+    mutating func serve(_ answers: [ClientAnswer], by server: RaftServer) {
+        guard let socket else { return }
+        if let store = server.machine as? Store {
+            try? socket.take(answers, from: store, at: .now)
+        }
+        if !server.node.isLeader || server.node.durable.term != socket.term { closeSocket() }
+    }
+
+    private mutating func closeSocket() { socket.take()?.end(at: .now) }
+
+    /// Closes the socket, and removes the directory.
+    mutating func close() {
+        closeSocket()
+        directory?.remove()
+    }
+}

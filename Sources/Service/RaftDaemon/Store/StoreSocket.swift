@@ -1,0 +1,127 @@
+internal import RaftHTTP
+internal import RaftHTTPSockets
+internal import RaftPOSIX
+internal import Raft
+internal import RaftServer
+internal import RaftStore
+internal import RaftStoreHTTP
+
+/// The socket of one leadership, for the command that runs under its lease.
+final class StoreSocket {
+    var term: Term { service.term }
+
+    private let listener: LocalListener
+    private var sockets: HTTPSockets
+    private var service: StoreService
+
+    /// The clients that were turned away, the oldest first.
+    private var strangers: [Stranger] = []
+
+    /// How many of them stay connected, and for how long: as long as any client has for its request.
+    private static let (mostStrangers, strangerTime) = (16, Limits().requestTime)
+
+    /// The thread that makes listings, started for the first one.
+    private var lister: Worker<StoreListingJob, [UInt8]>?
+
+    /// The connection that waits for a listing.
+    private var listed: Int?
+
+    /// The connection of a client that was turned away, and when to close it.
+    private final class Stranger {
+        let stream: FileDescriptor
+        let until: Instant
+
+        init(_ stream: consuming FileDescriptor, until: Instant) {
+            self.stream = stream
+            self.until = until
+        }
+    }
+
+    init(at path: String, in term: Term) throws(SystemError) {
+        listener = try LocalListener(at: path)
+        sockets = try HTTPSockets(
+            listener: listener.descriptor, readBytes: 1 << 15, acceptances: 16)
+        service = StoreService(in: term)
+    }
+
+    /// The descriptor to wait on: readable when a client has sent something, or a listing is done.
+    var descriptor: CInt { sockets.descriptor }
+
+    /// When to call ``receive(from:at:)`` even if nothing comes in.
+    var deadline: Instant? {
+        [service.deadline, sockets.deadline, strangers.first?.until].compactMap(\.self).min()
+    }
+
+    // MARK: Receiving
+
+    /// Reads the requests of the clients that are admitted, as inputs for the server.
+    ///
+    /// - Throws: `SystemError`, if the system has no memory for another connection.
+    func receive(
+        from isAdmitted: (LocalClient) -> Bool, at now: Instant
+    ) throws(SystemError) -> [ServerInput] {
+        strangers.removeAll { $0.until <= now }
+        // Time may end any connection.
+        let isDue = service.server.deadline.map { $0 <= now } ?? false
+        var concerned = isDue ? service.server.numbers : []
+        concerned += try sockets.receive(into: &service.server, at: now) { () throws(SystemError) in
+            try accept(isAdmitted, at: now)
+        }
+        if let number = listed, let listing = try lister?.answer() {
+            listed = nil
+            service.finish(listing, for: number, at: now)
+        }
+        service.advance(to: now)
+        let inputs = service.takeRequests(at: now)
+        try send(to: concerned + service.takeAnswered(), at: now)
+        return inputs
+    }
+
+    /// Accepts the next connection; `nil` if there is none, or if its client is turned away.
+    ///
+    /// Such a client gets 403, and stays connected for a while. If its connection were closed at
+    /// once, it could not send its request, or would get a reset. It is never read, and takes no
+    /// place from the other clients.
+    private func accept(
+        _ isAdmitted: (LocalClient) -> Bool, at now: Instant
+    ) throws(SystemError) -> FileDescriptor? {
+        guard let stream = try listener.accept() else { return nil }
+        if let client = LocalClient(of: stream), isAdmitted(client) { return stream }
+        _ = try? stream.write(StoreService.refusal[...])
+        stream.endWriting()
+        if strangers.count == Self.mostStrangers { strangers.removeFirst() }
+        strangers.append(Stranger(stream, until: now + Self.strangerTime))
+        return nil
+    }
+
+    // MARK: Sending
+
+    func take(_ answers: [ClientAnswer], from store: Store, at now: Instant) throws(SystemError) {
+        if let job = service.take(answers, from: store, at: now) { try list(job) }
+        try send(to: service.takeAnswered(), at: now)
+    }
+
+    private func list(_ job: StoreListingJob) throws(SystemError) {
+        if lister == nil {
+            let worker = try Worker<StoreListingJob, [UInt8]> { job in job.run() }
+            try sockets.wake(on: worker.descriptor)
+            lister = worker
+        }
+        listed = job.connection
+        try lister?.give(job)
+    }
+
+    /// Ends all requests because the leadership is over, and sends as much as the clients accept at
+    /// once.
+    func end(at now: Instant) {
+        service.end(at: now)
+        for number in service.server.numbers { try? send(to: [number], at: now) }
+    }
+
+    private func send(to numbers: [Int], at now: Instant) throws(SystemError) {
+        for number in numbers {
+            try sockets.send(to: number, from: &service.server, at: now)
+            if service.server.isClosed(number) { service.forget(number) }
+        }
+    }
+}

@@ -1,0 +1,153 @@
+internal import RaftHTTP
+internal import Raft
+internal import RaftStore
+
+// The responses to clients.
+extension Response {
+    /// The response to a request that has failed.
+    ///
+    /// - Parameters:
+    ///   - problem: The error.
+    ///   - isAboutKey: Whether the path names the key of the error: then `ETag` has the key's
+    ///     revision.
+    init(_ problem: StoreProblem, isAboutKey: Bool = false) {
+        self.init(Status(problem.kind), .json, problem.object + [UInt8(ascii: "\n")])
+        guard isAboutKey, let revision = problem.revision, revision > .zero else { return }
+        tag = "\(revision)"
+    }
+
+    /// The response to a change with this outcome.
+    init(_ outcome: StoreOutcome, to style: StoreEdit.Style) {
+        guard case .done(let revision) = outcome else {
+            self.init(outcome.problem ?? .unknown, isAboutKey: style != .several)
+            return
+        }
+        switch style {
+        case .put:
+            self.init(.noContent)
+            tag = "\(revision)"
+        case .delete: self.init(.noContent)
+        case .several: self.init(.ok, .json, "{\"revision\":\(revision)}\n")
+        }
+    }
+
+    /// The value of a key, or status 304 if the client already has this value.
+    init(_ key: StoreKey, in store: Store, known: LogIndex?) {
+        guard let entry = store.entries[key] else {
+            self.init(.missing(key))
+            return
+        }
+        if known == entry.revision {
+            self.init(.notModified)
+        } else {
+            self.init(.ok, .bytes, entry.value)
+        }
+        tag = "\(entry.revision)"
+    }
+
+    /// The response if nothing has changed while the client waited.
+    init(unchanged read: StoreRead) {
+        self.init(.notModified)
+        if case .value = read.subject, let revision = read.after, revision > .zero {
+            tag = "\(revision)"
+        }
+    }
+}
+
+extension Status {
+    fileprivate init(_ kind: StoreProblem.Kind) {
+        self =
+            switch kind {
+            case .badRequest: .badRequest
+            case .forbidden: .forbidden
+            case .notFound: .notFound
+            case .methodNotAllowed: .methodNotAllowed
+            case .fenced: .conflict
+            case .conflict: .preconditionFailed
+            case .tooLarge: .contentTooLarge
+            case .busy: .serviceUnavailable
+            case .unknown: .gatewayTimeout
+            case .full: .insufficientStorage
+            }
+    }
+
+    /// The error for an invalid or incomplete request.
+    fileprivate func problem(of method: Request.Method?) -> StoreProblem {
+        switch self {
+        case .contentTooLarge:
+            StoreProblem(
+                .tooLarge,
+                "the content is too long: a value has at most \(StoreLimits.valueBytes) bytes, and a "
+                    + "request \(StoreLimits.requestBytes)",
+                limit: method == .post ? StoreLimits.requestBytes : StoreLimits.valueBytes)
+        case .uriTooLong: .tooLarge("a key", limit: StoreLimits.keyBytes)
+        case .headerFieldsTooLarge: StoreProblem(.tooLarge, "the fields are too long")
+        case .serviceUnavailable: .busy
+        case .requestTimeout: StoreProblem(.badRequest, "the request did not arrive in time")
+        case .methodNotAllowed, .notImplemented:
+            StoreProblem(.methodNotAllowed, "the store takes GET, PUT, POST and DELETE")
+        case _:
+            StoreProblem(
+                .badRequest, "this is not an HTTP/1.1 request; is the key percent-encoded?")
+        }
+    }
+}
+
+extension StoreProblem {
+    /// The leader did not accept the request, or does not answer in time.
+    static let busy = StoreProblem(.busy, "the leader is busy, and nothing was done; try again")
+
+    /// The outcome of a change is not known.
+    static let unknown = StoreProblem(
+        .unknown, "the change may or may not have been made; read the key to find out")
+
+    /// The read belongs to an earlier leadership.
+    static let fenced = StoreProblem(.fenced, "this leadership is over")
+}
+
+extension StoreService {
+    /// The complete response to a client that may not ask.
+    package static let refusal: [UInt8] = {
+        let problem = StoreProblem(
+            .forbidden,
+            "only the guarded command and what it started, root, and the user of raftd may connect")
+        let body = problem.object + [UInt8(ascii: "\n")]
+        let lines = [
+            "HTTP/1.1 403 Forbidden", "Content-Type: application/json",
+            "Content-Length: \(body.count)", "Connection: close",
+        ]
+        return Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8) + body
+    }()
+}
+
+extension Limits {
+    /// The limits for clients of the store; the errors are in JSON.
+    static let store: Limits = {
+        var limits = Limits()
+        // In JSON, each byte of a text may take six: \u0001.
+        limits.contentBytes = 1 << 20
+        (limits.connections, limits.receivedBytes) = (256, 1 << 23)
+        // A client that sends too much must be able to read the error before the connection is
+        // reset.
+        limits.endingBytes = 1 << 26
+        limits.refusal = { status, method in
+            let body = status.problem(of: method).object + [UInt8(ascii: "\n")]
+            return Response(status == .uriTooLong ? .contentTooLarge : status, .json, body)
+        }
+        return limits
+    }()
+}
+
+/// A listing to make on another thread, because that takes long if the store is large.
+package struct StoreListingJob: Sendable {
+    /// The connection that has asked for it.
+    package let connection: Int
+
+    let store: Store
+    let question: StoreQuestion
+
+    package func run() -> [UInt8] {
+        guard case .keys(let listing) = store.answer(to: question) else { return [] }
+        return listing.object + [UInt8(ascii: "\n")]
+    }
+}

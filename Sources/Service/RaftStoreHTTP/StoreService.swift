@@ -1,0 +1,256 @@
+package import RaftHTTP
+package import Raft
+package import RaftServer
+package import RaftStore
+
+/// The HTTP interface of the store for one leadership: turns requests into commands and reads, and
+/// answers into responses.
+///
+/// It is a value: the caller owns the sockets and the clock.
+///
+/// Only an applied entry can reject a change for good. If the leader does not accept a change, the
+/// error is "busy"; if the outcome is not known, it is "unknown".
+package struct StoreService: Sendable {
+    /// The connections.
+    package var server = HTTPServer(.store)
+
+    /// The term of the leadership, to which all changes belong.
+    package let term: Term
+
+    /// The requests that are being answered, by their connections.
+    var requests: [Int: PendingRequest] = [:]
+
+    /// The connections whose commands have no answer yet, by their tickets.
+    private var commands: [UInt64: Int] = [:]
+
+    private var lastTicket: UInt64 = 0
+
+    /// The store's revision at the last look at the clients that wait for a change.
+    private var seen = LogIndex.zero
+
+    /// The connections that were answered since the last call of ``takeAnswered()``.
+    private var answered: [Int] = []
+
+    /// Whether a listing is being made.
+    var isListing = false
+
+    /// How long the leader may take to answer.
+    static let patience = Duration.seconds(10)
+
+    /// The most bytes of content to parse in one turn, unless a single request has more: heartbeats
+    /// must not wait for the JSON parser.
+    private static let bytesPerTurn = 1 << 17
+
+    /// The most bytes that may wait for clients before listings are rejected.
+    private static let unsentBytes = 1 << 24
+
+    package init(in term: Term) { self.term = term }
+
+    /// When to go on even if nothing comes in.
+    package var deadline: Instant? {
+        if hasNews { return .zero }
+        return requests.values.reduce(server.deadline) { first, request in
+            request.until.map { min(first ?? $0, $0) } ?? first
+        }
+    }
+
+    /// Whether there is a new request, or one that can go on.
+    private var hasNews: Bool {
+        if !isListing, requests.values.contains(where: \.isUnasked) { return true }
+        return server.waitingNumbers.contains { requests[$0] == nil }
+    }
+
+    // MARK: Requests
+
+    /// Takes the new requests.
+    ///
+    /// - Returns: The inputs for this peer's server.
+    package mutating func takeRequests(at now: Instant) -> [ServerInput] {
+        var inputs: [ServerInput] = []
+        let readTicket = lastTicket + 1
+        var (hasReads, bytes) = (takeQueuedReads(readTicket), 0)
+        lastTicket = readTicket
+        for (number, request) in server.waiting where requests[number] == nil {
+            guard bytes == 0 || bytes + request.content.count <= Self.bytesPerTurn else { break }
+            bytes += request.content.count
+            do throws(StoreProblem) {
+                switch try StoreDemand(request) {
+                case .read(let read):
+                    requests[number] = .read(
+                        read, ticket: readTicket, until: now + Self.patience)
+                    hasReads = true
+                case .change(let edit): inputs.append(try propose(edit, for: number, at: now))
+                }
+            } catch {
+                respond(Response(error), to: number, at: now)
+            }
+        }
+        // A single question to the leader serves all reads.
+        return inputs + (hasReads ? [.read(ticket: readTicket)] : [])
+    }
+
+    private mutating func propose(
+        _ edit: StoreEdit, for number: Int, at now: Instant
+    ) throws(StoreProblem) -> ServerInput {
+        // The request needs no identity, because a stream delivers nothing twice.
+        let request = StoreRequest(
+            term: term, conditions: edit.conditions, changes: edit.changes)
+        if let problem = request.problem { throw problem }
+        lastTicket += 1
+        commands[lastTicket] = number
+        requests[number] = .change(edit.style, ticket: lastTicket, until: now + Self.patience)
+        return .command(request.encoded, ticket: lastTicket)
+    }
+
+    /// Takes up the reads that have to ask the leader again; false if there is none.
+    private mutating func takeQueuedReads(_ ticket: UInt64) -> Bool {
+        guard !isListing else { return false }
+        let queued = reads(of: nil)
+        for (number, read) in queued {
+            requests[number] = .read(read, ticket: ticket, until: requests[number]?.until ?? .zero)
+        }
+        return !queued.isEmpty
+    }
+
+    // MARK: Answers
+
+    /// Answers clients.
+    ///
+    /// - Parameters:
+    ///   - answers: The answers of this peer's server.
+    ///   - store: The present store.
+    ///   - now: The time.
+    /// - Returns: A listing to make, if one is wanted; its result goes to ``finish(_:for:at:)``.
+    package mutating func take(
+        _ answers: [ClientAnswer], from store: Store, at now: Instant
+    ) -> StoreListingJob? {
+        var job: StoreListingJob?
+        for answer in answers {
+            switch answer.outcome {
+            case .applied(_, let response):
+                let outcome = StoreOutcome(response)
+                endCommand(answer.ticket, at: now) { style in
+                    outcome.map { Response($0, to: style) } ?? Response(.unknown)
+                }
+            case .unknown: endCommand(answer.ticket, at: now) { _ in Response(.unknown) }
+            case .refused, .busy:
+                endCommand(answer.ticket, at: now) { _ in Response(.busy) }
+                for (number, _) in reads(of: answer.ticket) {
+                    respond(Response(.fenced), to: number, at: now)
+                }
+            case .readable:
+                for (number, read) in reads(of: answer.ticket) {
+                    job = serve(read, to: number, from: store, at: now) ?? job
+                }
+            }
+        }
+        guard store.revision != seen else { return job }
+        seen = store.revision
+        for (number, request) in requests {
+            guard case .watch(let read, _) = request, read.isDue(in: store) else { continue }
+            job = serve(read, to: number, from: store, at: now) ?? job
+        }
+        return job
+    }
+
+    private mutating func endCommand(
+        _ ticket: UInt64, at now: Instant, _ response: (StoreEdit.Style) -> Response
+    ) {
+        guard let number = commands.removeValue(forKey: ticket),
+            case .change(let style, ticket, _)? = requests[number]
+        else { return }
+        respond(response(style), to: number, at: now)
+    }
+
+    /// The reads with this ticket, in the order of their connections.
+    private func reads(of ticket: UInt64?) -> [(Int, StoreRead)] {
+        server.waitingNumbers.compactMap { number in
+            guard case .read(let read, ticket, _)? = requests[number] else { return nil }
+            return (number, read)
+        }
+    }
+
+    /// Answers a read, or lets it wait for a change.
+    private mutating func serve(
+        _ read: StoreRead, to number: Int, from store: Store, at now: Instant
+    ) -> StoreListingJob? {
+        guard read.isDue(in: store) else {
+            requests[number] = .watch(read, until: now + read.wait)
+            if read.wait == .zero { respond(Response(unchanged: read), to: number, at: now) }
+            return nil
+        }
+        switch read.subject {
+        case .value(let key):
+            respond(Response(key, in: store, known: read.known), to: number, at: now)
+            return nil
+        case .listing(let prefix, let withValues):
+            guard !isListing else {
+                requests[number] = .read(read, ticket: nil, until: now + Self.patience)
+                return nil
+            }
+            guard server.unsentBytes <= Self.unsentBytes else {
+                respond(Response(.busy), to: number, at: now)
+                return nil
+            }
+            (requests[number], isListing) = (.listing, true)
+            return StoreListingJob(
+                connection: number, store: store,
+                question: .keys(withPrefix: prefix, hasValues: withValues))
+        }
+    }
+
+    /// Sends a finished listing.
+    package mutating func finish(_ listing: [UInt8], for number: Int, at now: Instant) {
+        isListing = false
+        guard case .listing? = requests[number] else { return }
+        respond(Response(.ok, .json, listing), to: number, at: now)
+    }
+
+    private mutating func respond(_ response: Response, to number: Int, at now: Instant) {
+        requests[number] = nil
+        answered.append(number)
+        server.respond(response, to: number, at: now)
+    }
+
+    /// Takes the connections that were answered since the last call, and so have something to send.
+    package mutating func takeAnswered() -> [Int] {
+        defer { answered = [] }
+        return answered
+    }
+
+    // MARK: Time
+
+    /// Ends the requests that have taken too long.
+    package mutating func advance(to now: Instant) {
+        server.advance(to: now)
+        for (number, request) in requests {
+            guard let until = request.until, until <= now else { continue }
+            switch request {
+            case .change: respond(Response(.unknown), to: number, at: now)
+            case .read: respond(Response(.busy), to: number, at: now)
+            case .watch(var read, _):
+                // "Nothing has changed" is a read like any other: there may be a new leader.
+                read.wait = .zero
+                requests[number] = .read(read, ticket: nil, until: now + Self.patience)
+            case .listing: break
+            }
+        }
+    }
+
+    /// Forgets a connection that is closed.
+    package mutating func forget(_ number: Int) {
+        requests[number] = nil
+        server.forget(number)
+    }
+
+    /// Answers all requests, because the leadership is over.
+    package mutating func end(at now: Instant) {
+        for number in server.waitingNumbers {
+            switch requests[number] {
+            case .change: respond(Response(.unknown), to: number, at: now)
+            case .read, .watch, .listing: respond(Response(.fenced), to: number, at: now)
+            case nil: respond(Response(.busy), to: number, at: now)
+            }
+        }
+    }
+}

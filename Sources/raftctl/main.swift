@@ -1,5 +1,0 @@
-import POSIX
-import RaftControl
-
-StandardStream.openMissing()
-ThisProcess.exit(Raftctl.run(ThisProcess.arguments))

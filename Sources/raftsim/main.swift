@@ -1,4 +1,0 @@
-import POSIX
-
-StandardStream.openMissing()
-ThisProcess.exit(Program.run(ThisProcess.arguments))

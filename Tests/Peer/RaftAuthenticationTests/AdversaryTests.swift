@@ -1,0 +1,68 @@
+import Testing
+
+@testable import RaftAuthentication
+
+/// "Whatever is accepted was sent by that sender to that receiver in that session of both, at most
+/// once", even if an adversary controls the network and lacks only the key.
+@Suite("An adversary")
+struct AdversaryTests {
+    #if DEBUG
+        static let seeds = UInt64(0)..<60
+    #else
+        static let seeds = UInt64(0)..<5_000
+    #endif
+
+    @Test("only genuine datagrams from the current session are accepted, and only once")
+    func safety() {
+        for seed in Self.seeds {
+            var world = AdversaryWorld(seed: seed, peers: seed % 2 == 0 ? 2 : 3)
+            for _ in 0..<150 { world.step() }
+            #expect(world.violations == [], "seed \(seed)")
+            guard world.violations.isEmpty else { return }
+        }
+    }
+
+    @Test("after any attack, a request gets through with at most one extra round trip")
+    func recovery() {
+        for seed in Self.seeds {
+            var world = AdversaryWorld(seed: seed, peers: 2)
+            for _ in 0..<60 { world.step() }
+            #expect(world.recoveryCarries(from: 1, to: 2) <= 3, "seed \(seed)")
+            #expect(world.recoveryCarries(from: 2, to: 1) <= 3, "seed \(seed)")
+            #expect(world.recoveryCarries(from: 1, to: 2) == 1, "seed \(seed)")
+            #expect(world.recoveryCarries(from: 2, to: 1) == 1, "seed \(seed)")
+        }
+    }
+
+    @Test("replaying all past traffic does not lock out a restarted peer")
+    func flood() {
+        for seed in Self.seeds.prefix(20) {
+            var world = AdversaryWorld(seed: seed, peers: 2)
+            for _ in 0..<20 {
+                world.restart(1)
+                for _ in 0..<10 { world.step() }
+            }
+            world.restart(1)
+            world.flood()
+            #expect(world.recoveryCarries(from: 1, to: 2, after: 0) == 3, "seed \(seed)")
+            #expect(world.violations == [], "seed \(seed)")
+        }
+    }
+
+    @Test("attacks do not disturb an established session: timely datagrams are accepted at once")
+    func noDisturbance() {
+        for seed in Self.seeds {
+            var world = AdversaryWorld(seed: seed, peers: 2)
+            for _ in 0..<60 { world.step() }
+            for (one, other) in [(1, 2), (2, 1), (1, 2), (2, 1)] as [(UInt64, UInt64)] {
+                _ = world.recoveryCarries(from: one, to: other)
+            }
+            for round in 0..<20 {
+                for _ in 0..<4 { world.attack() }
+                let (one, other): (UInt64, UInt64) = round % 2 == 0 ? (1, 2) : (2, 1)
+                #expect(world.recoveryCarries(from: one, to: other) == 1, "seed \(seed)")
+            }
+            #expect(world.violations == [], "seed \(seed)")
+        }
+    }
+}

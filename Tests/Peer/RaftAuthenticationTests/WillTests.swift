@@ -1,0 +1,81 @@
+import Testing
+
+@testable import RaftAuthentication
+
+@Suite("Wills, which are signed in advance")
+struct WillTests {
+    @Test("a will stays valid after later traffic and does not invalidate that traffic")
+    func late() throws {
+        var (one, two) = (Peer(1), Peer(2))
+        meet(&one, &two)
+        let signed = one.signAhead(1, to: two)
+        let will = try #require(signed)
+        for sequence in 2..<500 {
+            #expect(two.receive(one.sign(sequence, to: two), from: one).verdict == .accepted)
+        }
+        let last = one.sign(500, to: two)
+        #expect(two.receive(will, from: one).verdict == .accepted)
+        #expect(two.receive(last, from: one).verdict == .accepted)
+    }
+
+    @Test("a will is accepted once and invalidates earlier wills")
+    func once() throws {
+        var (one, two) = (Peer(1), Peer(2))
+        meet(&one, &two)
+        let wills = (1...3).compactMap { one.signAhead($0, to: two) }
+        try #require(wills.count == 3)
+        #expect(two.receive(wills[1], from: one).verdict == .accepted)
+        #expect(two.receive(wills[1], from: one) == Reception(.dropped(.replayed)))
+        #expect(two.receive(wills[0], from: one) == Reception(.dropped(.replayed)))
+        #expect(two.receive(wills[2], from: one).verdict == .accepted)
+    }
+
+    @Test("a will is invalid after its receiver restarts, but survives its sender's restart")
+    func restarted() throws {
+        for isReceiver in [false, true] {
+            var (one, two) = (Peer(1), Peer(2))
+            meet(&one, &two)
+            let signed = one.signAhead(1, to: two)
+            let will = try #require(signed)
+            if isReceiver { two = Peer(2, life: 1) } else { one = Peer(1, life: 1) }
+            #expect(isReceiver == (two.receive(will, from: one).verdict != .accepted))
+            if !isReceiver { continue }
+            meet(&one, &two, at: 100)
+            #expect(two.receive(will, from: one, at: 200).verdict != .accepted)
+        }
+    }
+
+    @Test("a will is not accepted once its restarted sender has a new session")
+    func afterSuccessor() throws {
+        var (one, two) = (Peer(1), Peer(2))
+        meet(&one, &two)
+        let signed = one.signAhead(1, to: two)
+        let will = try #require(signed)
+        one = Peer(1, life: 1)
+        meet(&one, &two)
+        #expect(two.receive(will, from: one, at: 100).verdict == .challenged)
+    }
+
+    @Test("a will cannot be signed for an unknown peer, or for one without a session")
+    func none() {
+        var (one, two) = (Peer(1), Peer(2))
+        let wills = [one.signAhead(1, to: two), one.signAhead(1, to: Peer(3, of: 3))]
+        #expect(wills == [nil, nil])
+        meet(&one, &two)
+        let will = one.signAhead(1, to: two)
+        #expect(will != nil)
+    }
+
+    @Test("the session count shows when a will must be signed again")
+    func count() {
+        var (one, two) = (Peer(1), Peer(2))
+        #expect(one.authenticator.sessionCount(with: 2) == 0)
+        meet(&one, &two)
+        #expect(one.authenticator.sessionCount(with: 2) == 1)
+        _ = exchange(one.sign(1, to: two), from: &one, to: &two)
+        #expect(one.authenticator.sessionCount(with: 2) == 1)
+        two = Peer(2, life: 1)
+        meet(&one, &two, at: 100)
+        #expect(one.authenticator.sessionCount(with: 2) == 2)
+    }
+}

@@ -1,0 +1,115 @@
+import RaftPOSIX
+import Raft
+import RaftConfiguration
+import Testing
+
+@testable import RaftClient
+
+@Suite("Where the peers are")
+struct PeerAddressesTests {
+    @Test("an unresolved name is looked up again after its peer was silent for five seconds")
+    func lateName() throws {
+        SignalPipe.ignoreBrokenPipes()
+        let json = #"{ "cluster": "demo", "peers": [{ "id": 1, "address": "late.invalid:7001" }] }"#
+        let cluster = try ClusterConfiguration(json: Array(json.utf8), fileName: "test")
+        var addresses = try PeerAddresses(cluster.peers, at: .zero)
+        try waitForLookup(&addresses)
+        #expect(addresses.addresses(of: 0) == [])
+        #expect(addresses.failure(of: 0) != nil)
+
+        try addresses.refresh(0, at: instant(5_000))
+        #expect(addresses.descriptors == [])
+        try addresses.refresh(0, at: instant(5_001))
+        #expect(addresses.descriptors.count == 1)
+        try addresses.refresh(0, at: instant(11_000))
+        #expect(addresses.descriptors.count == 1, "one look-up at a time")
+        try waitForLookup(&addresses)
+        try addresses.refresh(0, at: instant(10_001))
+        #expect(addresses.descriptors == [], "the wait begins with the look-up")
+
+        let found = SocketAddress.loopback(.ipv4, port: 7_001)
+        addresses.take([found], of: 0)
+        #expect(addresses.addresses(of: 0) == [found])
+        #expect(addresses.failure(of: 0) == nil)
+        #expect(addresses.index(of: found) == 0)
+
+        try addresses.refresh(0, at: instant(16_000))
+        try waitForLookup(&addresses)
+        #expect(addresses.addresses(of: 0) == [found], "what was known is not forgotten")
+        #expect(addresses.failure(of: 0) == nil)
+    }
+
+    /// Peers with these names, on a machine that has 10.0.0.1 and is called db1.
+    private func peers(_ hosts: String..., hostName: String = "db1") throws -> PeerAddresses {
+        SignalPipe.ignoreBrokenPipes()
+        let peers = hosts.enumerated().map { #"{"id":\#($0),"address":"\#($1):7001"}"# }
+        let json = #"{"cluster":"demo","peers":[\#(peers.joined(separator: ","))]}"#
+        let cluster = try ClusterConfiguration(json: Array(json.utf8), fileName: "test")
+        return try PeerAddresses(cluster.peers, own: own, hostName: hostName, at: .zero)
+    }
+
+    private let own = [
+        SocketAddress.loopback(.ipv4, port: 0), SocketAddress(.ipv4(0x0A00_0001), port: 0),
+    ]
+
+    @Test("a peer that has this machine's name is asked here before any name server answers")
+    func ownName() throws {
+        let here = own.map { $0.withPort(7_001) }
+        var addresses = try peers("db1.invalid", "db2.invalid")
+        #expect(addresses.addresses(of: 0) == here)
+        #expect(addresses.addresses(of: 1) == [])
+        #expect(addresses.isUnknown(0), "it is also asked where its name leads")
+        #expect(here.map { addresses.noteRefusal(of: $0) } == [nil, nil], "it may be elsewhere")
+        let found = SocketAddress(.ipv4(0x0A00_0009), port: 7_001)
+        addresses.take([found], of: 0)
+        #expect(addresses.addresses(of: 0) == [found])
+        let namesakes = try peers("db1.east.invalid", "db1.west.invalid")
+        #expect(namesakes.addresses(of: 0) == [], "two peers could be meant")
+    }
+
+    @Test("a peer marked as local is also asked at local addresses, unless it already has one")
+    func behindRouter() throws {
+        var addresses = try peers("203.0.113.1", "10.0.0.1")
+        for index in 0...1 { addresses.noteHere(index) }
+        let here = own.map { $0.withPort(7_001) }
+        let outside = SocketAddress(.ipv4(0xCB00_7101), port: 7_001)
+        #expect(addresses.addresses(of: 0) == [outside] + here)
+        #expect(addresses.addresses(of: 1) == [here[1]])
+    }
+
+    @Test("an unanswered look-up is reported with the time that it has taken")
+    func silence() throws {
+        let addresses = try peers("db2.invalid")
+        let reason = try #require(addresses.silence(of: 0, at: instant(512)))
+        #expect(
+            "\(reason)"
+                == "db2.invalid was not resolved within 0.5 s: is the name server reachable?")
+    }
+
+    private func waitForLookup(_ addresses: inout PeerAddresses) throws {
+        var found: [Int] = []
+        while found.isEmpty {
+            _ = try Poll.wait(for: addresses.descriptors, until: nil)
+            found = addresses.finishLookups()
+        }
+        #expect(found == [0])
+    }
+
+    @Test("a peer with two addresses is gone when both refuse, and back when it answers")
+    func refusals() throws {
+        let json = #"{ "cluster": "demo", "peers": [{ "id": 1, "address": "127.0.0.1:7001" }] }"#
+        let cluster = try ClusterConfiguration(json: Array(json.utf8), fileName: "test")
+        var addresses = try PeerAddresses(cluster.peers, at: .zero)
+        let both = [
+            SocketAddress.loopback(.ipv4, port: 7_001), .loopback(.ipv6, port: 7_001),
+        ]
+        #expect(addresses.addresses(of: 0) == [both[0]])
+        addresses.take(both, of: 0)
+        #expect(both.map { addresses.index(of: $0) } == [0, 0])
+        var refusals = [both[0], both[0], both[1]].map { addresses.noteRefusal(of: $0) }
+        #expect(refusals == [nil, nil, 0])
+        addresses.noteContact(0, at: .zero)
+        refusals = [both[1], both[0].withPort(1)].map { addresses.noteRefusal(of: $0) }
+        #expect(refusals == [nil, nil])
+    }
+}

@@ -1,0 +1,131 @@
+import RaftAuthentication
+import FoundationEssentials
+import Testing
+
+@testable import RaftConfiguration
+
+@Suite("The file")
+struct FileTests {
+    private let directory = FileManager.default.temporaryDirectory
+        .appending(path: "raft-configuration-\(UUID().uuidString)")
+
+    @Test("a file is read, and its errors carry its name")
+    func read() throws {
+        try withDirectory {
+            let path = directory.appending(path: "cluster.json").path
+            let json = #"{"cluster":"demo","peers":[{"id":1,"address":"localhost:1"}]}"#
+            try json.write(toFile: path, atomically: false, encoding: .utf8)
+            #expect(try ClusterConfiguration.load(path) == configuration(json))
+            try "[]".write(toFile: path, atomically: false, encoding: .utf8)
+            let error = #expect(throws: ConfigurationError.self) {
+                try ClusterConfiguration.load(path)
+            }
+            #expect(error?.file == path)
+            #expect(error?.found == "[]")
+        }
+    }
+
+    @Test("a missing file and a directory are rejected with the reason")
+    func obstacles() throws {
+        try withDirectory {
+            check(
+                directory.appending(path: "none.json").path,
+                "no such file; name another file with --config or RAFT_CONFIG")
+            check(directory.path, "it is a directory")
+        }
+    }
+
+    private static let json =
+        #"{"_note":"zwölf","cluster":"demo","peers":[{"id":1,"address":"localhost:1"}]}"#
+
+    @Test(
+        "a byte-order mark is skipped, and UTF-16 is read",
+        arguments: [
+            [0xEF, 0xBB, 0xBF] + Array(json.utf8), [0xFF, 0xFE] + json.utf16(isLittle: true),
+            [0xFE, 0xFF] + json.utf16(isLittle: false), json.utf16(isLittle: true),
+            json.utf16(isLittle: false),
+        ] as [[UInt8]])
+    func encodings(_ bytes: [UInt8]) throws {
+        try withDirectory {
+            let path = try write(bytes)
+            #expect(try ClusterConfiguration.load(path).cluster == "demo")
+        }
+    }
+
+    @Test(
+        "a file in an invalid encoding is rejected with advice",
+        arguments: [
+            [0xFF, 0xFE, 0, 0, 0x7B, 0, 0, 0], [0xFF, 0xFE, 0x7B], [0xFF, 0xFE, 0, 0xD8, 0x7B, 0],
+        ] as [[UInt8]])
+    func damaged(_ bytes: [UInt8]) throws {
+        try withDirectory {
+            check(try write(bytes), "the file is not in UTF-8: save it as UTF-8")
+        }
+    }
+
+    @Test("a file over 1 MiB is rejected, or loaded with a warning if its first MiB is complete")
+    func large() throws {
+        try withDirectory {
+            let words = "the file is larger than 1 MiB, and the rest of it is not read"
+            let space = String(repeating: " ", count: 1 << 20)
+            check(try write(Array((space + Self.json).utf8)), words)
+            let path = try write(Array((Self.json + space).utf8))
+            #expect(try ClusterConfiguration.load(path).objections == ["\(path): \(words)"])
+            let fitting = try write(Array((Self.json + space).utf8.prefix(1 << 20)))
+            #expect(try ClusterConfiguration.load(fitting).objections == [])
+        }
+    }
+
+    @Test(
+        "the error for a missing file points out a likely mistake in its name",
+        arguments: [
+            ("~/raft.json", "~/raft.json: no such file; no shell replaced ~; write the whole path"),
+            (
+                "\"none.json\"",
+                "\"none.json\": no such file; the quotation marks are part of the name; leave them out"
+            ),
+            (
+                "none.json\r",
+                #"none.json\r: no such file; white space at its end belongs to the name; leave it out"#
+            ),
+            (
+                String(repeating: "0123456789abcdef", count: 4),
+                "(a key): no such file; this is a key, not a path"
+            ),
+        ])
+    func names(_ path: String, _ message: String) {
+        let error = #expect(throws: ConfigurationError.self) {
+            try ClusterConfiguration.load(path)
+        }
+        #expect(error?.description == message)
+        #expect(throws: ConfigurationError.self) { try KeyFile.load(path) }
+    }
+
+    private func write(_ bytes: [UInt8]) throws -> String {
+        let file = directory.appending(path: "cluster.json")
+        try Data(bytes).write(to: file)
+        return file.path
+    }
+
+    private func check(_ path: String, _ found: String) {
+        let error = #expect(throws: ConfigurationError.self) {
+            try ClusterConfiguration.load(path)
+        }
+        #expect(error?.description == "\(path): \(found)")
+    }
+
+    private func withDirectory(_ body: () throws -> Void) throws {
+        try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(at: directory) }
+        try body()
+    }
+}
+
+extension String {
+    fileprivate func utf16(isLittle: Bool) -> [UInt8] {
+        utf16.flatMap { unit in
+            let halves = [UInt8(truncatingIfNeeded: unit >> 8), UInt8(truncatingIfNeeded: unit)]
+            return isLittle ? halves.reversed() : halves
+        }
+    }
+}

@@ -1,0 +1,83 @@
+import RaftAuthentication
+import Raft
+import RaftWire
+import Testing
+
+@testable import RaftServer
+
+@Suite("Peers behind a router")
+struct RouterTests {
+    /// Another port of peer 2's host.
+    private static let detour = SocketAddress(.ipv4(0x0A00_0002), port: 1_024)
+
+    @Test("without keys, a peer that sends from another port is rejected and logged")
+    func unsigned() {
+        var rig = Rig()
+        rig.heartbeat(from: 2, at: Self.detour)
+        rig.heartbeat(from: 2, at: Self.detour)
+        #expect(rig.server.node.leader == nil)
+        #expect(rig.dropped(.stranger) == "2")
+        #expect(
+            rig.messages(of: "portChanged") == [
+                "peer 2 speaks from port 1024, not 7001: a router (NAT, a published container port) "
+                    + "has changed it; so it is not believed. If its container was replaced, run "
+                    + "this on its machine: conntrack -D -p udp --dport 7001"
+            ])
+        rig.pass(.seconds(60))
+        rig.heartbeat(from: 2, at: Self.detour)
+        #expect(rig.messages(of: "portChanged").count == 2)
+    }
+
+    @Test("another port on a peer's host is ignored while the peer is heard on its own port")
+    func busyHost() {
+        var rig = Rig()
+        rig.heartbeat(from: 2)
+        rig.heartbeat(from: 2, term: 9, at: Self.detour)
+        #expect(rig.server.node.durable.term == Term(5))
+        #expect(rig.messages(of: "portChanged").isEmpty)
+    }
+
+    @Test("with keys, replies go to a peer's translated port until it uses its own port again")
+    func signed() {
+        var keyed = KeyedRig()
+        let first = keyed.converse(
+            keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2, at: Self.detour)
+        #expect(keyed.rig.server.node.leader == NodeID(2))
+        #expect(first.believed.count == 1)
+        #expect(keyed.rig.server.peers.endpoint(of: NodeID(2), at: keyed.rig.now) == Self.detour)
+        keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
+        let endpoint = keyed.rig.server.peers.endpoint(of: NodeID(2), at: keyed.rig.now)
+        #expect(endpoint == Rig.endpoint(2))
+    }
+
+    @Test("a translated port is forgotten after 3 s of silence")
+    func forgotten() {
+        var keyed = KeyedRig()
+        keyed.converse(
+            keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2, at: Self.detour)
+        let later = keyed.rig.now + .seconds(3)
+        #expect(keyed.rig.server.peers.endpoint(of: NodeID(2), at: later) == Rig.endpoint(2))
+    }
+
+    @Test("an unsigned datagram from another port is dropped even if unsigned ones are accepted")
+    func mixed() {
+        var keyed = KeyedRig(.accepted)
+        keyed.rig.heartbeat(from: 2, at: Self.detour)
+        #expect(keyed.rig.server.node.leader == nil)
+        #expect(keyed.rig.dropped(.stranger) == "1")
+    }
+
+    @Test("the state lists the peers whose hosts refused datagrams in the last 3 s")
+    func refusals() {
+        var rig = Rig()
+        rig.take(.refused(by: Rig.endpoint(2)))
+        rig.take(.refused(by: Self.detour))
+        #expect(rig.state()?.refusingPeers == [NodeID(2)])
+        rig.now = rig.now + .seconds(2)
+        rig.take(.refused(by: Rig.endpoint(3)))
+        rig.heartbeat(from: 2)
+        #expect(rig.state()?.refusingPeers == [NodeID(3)], "peer 2 was heard since")
+        rig.now = rig.now + .seconds(3)
+        #expect(rig.state()?.refusingPeers == [])
+    }
+}

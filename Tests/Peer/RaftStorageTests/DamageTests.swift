@@ -1,0 +1,92 @@
+import RaftPOSIX
+import Raft
+import Testing
+
+@testable import RaftStorage
+
+@Suite("Damage to the state file")
+struct DamageTests {
+    /// A disk after the whole script.
+    private static let disk: DiskImage = {
+        let disk = SimulatedDisk()
+        _ = disk.run(script)
+        return disk.image
+    }()
+
+    private static let stateBytes = disk.contents(of: "\(path)/state") ?? []
+    private static let state = StateImage(owner: owner)
+
+    @Test("whichever bit of the state is flipped, the newest record is read back")
+    func flippedState() throws {
+        let newest = try Self.state.recover(Self.stateBytes, of: "state").newest
+        #expect(newest.state.term == Term(7))
+        let copies = [0, 2048, 4096, 6144]
+        for offset in copies.flatMap({ $0..<($0 + StateRecord.size) }) {
+            for bit in 0..<8 {
+                var bytes = Self.stateBytes
+                bytes[offset] ^= 1 << bit
+                let read = try Self.state.recover(bytes, of: "state")
+                #expect(read.newest == newest)
+                #expect(read.unreadable == [offset / 2048 * 2048])
+            }
+        }
+    }
+
+    @Test("the padding between the copies is ignored")
+    func flippedPadding() throws {
+        var bytes = Self.stateBytes
+        let newest = try Self.state.recover(bytes, of: "state").newest
+        for offset in bytes.indices where offset % 2048 >= StateRecord.size {
+            bytes[offset] ^= 0xFF
+        }
+        let read = try Self.state.recover(bytes, of: "state")
+        #expect(read.newest == newest)
+        #expect(read.unreadable == [])
+    }
+
+    @Test("a slot without a readable copy is refused: it may have held the newest vote")
+    func lostSlot() {
+        for slot in [0, 4096] {
+            for bits in [0..<1, 4..<8] {
+                var bytes = Self.stateBytes
+                for copy in [slot, slot + 2048] { bytes[copy + 104] ^= UInt8(bits.upperBound) }
+                #expect(throws: StorageError.damaged(file: "state", offset: slot, .record)) {
+                    try Self.state.recover(bytes, of: "state")
+                }
+            }
+        }
+    }
+
+    @Test("a state file of the wrong size is refused")
+    func prefixesOfState() {
+        for size in 0..<StateImage.size {
+            #expect(throws: StorageError.damaged(file: "state", offset: 0, .size(size))) {
+                try Self.state.recover(Array(Self.stateBytes.prefix(size)), of: "state")
+            }
+        }
+        #expect(throws: StorageError.damaged(file: "state", offset: 0, .size(8193))) {
+            try Self.state.recover(Self.stateBytes + [0], of: "state")
+        }
+    }
+
+    @Test("the maximum sequence number counts as damage, even with a valid checksum")
+    func lastNumber() {
+        let record = StateRecord(sequence: .max, state: .empty, logEnd: FileHeader.size)
+        let slots = Self.state.blank.prefix(StateImage.slotSize) + Self.state.slot(with: record)
+        #expect(throws: StorageError.damaged(file: "state", offset: 4096, .record)) {
+            try Self.state.recover(Array(slots), of: "state")
+        }
+    }
+
+    @Test("recovery never traps on randomly corrupted bytes", arguments: UInt64(0)..<20)
+    func anyBytes(seed: UInt64) {
+        var generator = SplitMix64(seed: seed)
+        for _ in 0..<20 {
+            var state = Self.stateBytes
+            for _ in 0..<Int.random(in: 1...200, using: &generator) {
+                state[Int.random(in: state.indices, using: &generator)] = generator.next()
+            }
+            _ = try? Self.state.recover(state, of: "state")
+        }
+    }
+}

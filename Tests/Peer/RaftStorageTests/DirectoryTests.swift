@@ -1,0 +1,198 @@
+import RaftPOSIX
+import Raft
+import Testing
+
+@testable import RaftStorage
+
+@Suite("The data directory")
+struct DirectoryTests {
+    /// A disk on which the owner has run the script, or has only started.
+    private func disk(_ script: [DurableChange] = script) -> DiskImage {
+        let disk = SimulatedDisk()
+        #expect(disk.run(script).error == nil)
+        return disk.image
+    }
+
+    private func open(_ image: DiskImage, _ owner: Owner = owner) throws -> [RepairNote] {
+        let files = SimulatedFiles(disk: SimulatedDisk(image))
+        return try DataDirectory.open(path, of: owner, in: files).repairs
+    }
+
+    @Test("the drained flag survives votes and restarts until it is cleared")
+    func drained() throws {
+        let files = SimulatedFiles(disk: SimulatedDisk())
+        /// Opens the directory, saves something, and says whether the peer is drained.
+        func life(
+            _ body: (inout DataDirectory<SimulatedFiles>) throws(StorageError) -> Void = { _ in }
+        ) throws -> [Bool] {
+            var storage = try DataDirectory.open(path, of: owner, in: files)
+            let before = storage.isDrained
+            try body(&storage)
+            return [before, storage.isDrained]
+        }
+        let first = try life { storage throws(StorageError) in
+            try storage.save(DurableChange(state: nil, log: nil, isDrained: true))
+            try storage.save(RaftStorageTests.save(.unlimited, term: 7, vote: 2))
+        }
+        #expect(first == [false, true])
+        // Each start writes the newest record again.
+        #expect(try life() == [true, true])
+        let third = try life { storage throws(StorageError) in
+            try storage.save(DurableChange(state: nil, log: nil, isDrained: false))
+        }
+        #expect(third == [true, false])
+        #expect(try life() == [false, false])
+    }
+
+    @Test("creating a directory is reported once")
+    func made() throws {
+        #expect(try open(DiskImage()) == [.made(directory: path)])
+        #expect(try open(disk([])) == [])
+    }
+
+    @Test(
+        "a new directory survives a power cut, whatever its path",
+        arguments: ["/var/raft-data/demo/0", "raft-data/demo/0", "./raft-data", "raft-data"])
+    func durable(path: String) throws {
+        let disk = SimulatedDisk()
+        _ = try DataDirectory.open(path, of: owner, in: SimulatedFiles(disk: disk)).repairs
+        var nothing = Choices(0)
+        let later = SimulatedFiles(disk: SimulatedDisk(disk.image.afterPowerLoss(&nothing)))
+        #expect(try DataDirectory.open(path, of: owner, in: later).repairs == [])
+    }
+
+    @Test(
+        "another peer's directory, and another cluster's, are refused with status 78",
+        arguments: [
+            Owner(cluster: "demo", id: NodeID(1)), Owner(cluster: "other", id: NodeID(0)),
+        ])
+    func foreign(_ other: Owner) {
+        let refusal = StorageError.foreign(
+            file: "\(path)/identity", owner: owner, expected: other)
+        #expect(throws: refusal) { try open(disk(), other) }
+        #expect(refusal.exitStatus == .badConfiguration)
+    }
+
+    @Test("a file of another peer is refused as well", arguments: ["state", "log"])
+    func foreignFile(name: String) throws {
+        let other = Owner(cluster: "demo", id: NodeID(1))
+        var image = disk()
+        let bytes = name == "state" ? StateImage(owner: other).blank : LogImage(owner: other).blank
+        image.replace("\(path)/\(name)", with: bytes)
+        let refusal = StorageError.foreign(
+            file: "\(path)/\(name)", owner: other, expected: owner)
+        #expect(throws: refusal) { try open(image) }
+    }
+
+    @Test(
+        "a file of a newer version is refused, and the error names the version",
+        arguments: [("identity", UInt32(2)), ("state", 2), ("log", 3)])
+    func newer(name: String, version: UInt32) throws {
+        var image = disk()
+        var bytes = try #require(image.contents(of: "\(path)/\(name)"))
+        bytes[8] = UInt8(version)
+        var header = Array(bytes.prefix(FileHeader.size - 4))
+        header.appendChecksum()
+        image.replace("\(path)/\(name)", with: header + bytes.dropFirst(FileHeader.size))
+        let refusal = StorageError.newer(
+            file: "\(path)/\(name)", version: version, known: version - 1)
+        #expect(throws: refusal) { try open(image) }
+        #expect(refusal.exitStatus == .badConfiguration)
+    }
+
+    @Test(
+        "a missing file counts as damage, not as an empty directory",
+        arguments: ["identity", "state", "log"])
+    func missing(name: String) {
+        var image = disk()
+        image.remove(name, from: path)
+        let refusal = StorageError.damaged(file: "\(path)/\(name)", offset: 0, .missing)
+        #expect(throws: refusal) { try open(image) }
+        #expect(refusal.exitStatus == .badConfiguration)
+    }
+
+    @Test("a zeroed state file counts as damage, not as empty state")
+    func zeroedState() {
+        var image = disk()
+        image.replace("\(path)/state", with: [UInt8](repeating: 0, count: StateImage.size))
+        #expect(throws: StorageError.damaged(file: "\(path)/state", offset: 0, .record)) {
+            try open(image)
+        }
+    }
+
+    @Test("whichever bit of the identity is flipped, it is refused")
+    func flippedIdentity() throws {
+        let image = disk()
+        let bytes = try #require(image.contents(of: "\(path)/identity"))
+        for offset in bytes.indices {
+            for bit in 0..<8 {
+                var flipped = (image: image, bytes: bytes)
+                flipped.bytes[offset] ^= 1 << bit
+                flipped.image.replace("\(path)/identity", with: flipped.bytes)
+                #expect(
+                    throws: StorageError.damaged(file: "\(path)/identity", offset: 0, .header)
+                ) {
+                    try open(flipped.image)
+                }
+            }
+        }
+    }
+
+    @Test("a damaged copy and a torn tail are repaired and reported")
+    func repairs() throws {
+        var image = disk(Array(script.prefix(2)))
+        var state = try #require(image.contents(of: "\(path)/state"))
+        state[2048] ^= 1
+        image.replace("\(path)/state", with: state)
+        let log = try #require(image.contents(of: "\(path)/log"))
+        image.replace("\(path)/log", with: log + [1, 2, 3])
+        let found: [RepairNote] = [
+            .damagedCopy(file: "\(path)/state", offset: 2048),
+            .tornTail(file: "\(path)/log", offset: log.count, bytes: 3),
+        ]
+        #expect(try open(image) == found)
+    }
+
+    @Test(
+        "a vote in a term that was saved before is read back, whichever slot it is in",
+        arguments: 0...3)
+    func lateVote(earlier: UInt64) throws {
+        let disk = SimulatedDisk()
+        let before = (0..<earlier).map { save(.unlimited, term: $0, vote: nil) }
+        let vote = [
+            save(.unlimited, term: 7, vote: nil), save(.unlimited, term: 7, vote: 2),
+        ]
+        #expect(disk.run(before + vote).error == nil)
+        let state = try SimulatedDisk(disk.image).readBack().state
+        #expect(state == vote[1].state)
+    }
+
+    @Test("a log that is shorter than it was at the last vote is refused")
+    func promisedLog() throws {
+        let entries = [save(entries: [1, 1], from: 1), save(entries: [1], from: 3)]
+        var image = disk(entries + [save(.unlimited, term: 1, vote: 0)])
+        /// Where the last record of a log ends.
+        func end(_ image: DiskImage) throws -> Int {
+            let log = try #require(image.contents(of: "\(path)/log"))
+            return try LogImage(owner: owner).recover(log, of: "log", promised: 0).end
+        }
+        let (start, last) = (try end(disk([entries[0]])), try end(image))
+        let log = try #require(image.contents(of: "\(path)/log"))
+        image.replace("\(path)/log", with: Array(log[..<start]))
+        let refusal = StorageError.damaged(file: "\(path)/log", offset: start, .endsBefore(last))
+        #expect(throws: refusal) { try open(image) }
+    }
+
+    @Test("a directory that is in use is refused until its holder is gone")
+    func locked() throws {
+        let files = SimulatedFiles(disk: SimulatedDisk())
+        let refusal = StorageError.locked(directory: path)
+        do {
+            var holder = try DataDirectory.open(path, of: owner, in: files)
+            #expect(throws: refusal) { try DataDirectory.open(path, of: owner, in: files).state }
+            try holder.save(save(.unlimited, term: 1, vote: 0))
+        }
+        #expect(try DataDirectory.open(path, of: owner, in: files).state.term == Term(1))
+        #expect(refusal.exitStatus == .systemCallFailed)
+    }
+}

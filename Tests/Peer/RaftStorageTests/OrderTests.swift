@@ -1,0 +1,83 @@
+import RaftPOSIX
+import Raft
+import Testing
+
+@testable import RaftStorage
+
+@Suite("The order of calls")
+struct OrderTests {
+    /// The calls needed to save these changes in an existing directory.
+    private func calls(_ durableChange: DurableChange...) throws -> [String] {
+        let made = SimulatedDisk()
+        _ = try made.readBack()
+        let disk = SimulatedDisk(made.image)
+        #expect(disk.run(durableChange).error == nil)
+        return Array(disk.calls.dropFirst(made.callsToOpen))
+    }
+
+    @Test("a vote takes one write and one flush")
+    func vote() throws {
+        #expect(
+            try calls(save(.unlimited, term: 1, vote: 1)) == ["write state", "flush state"])
+    }
+
+    @Test("saving an unchanged state or log makes no calls")
+    func repeated() throws {
+        let vote = save(.unlimited, term: 1, vote: 1)
+        let once = try calls(vote)
+        #expect(try calls(vote, vote, save(entries: [], from: 1)) == once)
+    }
+
+    // The simulated disk reports a file under the name it was created with.
+    @Test("the state is on the disk before the log is touched")
+    func stateFirst() throws {
+        let first = save(.unlimited, term: 1, vote: 1, entries: [1])
+        let second = save(.unlimited, term: 2, vote: 1, entries: [2], from: 2)
+        let later = try calls(first, second).dropFirst(calls(first).count)
+        #expect(later == ["write state", "flush state", "write log.new", "flush log.new"])
+    }
+
+    @Test(
+        "the first entry and each snapshot are flushed to a new file that replaces the log",
+        arguments: [
+            save(entries: [1], from: 1), save(snapshot(term: 1, index: 1, bytes: 9)),
+        ])
+    func replacedLog(change: DurableChange) throws {
+        #expect(
+            try calls(change) == [
+                "create log.new", "write log.new", "flush log.new", "rename log.new",
+                "flush directory",
+            ])
+    }
+
+    @Test("the identity is written after the other files and all parent directories are flushed")
+    func firstStart() throws {
+        let disk = SimulatedDisk()
+        _ = try disk.readBack()
+        let made = disk.calls.filter { !$0.hasPrefix("read") }
+        #expect(
+            made == [
+                "mkdir", "mkdir", "mkdir", "mkdir", "mkdir",
+                "open directory", "flock", "open identity", "open state",
+                "create state", "write state", "flush state",
+                "create log", "write log", "flush log", "flush directory",
+                "open directory", "flush directory", "open directory", "flush directory",
+                "open directory", "flush directory", "open directory", "flush directory",
+                "create identity.new", "write identity.new", "flush identity.new",
+                "rename identity.new", "open identity", "flush directory",
+                "open state", "open log", "write log", "flush log", "write state", "flush state",
+                "open peers",
+            ])
+    }
+
+    @Test(
+        "the parent of an absolute or relative path is its enclosing directory",
+        arguments: [
+            ("/var/raft/1", "/var/raft"), ("/var//raft/", "/var"), ("/var", "/"), ("/", "/"),
+            ("raft-data/demo/1", "raft-data/demo"), ("raft-data", "."), ("./raft-data", "."),
+            (".", "."),
+        ])
+    func parents(path: String, parent: String) {
+        #expect(Path(path).parent.text == parent)
+    }
+}

@@ -1,0 +1,83 @@
+import RaftPOSIX
+import Raft
+import Testing
+
+@testable import RaftStorage
+
+@Suite("The peers file")
+struct PeersFileTests {
+    private let memory = ClusterMemory(
+        members: [1, 2, 3].map { NodeID($0) },
+        answers: [.init(NodeID(2), in: Term(7)), .init(NodeID(3), in: Term(6))],
+        leadership: .init(of: NodeID(2), in: Term(7), sequence: 1 << 52))
+
+    private func open(_ disk: SimulatedDisk) throws(StorageError) -> DataDirectory<SimulatedFiles> {
+        try DataDirectory.open(path, of: owner, in: SimulatedFiles(disk: disk))
+    }
+
+    @Test("the cluster memory is read back, and is empty if the file is missing")
+    func readBack() throws {
+        let disk = SimulatedDisk()
+        var storage = try open(disk)
+        #expect(storage.memory == ClusterMemory())
+        try storage.save(memory)
+        let later = SimulatedDisk(disk.image)
+        #expect(try open(later).memory == memory)
+    }
+
+    @Test("a new membership survives a power cut, but a later term is not flushed")
+    func powerCut() throws {
+        let disk = SimulatedDisk()
+        var storage = try open(disk)
+        try storage.save(memory)
+        let flushes = disk.calls.count { $0.hasPrefix("flush") }
+        var other = memory
+        _ = other.note(NodeID(3), answeringIn: Term(9))
+        try storage.save(other)
+        #expect(disk.calls.count { $0.hasPrefix("flush") } == flushes)
+        var nothing = Choices(0)
+        let later = SimulatedDisk(disk.image.afterPowerLoss(&nothing))
+        #expect(try open(later).memory == memory)
+    }
+
+    @Test("a damaged slot is skipped and never prevents a start", arguments: 0...2)
+    func damaged(slots: Int) throws {
+        let disk = SimulatedDisk()
+        var storage = try open(disk)
+        var other = memory
+        _ = other.note(NodeID(3), answeringIn: Term(9))
+        try storage.save(memory)
+        try storage.save(other)
+        var image = disk.image
+        var bytes = try #require(image.contents(of: "\(path)/peers"))
+        // The second memory is in the first slot.
+        for slot in 0..<slots { bytes[slot * PeersImage.slotSize + 150] ^= 1 }
+        image.replace("\(path)/peers", with: bytes)
+        let found = try open(SimulatedDisk(image)).memory
+        #expect(found == [other, memory, ClusterMemory()][slots])
+    }
+
+    @Test("failing to save the cluster memory on a full disk does not block votes")
+    func fullDisk() throws {
+        let whole = SimulatedDisk()
+        _ = try open(whole)
+        let disk = SimulatedDisk(DiskImage(), (whole.calls.count, .fail(.noSpace)))
+        var storage = try open(disk)
+        #expect(throws: SystemError.self) { try storage.save(memory) }
+        try storage.save(save(.unlimited, term: 1, vote: 0))
+        try storage.save(memory)
+        #expect(storage.memory == memory)
+    }
+
+    @Test("101 peers fit in a slot")
+    func largest() {
+        let ids = (0..<101).map { NodeID(UInt64.max - $0) }
+        let memory = ClusterMemory(
+            members: ids, answers: ids.map { .init($0, in: .last) },
+            leadership: .init(of: ids[0], in: .last, sequence: .max))
+        let image = PeersImage(owner: Owner(cluster: String(repeating: "x", count: 64), id: ids[0]))
+        let slot = image.slot(with: .init(sequence: 1, memory: memory))
+        #expect(slot.count <= PeersImage.slotSize)
+        #expect(image.newest(in: slot)?.memory == memory)
+    }
+}

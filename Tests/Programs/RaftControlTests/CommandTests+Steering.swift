@@ -1,0 +1,76 @@
+import Foundation
+import RaftPOSIX
+import Raft
+import RaftWire
+import Testing
+
+@testable import RaftControl
+
+// The commands that change something.
+extension CommandTests {
+    @Test("transfer asks the leader once, and prints the new leader")
+    func transfer() throws {
+        try with { peers in
+            #expect(peers.run("transfer --to 1").text == "peer 1 leads term 4 already\n")
+            let next = peers.run("transfer")
+            #expect(next.status == .done)
+            #expect(next.text.hasPrefix("peer 2 leads term 5; peer 1 handed over in "))
+            #expect(peers.asked(of: 1).filter { $0 == .transfer(to: nil) }.count == 1)
+            #expect(peers.run("transfer --to 1 --json").text.hasSuffix(#","term":6}"# + "\n"))
+            peers.change { $0.refusal = "it is busy" }
+            let refused = peers.run("transfer")
+            #expect(
+                refused
+                    == Outcome(
+                        text: "", status: .no, error: "peer 1 does not hand over: it is busy"))
+            peers.change { ($0.refusal, $0.handsOver) = (nil, false) }
+            let vain = peers.run("transfer --timeout 400")
+            #expect(vain.status == .no)
+            #expect(
+                vain.error.hasPrefix("peer 1 was asked to hand over term 6, but no later leader"))
+            peers.change { $0.leader = nil }
+            #expect(
+                peers.run("transfer --timeout 20").error.hasPrefix(
+                    "there is no leader to hand over"))
+        }
+    }
+
+    @Test("if a peer that is to be steered does not run, the error says so, not that it is slow")
+    func steeringNobody() throws {
+        try with { peers in
+            // The port is taken at 127.0.0.1, so no wildcard socket can answer at 127.0.0.2.
+            let first = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+            try WholeFile.write(
+                #"{ "cluster": "demo", "peers": [{ "id": 1, "address": "127.0.0.2:\#(first.localAddress.port)" }] }"#,
+                to: peers.path)
+            #expect(
+                peers.run("drain 1 --timeout 20s").error
+                    == "peer 1 cannot be asked: connection refused: no process listens there")
+            _ = consume first
+        }
+    }
+
+    @Test("drain, undrain and vouch ask the given peer, and print the result")
+    func steering() throws {
+        try with { peers in
+            #expect(peers.run("drain 3").text == "peer 3 is drained; peer 1 leads term 4\n")
+            #expect(peers.run("drain 1").text == "peer 1 is drained; peer 2 leads term 5\n")
+            #expect(peers.run("undrain 3").text == "peer 3 may lead; peer 2 leads term 5\n")
+            #expect(peers.change { $0.drained } == [1])
+            #expect(peers.run("vouch 3 --never-ran").text == "peer 3 may vote\n")
+            #expect(peers.asked(of: 3).last == .vouch)
+            #expect(peers.run("vouch 3").status == .usage)
+            #expect(
+                peers.run("drain").error.hasPrefix(
+                    "peers 1, 2 and 3 have an address of this machine"))
+            peers.change { $0.refusal = "no" }
+            #expect(peers.run("drain 3").error == "peer 3 refuses: no")
+            peers.change { ($0.refusal, $0.handsOver) = (nil, false) }
+            #expect(
+                peers.run("drain 2 --timeout 400").error
+                    .hasPrefix("peer 2 is drained, and leads on until it can hand over"))
+            peers.change { $0.silent = [3] }
+            #expect(peers.run("undrain 3 --timeout 20").error.hasPrefix("peer 3 did not answer"))
+        }
+    }
+}

@@ -1,0 +1,210 @@
+import Foundation
+import RaftPOSIX
+import Raft
+import RaftWire
+import Testing
+
+@testable import RaftControl
+
+@Suite("Commands of raftctl, and the peers that they ask")
+struct CommandTests {
+    /// Runs a test with peers, and ends them.
+    func with(
+        _ world: FakePeers.World = .init(), _ body: (FakePeers) throws -> Void
+    ) throws {
+        let peers = try FakePeers(world)
+        defer { peers.end() }
+        try body(peers)
+    }
+
+    @Test("state changes nothing, and asks for the lease only with --json")
+    func state() throws {
+        try with { peers in
+            let table = peers.run("state")
+            #expect(table.status == .done)
+            #expect(
+                table.text.hasSuffix(
+                    "peer 1 leads term 4; 3 of 3 peers agree; the cluster can lose 1 more peer\n"))
+            #expect(peers.asked(of: 1) == [.state])
+            let json = peers.run("state --json")
+            #expect(json.text.contains(#","lease":1"#) && json.text.contains(#""holdsLease":true"#))
+            #expect(json.text.contains(#","lease":null,"holdsLease":false"#))
+            #expect(peers.asked(of: 1) == [.state, .lease])
+            peers.change { $0.leader = nil }
+            #expect(peers.run("state").status == .no)
+        }
+    }
+
+    @Test("leader prints the leader; --here prints nothing, and succeeds only for the lease holder")
+    func leader() throws {
+        try with { peers in
+            let leader = peers.run("leader")
+            #expect(leader.status == .done)
+            #expect(leader.text.hasPrefix("1 127.0.0.1:"))
+            #expect(peers.run("leader --json").text.hasSuffix(#","term":4}"# + "\n"))
+            #expect(!peers.asked(of: 1).contains(.lease))
+            for (line, status) in [
+                ("leader --here", RaftPOSIX.ExitStatus.done), ("leader --here 1", .done),
+            ] {
+                #expect(peers.run(line) == Outcome(text: "", status: status))
+                #expect(peers.asked(of: 1).last == .lease)
+            }
+            #expect(peers.run("leader --here 2") == Outcome(text: "", status: .no))
+            #expect(peers.run("leader --running").status == .usage)
+            for (state, status) in [
+                (CommandReport.State.running, RaftPOSIX.ExitStatus.done), (.starting, .no),
+            ] {
+                peers.change { $0.command = CommandReport(state: state, since: .zero) }
+                #expect(peers.run("leader --here --running").status == status)
+            }
+            peers.change { $0.leader = nil }
+            let none = peers.run("leader")
+            #expect(none.status == .no && none.text == "")
+            #expect(none.error.hasPrefix("no agreed leader: 3 of 3 peers answer"))
+        }
+    }
+
+    @Test("wait prints the first matching leader, or says that there was none")
+    func wait() throws {
+        try with { peers in
+            for line in [
+                "wait", "wait --not 2", "wait --term-after 3", "wait --here", "wait --here 1",
+            ] {
+                let outcome = peers.run(line)
+                #expect(outcome.status == .done && outcome.text.hasPrefix("1 "), "\(line)")
+            }
+            for line in ["wait --not 1", "wait --term-after 4"] {
+                let outcome = peers.run("\(line) --timeout 400")
+                #expect(outcome.status == .no && outcome.text == "", "\(line)")
+                #expect(outcome.error.hasPrefix("no new leader within 400 ms: "))
+            }
+            let elsewhere = peers.run("wait --here 2 --timeout 400")
+            #expect(elsewhere.status == .no)
+            #expect(elsewhere.error.hasPrefix("this machine's peer does not lead after 400 ms"))
+        }
+    }
+
+    @Test("history and metrics show the data of the peers that answer")
+    func knowledge() throws {
+        try with { peers in
+            peers.change { $0.silent = [3] }
+            let history = peers.run("history --timeout 400")
+            #expect(history.status == .done)
+            #expect(history.text.contains("1 min 0 s"))
+            #expect(
+                peers.run("history --json --timeout 400").text.contains(#""rememberedBy":[1,2]"#))
+            let metrics = peers.run("metrics --timeout 400")
+            #expect(metrics.status == .done)
+            #expect(metrics.text.contains(#"raft_peer_reachable{cluster="demo",peer="2"} 1"#))
+            #expect(metrics.text.contains(#"raft_peer_reachable{cluster="demo",peer="3"} 0"#))
+            #expect(metrics.text.contains(#"raft_term{peer="2"} 4"#))
+        }
+    }
+
+    @Test("the metrics of a dead peer say that it is not reachable, and the exit status is 1")
+    func deadPeer() throws {
+        try with { peers in
+            peers.change { $0.silent = [1, 2, 3] }
+            let heading = """
+                # HELP raft_peer_reachable Whether the peer answered raftctl.
+                # TYPE raft_peer_reachable gauge
+
+                """
+            let here = peers.run("metrics --here 2 --timeout 20")
+            #expect(here.text == heading + "raft_peer_reachable{cluster=\"demo\",peer=\"2\"} 0\n")
+            #expect(here.status == .no && here.error.hasPrefix("peer 2 does not answer"))
+            #expect(peers.asked(of: 1) == [])
+            let all = peers.run("metrics --timeout 20")
+            #expect(all.text.hasSuffix("peer=\"3\"} 0\n"))
+            #expect(all.status == .no && all.error.hasPrefix("none of the 3 peers answer"))
+            #expect(peers.run("history --timeout 20").error.hasPrefix("none of the 3 peers answer"))
+        }
+    }
+
+    @Test("check has a line for each peer, and its status says whether all is well")
+    func check() throws {
+        try with { peers in
+            let good = peers.run("check")
+            #expect(good.status == .done)
+            #expect(good.text.contains("answers in ") && good.text.contains(": leader in term 4\n"))
+            #expect(good.text.contains("fits the timing"))
+            peers.change { $0.silent = [3] }
+            let bad = peers.run("check --timeout 400")
+            #expect(bad.status == .no)
+            #expect(bad.text.contains(": no answer in time\n"))
+        }
+    }
+
+    @Test("watch dates each leader from its election")
+    func watch() throws {
+        try with { peers in
+            let paper = Paper()
+            var watch = try ClusterWatch(peers.context("watch", on: paper))
+            let pipe = try SilentPipe()
+            let before = WallClock.timestamp(millisecondsAgo: 61_000)
+            let after = WallClock.timestamp(millisecondsAgo: 59_000)
+            func lines(_ count: Int) throws -> [Substring] {
+                let end = Instant.now + .seconds(5)
+                while paper.text.split(separator: "\n").count < count, Instant.now < end {
+                    try watch.advance(or: pipe.descriptor)
+                }
+                return paper.text.split(separator: "\n")
+            }
+            let first = try #require(try lines(1).first)
+            #expect(first.hasSuffix(" peer 1 leads term 4"))
+            #expect(first > before && first < after, "\(first) is a minute ago")
+            peers.change { ($0.leader, $0.term, $0.age) = (2, 5, .zero) }
+            let second = try #require(try lines(2).last)
+            #expect(second.contains(" peer 2 leads term 5") && second > after, "\(second)")
+        }
+    }
+
+    @Test("On a terminal, watch shows the table at once, and each change of leader above it")
+    func watchOnTerminal() throws {
+        try with { peers in
+            peers.change { $0.leader = nil }
+            let paper = Paper(isTerminal: true)
+            let context = try peers.context("watch --timeout 60000", on: paper)
+            var watch = try ClusterWatch(context)
+            let pipe = try SilentPipe()
+            func shows(_ text: String) throws -> Bool {
+                let end = Instant.now + .seconds(5)
+                while !paper.text.contains(text), Instant.now < end {
+                    try watch.advance(or: pipe.descriptor)
+                }
+                return paper.text.contains(text)
+            }
+            #expect(try shows("3 of 3 peers answer, but none knows a leader"))
+            peers.change { ($0.leader, $0.term) = (2, 5) }
+            #expect(try shows("Z peer 2 leads term 5"))
+            #expect(try shows("peer 2 leads term 5; 3 of 3 peers agree"))
+        }
+    }
+
+    @Test("Without --timeout, transfer waits for as long as the leader's command is ending")
+    func longEnd() throws {
+        try with { peers in
+            peers.change {
+                ($0.handsOver, $0.command) = (false, CommandReport(state: .stopping, since: .zero))
+            }
+            Thread.detachNewThread {
+                // This is longer than the usual timeout.
+                Poll.pause(for: .milliseconds(1_200))
+                peers.change { ($0.leader, $0.term) = (3, 5) }
+            }
+            #expect(peers.run("transfer").text.hasPrefix("peer 3 leads term 5; peer 1 handed over"))
+        }
+    }
+
+    @Test("A command that names an unknown peer sends no request")
+    func unknownPeer() throws {
+        try with { peers in
+            for line in ["transfer --to 9", "drain 9", "wait --not 9", "leader --here 9"] {
+                let outcome = peers.run(line)
+                #expect(outcome.error.hasPrefix("there is no peer 9 in"), "\(line)")
+            }
+            #expect(peers.run("drain two").error == "the id of a peer is a whole number, not two")
+            #expect(peers.change { $0.asked.isEmpty })
+        }
+    }
+}

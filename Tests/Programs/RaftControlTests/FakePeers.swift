@@ -1,0 +1,257 @@
+import RaftCommandLine
+import Foundation
+import RaftPOSIX
+import Raft
+import RaftStore
+import RaftWire
+import Synchronization
+import Testing
+
+@testable import RaftControl
+
+/// Three peers on real sockets that answer clients and execute requests at once.
+final class FakePeers: Sendable {
+    /// The state of the peers; a test may change it at any time.
+    struct World: Sendable {
+        var leader: UInt64? = 1
+        var term: UInt64 = 4
+        /// How long ago the leader was elected.
+        var age = Duration.seconds(60)
+        /// The peers that do not answer.
+        var silent: Set<UInt64> = []
+        /// Whether all queries are lost on their way.
+        var isCutOff = false
+        var drained: Set<UInt64> = []
+        /// Whether a leader that is asked to hand over does so.
+        var handsOver = true
+        /// Why peers refuse to change anything; `nil` if they obey.
+        var refusal: String?
+        var command: CommandReport?
+        /// Whether the peers support store requests.
+        var hasStore = true
+        var version: String?
+        /// The store, and its last entry in the log.
+        var (store, index) = (Store(), UInt64(0))
+        /// How many of the next replies to changes are lost.
+        var lostReplies = 0
+        /// Whether all replies to changes are lost.
+        var isMute = false
+        /// All queries so far, each with the peer that received it.
+        var asked: [(peer: UInt64, query: Query)] = []
+    }
+
+    private final class Peer: Sendable {
+        let id: UInt64
+        let socket: UDPSocket
+
+        init(_ id: UInt64) throws {
+            self.id = id
+            socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+        }
+    }
+
+    /// The path of their `cluster.json`.
+    let path: String
+
+    private let world: Mutex<World>
+    private let peers: [Peer]
+    private let isOver = Mutex(false)
+
+    init(_ world: World = World()) throws {
+        peers = try (1...3).map { try Peer($0) }
+        self.world = Mutex(world)
+        path = "\(NSTemporaryDirectory())raft-fake-peers-\(UUID()).json"
+        let list = peers.map { #"{ "id": \#($0.id), "address": "\#($0.socket.localAddress)" }"# }
+        try WholeFile.write(
+            #"{ "cluster": "demo", "peers": [\#(list.joined(separator: ", "))] }"#, to: path)
+        Thread.detachNewThread { [self] in answerUntilOver() }
+    }
+
+    /// Ends the peers, and removes their file.
+    func end() {
+        isOver.withLock { $0 = true }
+        try? FileManager.default.removeItem(atPath: path)
+    }
+
+    func change<Result>(_ body: (inout sending World) -> sending Result) -> sending Result {
+        world.withLock(body)
+    }
+
+    /// The queries that a peer has received so far.
+    func asked(of peer: UInt64) -> [Query] {
+        change { world in world.asked.filter { $0.peer == peer }.map(\.query) }
+    }
+
+    /// A question of a client, which sends it again if the answer takes long.
+    private struct Question: Hashable {
+        let peer: UInt64
+        let client: SocketAddress
+        let query: Query
+        let sequence: UInt64
+    }
+
+    private func answerUntilOver() {
+        let codec = DatagramCodec(cluster: "demo")
+        // A repeated question gets the same answer: nothing is done or counted twice.
+        var answers: [Question: [UInt8]] = [:]
+        while !isOver.withLock({ $0 }) {
+            _ = try? Poll.wait(
+                for: peers.map { $0.socket.descriptor }, until: .now + .milliseconds(50))
+            for peer in peers {
+                while let datagram = try? peer.socket.receive(maximumBytes: Limits.datagramBytes) {
+                    guard case .query(let query, let sequence)? = try? codec.decode(datagram.bytes)
+                    else { continue }
+                    let question = Question(
+                        peer: peer.id, client: datagram.source, query: query, sequence: sequence)
+                    if answers[question] == nil,
+                        let reply = change({ $0.reply(to: query, of: peer.id) })
+                    {
+                        answers[question] = try? codec.encode(
+                            .reply(reply, from: NodeID(peer.id), sequence: sequence))
+                    }
+                    guard let answer = answers[question] else { continue }
+                    _ = peer.socket.send(answer, to: datagram.source)
+                }
+            }
+        }
+    }
+}
+
+extension FakePeers.World {
+    mutating func reply(to query: Query, of peer: UInt64) -> Reply? {
+        guard !isCutOff else { return nil }
+        asked.append((peer, query))
+        guard !silent.contains(peer) else { return nil }
+        switch query {
+        case .state, .lease: return .state(report(of: peer, tellsLease: query == .lease))
+        case .transfer(let target): return .transfer(change { $0.elect(target) })
+        case .drain:
+            return .drain(
+                change { world in
+                    world.drained.insert(peer)
+                    if world.leader == peer { world.elect(nil) }
+                })
+        case .undrain: return .undrain(change { $0.drained.remove(peer) })
+        case .vouch, .vouchForFile: return .vouch(change { _ in })
+        case .history: return .history(HistoryPage(changes: [lastChange], hasMore: false))
+        case .metrics:
+            let text = "raft_term{peer=\"\(peer)\"} \(term)\n"
+            return .metrics(MetricsPage(text: text, next: nil))
+        case .store(let inquiry): return store(inquiry, at: peer)
+        }
+    }
+
+    /// Answers a single-datagram store request, as a lone leader does.
+    private mutating func store(_ inquiry: StoreInquiry, at peer: UInt64) -> Reply? {
+        guard hasStore else { return nil }
+        guard leader == peer else { return .store(.notLeader(leader.map { NodeID($0) })) }
+        guard case .question(let piece) = inquiry.part, let question = StoreQuestion(piece.data)
+        else { return .store(.unknownQuestion) }
+        var answer = store.answer(to: question)
+        if case .change(let request) = question {
+            index += 1
+            let position = LogPosition(term: Term(term), index: LogIndex(index))
+            answer = .outcome(store.apply(request, at: position))
+            lostReplies -= 1
+            guard lostReplies < 0, !isMute else { return nil }
+        }
+        return .store(.answer(Piece(of: answer.encoded, at: 0)))
+    }
+
+    private func report(of peer: UInt64, tellsLease: Bool) -> StateReport {
+        var report = RaftControlTests.report(
+            NodeID(peer), leader == peer ? .leader : .follower, term,
+            leader: leader.map { NodeID($0) })
+        report.isDrained = drained.contains(peer)
+        report.version = version
+        guard leader == peer else { return report }
+        report.command = command
+        report.holdsLease = !tellsLease
+        report.lease = tellsLease ? .seconds(2) : nil
+        return report
+    }
+
+    private var lastChange: LeaderChange {
+        LeaderChange(
+            number: 1, term: Term(term), leader: leader.map { NodeID($0) }, cause: "refused",
+            text: "", age: age)
+    }
+
+    private mutating func elect(_ target: NodeID?) {
+        guard handsOver, let old = leader else { return }
+        (leader, term, age) = (target?.number ?? old % 3 + 1, term + 1, .zero)
+    }
+
+    private mutating func change(_ body: (inout Self) -> Void) -> TransferReport {
+        let before = (leader: leader.map { NodeID($0) }, term: Term(term))
+        if refusal == nil { body(&self) }
+        return TransferReport(
+            isAccepted: refusal == nil, leader: before.leader, term: before.term, reason: refusal)
+    }
+}
+
+/// The result of a command line.
+struct Outcome: Equatable {
+    /// The standard output.
+    var text: String
+
+    var status: RaftPOSIX.ExitStatus
+
+    /// The error message; empty if there was none.
+    var error = ""
+}
+
+extension FakePeers {
+    /// Runs a space-separated `raftctl` command line against these peers.
+    func run(_ line: String) -> Outcome {
+        let paper = Paper()
+        do {
+            let status = try Raftctl.status(of: words(line), on: paper.console)
+            return Outcome(text: paper.text, status: status)
+        } catch {
+            let status = error is UsageError ? .usage : RaftPOSIX.ExitStatus(error)
+            return Outcome(text: paper.text, status: status, error: "\(error)")
+        }
+    }
+
+    func context(_ line: String, on paper: Paper) throws -> CommandContext {
+        guard case .run(let arguments) = try Raftctl.syntax.parse(words(line)) else {
+            throw UsageError("it only prints something")
+        }
+        return try CommandContext(arguments, paper.console)
+    }
+
+    private func words(_ line: String) -> [String] {
+        line.split(separator: " ").map(String.init) + ["--config", path]
+    }
+}
+
+/// Captures the output of a command.
+final class Paper: Sendable {
+    private let written = Mutex("")
+    private let isTerminal: Bool
+
+    init(isTerminal: Bool = false) { self.isTerminal = isTerminal }
+
+    var text: String { written.withLock { $0 } }
+
+    var console: Console {
+        Console(isTerminal: isTerminal, environment: .init()) { [self] more in
+            written.withLock { $0 += String(decoding: more, as: UTF8.self) }
+        }
+    }
+}
+
+/// A pipe that nobody writes to.
+struct SilentPipe: ~Copyable {
+    private let reader: FileDescriptor
+    private let writer: FileDescriptor
+
+    init() throws(SystemError) {
+        var pipe = try RaftPOSIX.Pipe()
+        reader = pipe.takeReader()
+        writer = pipe.takeWriter()
+    }
+
+    var descriptor: CInt { reader.rawValue }
+}

@@ -1,0 +1,164 @@
+import Foundation
+import RaftPOSIX
+import Raft
+import RaftStore
+import Synchronization
+import Testing
+
+@testable import RaftControl
+
+/// A socket of `raftd` that gives prepared answers, one for each connection.
+private final class FakeSocket: Sendable {
+    let path = "\(NSTemporaryDirectory())raft-socket-\(UInt32.random(in: 0 ... .max))"
+    private let asked = Mutex<[String]>([])
+
+    /// All requests received so far.
+    var requests: [String] { asked.withLock { $0 } }
+
+    init(_ answers: [String]) throws {
+        let listener = try LocalListener(at: path)
+        let end = Instant.now + .seconds(20)
+        Thread.detachNewThread { [self] in
+            for answer in answers {
+                _ = try? Poll.wait(for: [listener.descriptor], until: end)
+                guard let client = try? listener.accept() else { return }
+                var request = ""
+                while !Self.isComplete(request), Instant.now < end {
+                    _ = try? Poll.wait(for: [client.rawValue], until: end)
+                    guard case .bytes(let bytes)? = try? client.read(maximumBytes: 1 << 16) else {
+                        break
+                    }
+                    request += String(decoding: bytes, as: UTF8.self)
+                }
+                asked.withLock { $0.append(request) }
+                _ = try? client.write(Array(answer.utf8)[...])
+            }
+        }
+    }
+
+    private static func isComplete(_ request: String) -> Bool {
+        let parts = request.split(
+            separator: "\r\n\r\n", maxSplits: 1, omittingEmptySubsequences: false)
+        guard parts.count == 2 else { return false }
+        let length = parts[0].split(separator: "Content-Length: ").last?.prefix { $0 != "\r\n" }
+        return length.flatMap { Int($0) } == parts[1].utf8.count
+    }
+
+    static func answer(_ status: Int, _ body: String = "", revision: UInt64 = 0) -> String {
+        "HTTP/1.1 \(status) X\r\nETag: \"\(revision)\"\r\nContent-Length: \(body.utf8.count)\r\n\r\n"
+            + body
+    }
+}
+
+@Suite("The store as the guarded command reaches it")
+struct SocketStoreTests {
+    private let key: StoreKey
+
+    init() throws { key = try #require(StoreKey("a/ü 1")) }
+
+    private func with<Result>(
+        _ answers: String..., body: (SocketStore) throws -> Result
+    ) throws -> (Result, [String]) {
+        let socket = try FakeSocket(answers)
+        let result = try body(SocketStore(path: socket.path, patience: .seconds(20)))
+        return (result, socket.requests)
+    }
+
+    private func problem(_ answer: String, _ body: (SocketStore) throws -> Void) throws
+        -> StoreProblem?
+    {
+        try with(answer) { store in #expect(throws: StoreProblem.self) { try body(store) } }.0
+    }
+
+    @Test("A value comes with its revision, and only if it has changed since the known one")
+    func value() throws {
+        let (answers, requests) = try with(
+            FakeSocket.answer(200, "one\r\n\r\ntwo", revision: 7), FakeSocket.answer(304),
+            FakeSocket.answer(404)
+        ) { store in
+            try [nil, LogIndex(7), nil].map { try store.ask(.value(key, unless: $0)) }
+        }
+        let entry = Store.Entry(value: Array("one\r\n\r\ntwo".utf8), revision: LogIndex(7))
+        #expect(answers == [.value(entry), .unchanged, .value(nil)])
+        let target = "GET /store/a%2F%C3%BC%201"
+        #expect(requests[0].hasPrefix("\(target) HTTP/1.1\r\n"))
+        #expect(requests[1].hasPrefix("\(target)?after=7&wait=0 HTTP/1.1\r\n"))
+    }
+
+    @Test("A busy leader is asked again")
+    func busy() throws {
+        let busy = FakeSocket.answer(503, #"{"error":"busy","message":"try again"}"#)
+        let (answer, requests) = try with(busy, busy, FakeSocket.answer(200, "1", revision: 3)) {
+            try $0.ask(.value(key, unless: nil))
+        }
+        #expect(answer == .value(Store.Entry(value: Array("1".utf8), revision: LogIndex(3))))
+        #expect(requests.count == 3)
+    }
+
+    @Test(
+        "A change is not sent again if there is no time left to hear its outcome",
+        arguments: [11, 21])
+    func busyUntilTheEnd(pause: Int) throws {
+        let busy = FakeSocket.answer(503, #"{"error":"busy","message":"try again"}"#)
+        let socket = try FakeSocket([busy, ""])
+        let store = SocketStore(path: socket.path, patience: .seconds(20), pause: .seconds(pause))
+        let problem = #expect(throws: StoreProblem.self) {
+            _ = try store.change(if: [], [.delete(key)])
+        }
+        #expect(problem?.kind == .busy && socket.requests.count == 1)
+    }
+
+    @Test("A listing has the keys with their revisions, and their values if they are wanted")
+    func listing() throws {
+        let json = """
+            {"revision":9,"keys":[{"key":"a","revision":2,"bytes":1,"value":"x"},\
+            {"key":"b","revision":9,"bytes":1,"value64":"/w=="}]}
+            """
+        let (listing, requests) = try with(FakeSocket.answer(200, json)) {
+            try $0.listing(of: "", hasValues: true)
+        }
+        #expect(listing.revision == LogIndex(9))
+        #expect(listing.elements.map(\.value) == [[120], [255]])
+        #expect(listing.elements.map(\.revision) == [LogIndex(2), LogIndex(9)])
+        #expect(requests[0].hasPrefix("GET /store?prefix=&values=1 "))
+    }
+
+    @Test("A change is sent with its conditions, and gives the new revision or the reason")
+    func change() throws {
+        let other = try #require(StoreKey("b"))
+        func change(_ store: SocketStore) throws -> LogIndex {
+            try store.change(
+                if: [StoreCondition(key, .revision(LogIndex(4)))],
+                [.put(key, value: [255]), .delete(other)])
+        }
+        let (revision, requests) = try with(
+            FakeSocket.answer(200, #"{"revision":5}"#), body: change)
+        #expect(revision == LogIndex(5))
+        #expect(requests[0].hasPrefix("POST /store HTTP/1.1\r\n"))
+        #expect(
+            requests[0].hasSuffix(
+                #"{"if":[{"key":"a/ü 1","revision":4}],"#
+                    + #""do":[{"put":"a/ü 1","value64":"/w=="},{"delete":"b"}]}"#))
+        let conflict = StoreProblem(
+            .conflict, "the key has revision 6", key: key, revision: LogIndex(6), limit: 1)
+        let answer = FakeSocket.answer(412, String(decoding: conflict.object, as: UTF8.self))
+        #expect(try problem(answer) { _ = try change($0) } == conflict)
+    }
+
+    @Test("Without an answer, a read may be repeated, and the outcome of a change is unknown")
+    func silence() throws {
+        #expect(try problem("") { _ = try $0.ask(.value(key, unless: nil)) }?.kind == .busy)
+        #expect(try problem("") { _ = try $0.change(if: [], [.delete(key)]) }?.kind == .unknown)
+        let part = "HTTP/1.1 200 X\r\nContent-Length: 3\r\n\r\nab"
+        #expect(try problem(part) { _ = try $0.ask(.value(key, unless: nil)) }?.kind == .busy)
+    }
+
+    @Test("After the end of its leadership, the command reads and changes nothing")
+    func fenced() throws {
+        let store = SocketStore(path: "/no/such/socket", patience: .seconds(20))
+        let problem = #expect(throws: StoreProblem.self) {
+            _ = try store.change(if: [], [.delete(key)])
+        }
+        #expect(problem?.kind == .fenced)
+    }
+}

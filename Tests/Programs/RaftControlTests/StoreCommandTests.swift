@@ -1,0 +1,297 @@
+import RaftCommandLine
+import Foundation
+import Glibc
+import RaftPOSIX
+import Raft
+import RaftStore
+import Testing
+
+@testable import RaftControl
+
+@Suite("raftctl reads and changes the store")
+struct StoreCommandTests {
+    private func with(_ body: (FakePeers) throws -> Void) throws {
+        let peers = try FakePeers()
+        defer { peers.end() }
+        try body(peers)
+    }
+
+    private func outcome(
+        _ text: String = "", _ status: RaftPOSIX.ExitStatus = .done, _ error: String = ""
+    ) -> Outcome {
+        Outcome(text: text, status: status, error: error)
+    }
+
+    @Test(
+        "put and delete print nothing, get prints only the value, and keys prints one key per line")
+    func basics() throws {
+        try with { peers in
+            #expect(peers.run("put a 1") == outcome())
+            #expect(peers.run("put a/b 2 --json") == outcome(#"{"key":"a/b","revision":2}"# + "\n"))
+            #expect(peers.run("get a") == outcome("1"))
+            #expect(
+                peers.run("get a --json")
+                    == outcome(#"{"key":"a","value":"1","revision":1}"# + "\n"))
+            #expect(peers.run("keys") == outcome("a\na/b\n"))
+            #expect(peers.run("keys a/") == outcome("a/b\n"))
+            #expect(
+                peers.run("keys a/ --json")
+                    == outcome(
+                        #"{"revision":2,"keys":[{"key":"a/b","revision":2,"bytes":1}]}"# + "\n"))
+            #expect(peers.run("delete a") == outcome())
+            #expect(peers.run("delete a") == outcome())
+            #expect(peers.run("get a") == outcome("", .no, #"the store has no key "a""#))
+            #expect(peers.run("get a --default 0") == outcome("0"))
+            #expect(peers.run("get a --default=") == outcome())
+        }
+    }
+
+    @Test(
+        "with --json, every error of a command about the store is a JSON object",
+        arguments: [
+            ("put a --json", #"{"error":"badRequest","#, RaftPOSIX.ExitStatus.usage),
+            ("--json import /no/such/file", #"{"error":"badRequest","#, .usage),
+            ("get a --json --config /no/such/file", #"{"error":"badRequest","#, .badConfiguration),
+            ("put a b -- --json", "raftctl: ", .usage), ("state get --json", "raftctl: ", .usage),
+        ])
+    func errors(line: String, beginning: String, status: RaftPOSIX.ExitStatus) throws {
+        let arguments = line.split(separator: " ").map(String.init)
+        let error = try #require(throws: (any Error).self) {
+            try Raftctl.status(of: arguments, on: Paper().console)
+        }
+        #expect(Raftctl.message(for: error, arguments).hasPrefix(beginning))
+        #expect(RaftPOSIX.ExitStatus(error) == status)
+    }
+
+    @Test("a value that begins with a hyphen comes after --")
+    func hyphen() throws {
+        try with { peers in
+            #expect(
+                peers.run("put a -5").error.hasPrefix(
+                    "there is no flag -5; if it is a value, write --"))
+            let context = try Raftctl.syntax.parse(["put", "--create", "a", "--", "-5"])
+            guard case .run(let arguments) = context else {
+                Issue.record("it is a command")
+                return
+            }
+            #expect(arguments.operands == ["a", "-5"])
+        }
+    }
+
+    @Test("conditions and terms are enforced, and each kind of rejection has its own status")
+    func refusals() throws {
+        try with { peers in
+            #expect(peers.run("put a 1 --create") == outcome())
+            let conflict = outcome(
+                "", .no, #"nothing was changed: the key "a" is there, with revision 1"#)
+            #expect(peers.run("put a 2 --create") == conflict)
+            #expect(peers.run("put a 2 --if-revision 9") == conflict)
+            #expect(peers.run("delete a --if-revision 0") == conflict)
+            #expect(peers.run("put a 2 --term 3").status == .forbidden)
+            #expect(peers.run("put a 2 --term 4").status == .done)
+            #expect(peers.run("put a 2 --term 4 --unfenced").status == .usage)
+            #expect(peers.run("put a 2 --create --if-revision 0").status == .usage)
+            #expect(peers.run("put \(String(repeating: "k", count: 257)) 1").status == .usage)
+            let value = [UInt8](repeating: 0, count: 65_536)
+            peers.change { world in
+                for index in 0..<63 {
+                    let change = StoreChange.put(StoreKey("full/\(index)")!, value: value)
+                    let position = LogPosition(term: Term(4), index: LogIndex(UInt64(100 + index)))
+                    _ = world.store.apply(StoreRequest(term: nil, changes: [change]), at: position)
+                }
+                let rest = StoreLimits.storeBytes - world.store.size - 64 - 4
+                let last = StoreChange.put(StoreKey("last")!, value: Array(value.prefix(rest)))
+                let position = LogPosition(term: Term(4), index: LogIndex(200))
+                _ = world.store.apply(StoreRequest(term: nil, changes: [last]), at: position)
+            }
+            #expect(peers.run("put b 1").status == .full)
+        }
+    }
+
+    @Test(
+        "if only the reply is lost, asking again gives the true outcome, and nothing is done twice")
+    func lostReplies() throws {
+        try with { peers in
+            peers.change { $0.lostReplies = 3 }
+            #expect(peers.run("put a 1 --create") == outcome())
+            peers.change { $0.lostReplies = 3 }
+            #expect(peers.run("put a 2 --create").status == .no)
+            peers.change { $0.lostReplies = 3 }
+            #expect(peers.run("delete a --if-revision 4").status != .tryAgain)
+        }
+    }
+
+    @Test(
+        "without an answer the status is 75, and the message says whether anything may have changed"
+    )
+    func silence() throws {
+        try with { peers in
+            peers.change { $0.hasStore = false }
+            let old = peers.run("put a 1 --timeout 800")
+            #expect(old.status == .tryAgain)
+            #expect(
+                old.error.hasPrefix(
+                    "nothing was changed within 800 ms: peer 1 leads term 4, and does not"))
+            #expect(old.error.hasSuffix("if its raftd is an earlier version, upgrade it"))
+            peers.change { $0.version = "0.2.0" }
+            let slow = peers.run("get a --default 0 --timeout 100")
+            #expect(slow.status == .tryAgain && !slow.error.contains("upgrade"))
+            peers.change { ($0.hasStore, $0.leader) = (true, nil) }
+            #expect(
+                peers.run("put a 1 --timeout 100").error.hasPrefix(
+                    "nothing was changed within 100 ms: "))
+            peers.change { ($0.leader, $0.isMute) = (1, true) }
+            let unknown = peers.run("put a 1 --timeout 1000")
+            #expect(unknown.status == .tryAgain)
+            #expect(unknown.error.hasPrefix("the outcome is unknown: "))
+            #expect(unknown.error.hasSuffix("raftctl get a shows whether it has"))
+        }
+    }
+
+    @Test("importing an export restores it, is idempotent, and stops at a conflicting value")
+    func importing() throws {
+        try with { peers in
+            _ = peers.run("put a 1")
+            _ = peers.run("put b/ü 2")
+            let export = peers.run("export").text
+            #expect(
+                export == """
+                    {"key":"a","value":"1","revision":1}
+                    {"key":"b/ü","value":"2","revision":2}
+
+                    """)
+            let file = "\(peers.path).jsonl"
+            try WholeFile.write(export, to: file)
+            defer { try? FileManager.default.removeItem(atPath: file) }
+            _ = peers.run("delete a")
+            #expect(peers.run("import \(file)") == outcome())
+            #expect(peers.run("import \(file)") == outcome())
+            #expect(peers.run("keys --json").text.hasPrefix(#"{"revision":4,"#))
+            _ = peers.run("put a 3")
+            let conflict = peers.run("import \(file)")
+            #expect(
+                conflict.status == .no
+                    && conflict.error.hasPrefix(#"the key "a" has another value"#))
+            try WholeFile.write("{}\n", to: file)
+            #expect(peers.run("import \(file)").status == .usage)
+        }
+    }
+
+    @Test("an import rejects a file that is too long instead of truncating it")
+    func longImport() throws {
+        try with { peers in
+            let rejected = peers.run("import /dev/zero")
+            #expect(rejected.status == .usage)
+            #expect(rejected.error.hasPrefix("/dev/zero: the file is longer than 64 MiB"))
+        }
+    }
+
+    @Test("An import names the first line that is wrong, and changes nothing")
+    func wrongLines() throws {
+        let good = #"{"key":"a","value":"1"}"#
+        for (lines, words) in [
+            (["", good, "{"], "line 3: expected"),
+            ([good, "\t", good], "line 3: the key comes twice"),
+            ([#"{"key":"a"}"#], "line 1: expected"),
+            ([good, #"{"key":"","value":""}"#], "line 2: the key is empty"),
+            (
+                [good, #"{"key":"b","value":"\#(String(repeating: "x", count: 65_537))"}"#],
+                "line 2: a value has at most 65536 bytes"
+            ),
+        ] {
+            let content = Array(lines.joined(separator: "\n").utf8)
+            let problem = #expect(throws: StoreProblem.self) {
+                _ = try StoreImport.entries(in: content, of: "a.jsonl")
+            }
+            #expect(problem?.message.hasPrefix("a.jsonl, \(words)") == true)
+        }
+        let entries = try StoreImport.entries(in: Array("\(good)\r\n\n".utf8), of: "a.jsonl")
+        #expect(entries.map(\.value) == [Array("1".utf8)])
+    }
+
+    @Test("The guarded command changes something only in its term, unless told otherwise")
+    func inheritedTerm() throws {
+        try with { peers in
+            func put(_ flags: String, _ variables: [String: String]) throws -> StoreProblem.Kind? {
+                let context = try peers.context("put a 1 \(flags)", on: Paper())
+                let store = try context.store(in: Environment(variables))
+                let key = try #require(StoreKey("a"))
+                do {
+                    _ = try store.change(if: [], [.put(key, value: [])])
+                    return nil
+                } catch let problem as StoreProblem {
+                    return problem.kind
+                }
+            }
+            let old = ["RAFT_CLUSTER": "demo", "RAFT_TERM": "3"]
+            #expect(try put("", old) == .fenced)
+            #expect(try put("--term 4", old) == nil)
+            #expect(try put("--unfenced", old) == nil)
+            #expect(try put("", ["RAFT_CLUSTER": "other", "RAFT_TERM": "3"]) == nil)
+            #expect(try put("", ["RAFT_CLUSTER": "demo", "RAFT_TERM": ""]) == nil)
+            #expect(throws: UsageError.self) {
+                try put("", ["RAFT_CLUSTER": "demo", "RAFT_TERM": "3 "])
+            }
+            let socket = ["RAFT_SOCKET": "/no/such/socket"]
+            #expect(try put("", socket) == nil, "--config names another cluster")
+            guard case .run(let arguments) = try Raftctl.syntax.parse(["put", "a", "1"]) else {
+                return
+            }
+            let context = try CommandContext(arguments, Paper().console)
+            #expect(try context.store(in: Environment(socket)) is SocketStore)
+        }
+    }
+
+    @Test("get --watch prints the value, and again after each change, until it is interrupted")
+    func watch() async {
+        await #expect(processExitsWith: .success) {
+            let peers = try FakePeers()
+            defer { peers.end() }
+            _ = peers.run("put a 1")
+            let paper = Paper()
+            Thread.detachNewThread {
+                let end = Instant.now + .seconds(20)
+                func waits(for text: String) {
+                    while paper.text != text, Instant.now < end {
+                        Poll.pause(for: .milliseconds(1))
+                    }
+                }
+                waits(for: "1\n")
+                _ = peers.run("put b 1")
+                _ = peers.run("put a 2")
+                waits(for: "1\n2\n")
+                _ = peers.run("delete a")
+                _ = peers.run("put a 3")
+                waits(for: "1\n2\n3\n")
+                kill(getpid(), SIGTERM)
+            }
+            let line = ["get", "a", "--watch", "--config", peers.path]
+            #expect(try Raftctl.status(of: line, on: paper.console) == .done)
+            #expect(paper.text == "1\n2\n3\n")
+        }
+    }
+
+    @Test("A hyphen stands for standard input, which is never truncated")
+    func standardInput() async {
+        await #expect(processExitsWith: .success) {
+            let peers = try FakePeers()
+            defer { peers.end() }
+            func run(_ line: String, reading bytes: [UInt8]) throws -> Outcome {
+                let path = "\(peers.path).input"
+                try WholeFile.write(String(decoding: bytes, as: UTF8.self), to: path)
+                defer { try? FileManager.default.removeItem(atPath: path) }
+                // The previous command closed standard input, so the file takes its place.
+                close(STDIN_FILENO)
+                guard unsafe open(path, O_RDONLY) == STDIN_FILENO else { exit(1) }
+                return peers.run(line)
+            }
+            #expect(try run("put a -", reading: Array("1\n".utf8)).status == .done)
+            #expect(peers.run("get a").text == "1\n")
+            let tooLong = [UInt8](repeating: 120, count: 65_537)
+            #expect(try run("put a -", reading: tooLong).status == .usage)
+            let line = Array(#"{"key":"b","value":"2"}"#.utf8)
+            #expect(try run("import -", reading: line).status == .done)
+            #expect(peers.run("get b").text == "2")
+        }
+    }
+}

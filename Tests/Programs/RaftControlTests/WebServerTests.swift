@@ -1,0 +1,186 @@
+import Foundation
+import Glibc
+import RaftPOSIX
+import Raft
+import RaftClient
+import RaftWire
+import Synchronization
+import Testing
+
+@testable import RaftControl
+
+/// `raftctl serve` in a thread of its own, and clients that ask it over real connections.
+private final class Site: Sendable {
+    let peers: FakePeers
+    private let port: UInt16
+    private let isOver = Atomic(false)
+    private let hasEnded = DispatchSemaphore(value: 0)
+    private let alarm: FileDescriptor
+    private let alarmReader: FileDescriptor
+
+    init(here: NodeID? = NodeID(1), timeout: Duration = .seconds(4)) throws {
+        let peers = try FakePeers()
+        let client = try peers.context("serve", on: Paper()).connect()
+        if let here { client.expectHere(here) }
+        let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
+        let port = listener.localAddress.port
+        let running = Running(
+            try WebServer(client, listener, hosts: HostNames(["a"]), timeout: timeout))
+        var pipe = try RaftPOSIX.Pipe()
+        alarm = pipe.takeWriter()
+        alarmReader = pipe.takeReader()
+        self.peers = peers
+        self.port = port
+        Thread.detachNewThread { [self] in
+            try? running.server.run(wakingOn: alarmReader.rawValue) {
+                isOver.load(ordering: .relaxed)
+            }
+            hasEnded.signal()
+        }
+    }
+
+    /// The server, which only its thread touches.
+    private final class Running: @unchecked Sendable {
+        var server: WebServer
+
+        init(_ server: consuming WebServer) { self.server = server }
+    }
+
+    func end() {
+        isOver.store(true, ordering: .relaxed)
+        _ = try? alarm.write([0])
+        hasEnded.wait()
+        peers.end()
+    }
+
+    /// The response to a request, up to the end of the connection or to this text.
+    func ask(_ request: String, until text: String? = nil) throws -> String {
+        let connection = try send(request)
+        defer { close(connection) }
+        return try read(connection, until: text)
+    }
+
+    /// The responses to several requests, which wait at the same time.
+    func answers(_ requests: [String], meanwhile: () throws -> Void = {}) throws -> [String] {
+        let connections = try requests.map(send)
+        defer { for connection in connections { close(connection) } }
+        try meanwhile()
+        return try connections.map { try read($0, until: nil) }
+    }
+
+    /// Sends a request over a new connection, which the caller closes.
+    func send(_ request: String) throws -> Int32 {
+        let connection = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+        var address = sockaddr_in()
+        address.sin_family = sa_family_t(AF_INET)
+        address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
+        address.sin_port = port.bigEndian
+        let result = unsafe withUnsafePointer(to: address) { pointer in
+            unsafe pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { pointer in
+                unsafe Glibc.connect(
+                    connection, pointer, socklen_t(MemoryLayout<sockaddr_in>.size))
+            }
+        }
+        try #require(result == 0)
+        let bytes = Array("\(request) HTTP/1.0\r\n\r\n".utf8)
+        _ = unsafe write(connection, bytes, bytes.count)
+        return connection
+    }
+
+    func read(_ connection: Int32, until text: String?) throws -> String {
+        var (answer, buffer) = ("", [UInt8](repeating: 0, count: 65_536))
+        let end = Instant.now + .seconds(5)
+        while Instant.now < end {
+            let ready = try Poll.wait(for: [connection], until: end)
+            guard ready[0].contains(.readable) else { continue }
+            let count = unsafe Glibc.read(connection, &buffer, buffer.count)
+            guard count > 0 else { break }
+            answer += String(decoding: buffer[..<count], as: UTF8.self)
+            if let text, answer.contains(text) { break }
+        }
+        return answer
+    }
+}
+
+@Suite("raftctl serve on real connections")
+struct WebServerTests {
+    private func with(_ site: Site, _ body: (Site) throws -> Void) throws {
+        defer { site.end() }
+        try body(site)
+    }
+
+    @Test("/leader says yes to GET, HEAD and OPTIONS where the leader is, and no elsewhere")
+    func leader() throws {
+        try with(Site()) { site in
+            for method in ["GET", "HEAD", "OPTIONS"] {
+                #expect(try site.ask("\(method) /leader").hasPrefix("HTTP/1.1 200 "), "\(method)")
+            }
+            #expect(site.peers.asked(of: 2) == [])
+            #expect(!site.peers.asked(of: 1).contains(.lease))
+            site.peers.change { $0.leader = 2 }
+            let isGone = try (0..<50).contains { _ in
+                usleep(20_000)
+                return try site.ask("OPTIONS /leader").hasPrefix("HTTP/1.1 503 ")
+            }
+            #expect(isGone)
+            #expect(try site.ask("GET /health").hasPrefix("HTTP/1.1 200 "))
+        }
+    }
+
+    @Test("one query serves all clients that wait for the state, and one those for the metrics")
+    func once() throws {
+        try with(Site()) { site in
+            // The peers answer only when the server has seen every request.
+            site.peers.change { $0.isCutOff = true }
+            let answers = try site.answers(["GET /state", "GET /state", "GET /metrics"]) {
+                let last = try site.ask("GET /none")
+                #expect(last.hasPrefix("HTTP/1.1 404 "))
+                site.peers.change { $0.isCutOff = false }
+            }
+            #expect(answers[0].contains(#""id":3"#) && answers[0] == answers[1])
+            #expect(answers[2].contains(#"raft_term{peer="3"} 4"#))
+            #expect(site.peers.asked(of: 3).count { $0 == .state } == 1)
+            #expect(site.peers.asked(of: 3).count { $0 == .metrics(after: 0) } == 1)
+        }
+    }
+
+    @Test("silent peers delay a response only until the timeout")
+    func silence() throws {
+        try with(Site(timeout: .milliseconds(100))) { site in
+            site.peers.change { $0.silent = [1, 2, 3] }
+            let answers = try site.answers(["GET /leader", "GET /metrics", "GET /state"])
+            #expect(answers[0].hasPrefix("HTTP/1.1 503 "))
+            #expect(answers[1].hasPrefix("HTTP/1.1 503 "))
+            #expect(answers[2].contains("no answer in time"))
+        }
+    }
+
+    @Test(
+        "/events sends the settings, the verdict, the state and the history, and then changes")
+    func events() throws {
+        try with(Site()) { site in
+            let first = try site.ask("GET /events", until: "event: history")
+            for name in ["settings", "verdict", "state", "history"] {
+                #expect(first.contains("event: \(name)\n"), "\(name)")
+            }
+            #expect(first.contains("peer 1 leads term 4"))
+            let stream = try site.send("GET /events")
+            defer { close(stream) }
+            let (before, after) = ("peer 1 leads term 4", "peer 3 leads term 5")
+            #expect(try site.read(stream, until: before).contains(before))
+            site.peers.change { ($0.leader, $0.term) = (3, 5) }
+            #expect(try site.read(stream, until: after).contains(after))
+            let past = #"{"term":5,"leader":3,"#
+            #expect(try site.ask("GET /events", until: past).contains(past))
+        }
+    }
+
+    @Test("without --here, /leader is about the peers that have an address of this machine")
+    func found() throws {
+        try with(Site(here: nil)) { site in
+            site.peers.change { $0.leader = 3 }
+            let answer = try site.ask("GET /leader")
+            #expect(answer.contains(#""id":3"#))
+        }
+    }
+}

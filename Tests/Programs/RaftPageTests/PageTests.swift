@@ -1,0 +1,75 @@
+import RaftPOSIX
+import RaftPage
+import Testing
+
+@Suite("The page")
+struct PageTests {
+    private let html = Page(playing: #"{"recordings":[],"title":"</script><b>"}"#).html
+
+    @Test("it is one file that fetches nothing")
+    func isOneFile() {
+        #expect(html.hasPrefix("<!doctype html>\n"))
+        #expect(html.hasSuffix("</html>\n"))
+        #expect(occurrences(of: "<script>", in: html) == 1)
+        #expect(occurrences(of: "<style>", in: html) == 1)
+        #expect(occurrences(of: " src=", in: html) == 0)
+        #expect(occurrences(of: "http://", in: html) + occurrences(of: "https://", in: html) == 0)
+        #expect(occurrences(of: "page.css", in: html) == 0)
+    }
+
+    @Test("its data is embedded, and cannot close the script element")
+    func hasData() {
+        #expect(
+            html.contains(#"id="data">{"recordings":[],"title":"\u003c/script>\u003cb>"}</script>"#)
+        )
+        #expect(Page.live.html.contains(#"id="data">{"live":"events"}</script>"#))
+    }
+
+    @Test("its security policy allows only its own style and script, by their digests")
+    func hasPolicy() {
+        let policy = Page(playing: "{}").policy
+        #expect(html.contains("http-equiv=\"Content-Security-Policy\" content=\"\(policy)\">"))
+        #expect(policy.hasPrefix("default-src 'none'; script-src 'sha256-"))
+        #expect(occurrences(of: "'sha256-", in: policy) == 2)
+        #expect(occurrences(of: "unsafe", in: policy) == 0)
+        #expect(policy.contains("; connect-src 'none'; "))
+        #expect(Page.live.policy.contains("; connect-src 'self'; "))
+        #expect(occurrences(of: "onclick=", in: html) + occurrences(of: "style=", in: html) == 0)
+    }
+
+    @Test("each of its references is to a heading that exists in the documentation")
+    func refersToHeadings() throws {
+        let places = try text("Sources/Programs/CRaftPage/Source/words.js").split(separator: "\n")
+            .drop { $0 != "const RULES = {" }.dropFirst().prefix { $0 != "};" }
+            .map { $0.split(separator: "\"")[1] }
+        #expect(places.count > 40)
+        for place in Set(places) {
+            let parts = place.split(separator: ":", maxSplits: 1)
+            let page = try text(try #require(pages[String(parts[0])]))
+            let isHeading = page.split(separator: "\n").contains {
+                $0.hasPrefix("##") && $0.drop { $0 == "#" } == parts[1]
+            }
+            #expect(isHeading, "\(parts[0]).md has no heading “\(parts[1].dropFirst())”")
+        }
+    }
+}
+
+/// The documentation that the page refers to.
+private let pages = [
+    "Algorithm": "Sources/Raft/Raft.docc/Algorithm.md",
+    "Safety": "Sources/Raft/Raft.docc/Safety.md",
+    "Service": "Sources/Manual.docc/Service.md",
+    "Testing": "Sources/Proof/RaftSimulation/RaftSimulation.docc/Testing.md",
+    "WireProtocol": "Sources/Manual.docc/WireProtocol.md",
+]
+
+/// Reads a file of the repository.
+private func text(_ path: String, file: String = #filePath) throws -> String {
+    let parts = file.split(separator: "/").dropLast(4)
+    let bytes = try WholeFile.read("/" + parts.joined(separator: "/") + "/" + path, atMost: 1 << 20)
+    return String(decoding: bytes, as: UTF8.self)
+}
+
+private func occurrences(of part: String, in text: String) -> Int {
+    text.utf8.indices.count { text.utf8[$0...].starts(with: part.utf8) }
+}

@@ -1,0 +1,350 @@
+#!/usr/bin/env python3
+"""Puts bugs into a copy of the sources, one at a time, and names those that no test notices.
+
+The bugs are the rules beside this file (MODULE.txt), or with --random changes of one operator,
+condition or statement that nobody chose. Each is judged by the tests of its own module. README.md
+says how a rule is written.
+
+Exit status: 0 if every bug is caught, 1 if one survives or a rule does not fit, 64 for a usage error.
+"""
+
+import argparse
+import glob
+import os
+import random
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+TOP = os.path.join(HERE, "../../..")
+
+# The tokens that the compiler sees: strings, words and signs. Comments are left out later.
+TOKEN = re.compile(r'//[^\n]*|"(?:\\.|[^"\\\n])*"|\w+|[^\w\s]')
+
+FAILURE = re.compile(r'Test "(.*)" recorded an issue')
+
+
+class Misfit(Exception):
+    """A rule whose text is not exactly once in the sources."""
+
+
+class Source:
+    """A source file, and the places of its tokens."""
+
+    def __init__(self, path):
+        self.path = path
+        with open(os.path.join(TOP, path), encoding="utf-8") as file:
+            self.text = file.read()
+        self.tokens = [found for found in TOKEN.finditer(self.text) if not found[0].startswith("//")]
+        # The tokens as one text, in which a search cannot begin or end in the middle of a token.
+        self.words = joined(found[0] for found in self.tokens)
+
+    def span(self, text):
+        """The beginning and the end of a text in this file."""
+        words = joined(token for token in TOKEN.findall(text) if not token.startswith("//"))
+        first = self.words[:self.words.index(words)].count("\0")
+        last = first + words.count("\0") - 2
+        return self.tokens[first].start(), self.tokens[last].end()
+
+
+def joined(tokens):
+    return "\0" + "".join(token + "\0" for token in tokens)
+
+
+class Bug:
+    """A planted bug: a sentence that describes it, and the changed files."""
+
+    def __init__(self, module, sentence, files, tests=()):
+        self.module = module
+        self.sentence = sentence
+        self.files = files
+        self.tests = [f"{module}Tests", *tests]
+
+    @property
+    def modules(self):
+        return {self.module, *(re.sub(r"Tests.*", "", name) for name in self.tests)}
+
+
+def sources(module):
+    listed = subprocess.run(
+        ["git", "ls-files", "--cached", "--others", "--exclude-standard", f"Sources/{module}/*.swift",
+         f"Sources/*/{module}/*.swift"],
+        cwd=TOP, check=True, stdout=subprocess.PIPE, text=True).stdout.split()
+    return [Source(path) for path in sorted(listed) if os.path.exists(os.path.join(TOP, path))]
+
+
+# Rules ---------------------------------------------------------------------------------------------
+
+
+def rules(module):
+    """The rules of a module: for each the sentence, the replacements, and further tests that have to run."""
+    with open(os.path.join(HERE, f"{module}.txt"), encoding="utf-8") as file:
+        for paragraph in re.split(r"\n\n+", file.read().strip()):
+            sentence, *lines = paragraph.split("\n")
+            tests = [line[7:] for line in lines if line.startswith("tests: ")]
+            yield sentence, replacements(line for line in lines if line[:1] in "-+"), tests
+
+
+def replacements(lines):
+    """Pairs of an old and a new text; a removed line after an added line begins the next pair."""
+    pairs = []
+    previous = "+"
+    for line in lines:
+        if line[0] == "-" and previous == "+":
+            pairs.append(([], []))
+        pairs[-1][line[0] == "+"].append(line[2:])
+        previous = line[0]
+    return [("\n".join(old), "\n".join(new)) for old, new in pairs]
+
+
+def planted(module):
+    """The rules of a module as bugs; for a rule that does not fit, the reason."""
+    files = sources(module)
+    for sentence, pairs, tests in rules(module):
+        try:
+            yield Bug(module, sentence, replaced(files, pairs), tests)
+        except Misfit as misfit:
+            yield f"{module}: {sentence}: {misfit}"
+
+
+def replaced(files, pairs):
+    """The files that change when each old text is replaced by the new one."""
+    spans = []
+    for old, new in pairs:
+        words = joined(token for token in TOKEN.findall(old) if not token.startswith("//"))
+        count = sum(file.words.count(words) for file in files)
+        if count != 1:
+            raise Misfit(f"{count} places have “{old.strip()}”")
+        file = next(file for file in files if words in file.words)
+        spans.append((file, *file.span(old), new))
+    texts = {file.path: file.text for file, *_ in spans}
+    for file, start, end, new in sorted(spans, key=lambda span: -span[1]):
+        text = texts[file.path]
+        texts[file.path] = text[:start] + new + text[end:]
+    return texts
+
+
+# Random changes ------------------------------------------------------------------------------------
+
+SWAPS = {
+    "<": "<=", "<=": "<", ">": ">=", ">=": ">", "==": "!=", "!=": "==", "&&": "||", "||": "&&",
+    "+": "-", "-": "+", "+=": "-=", "-=": "+=", "true": "false", "false": "true", "min": "max",
+    "max": "min", "first": "last", "last": "first",
+}
+OPERATOR = re.compile(
+    r"(?<= )(<=?|>=?|[=!]=|&&|\|\||[+-]=?)(?= )|\b(true|false)\b|\b(min|max)(?=\()"
+    # The only element that equals something is the first one, and the last one too.
+    r"|(?<=\.)(first|last)\b(?!\(where: \{[^}]*==)")
+CONDITION = re.compile(r"^ *(?:guard|if|while) (?!let |var |case |#)([^,{]+?)(?= else \{| \{)")
+# A call or an assignment on a line of its own.
+STATEMENT = re.compile(r"^ +(?!return|let|var|case|throw)(?:[a-z][\w.]*(?:\[[^]]*\])?\??(?: [-+]?= [^{]*[\w)\]]|\([^{]*\)))$")
+
+
+def changes(file):
+    """Each way to change one place of a file: the number of the line, and the changed line."""
+    lines = file.text.split("\n")
+    for number, line in enumerate(lines):
+        if re.match(r' *(//|@|import|precondition)|.*"', line):
+            continue
+        for found in OPERATOR.finditer(line):
+            other = SWAPS[found[0]]
+            # Nobody can notice a microsecond on the real clock.
+            if ".now" in line and found[0][0] in "<>":
+                other = "<" if found[0][0] == ">" else ">"
+            yield number, line[:found.start()] + other + line[found.end():]
+        if found := CONDITION.match(line):
+            yield number, f"{line[:found.start(1)]}!({found[1]}){line[found.end(1):]}"
+        if STATEMENT.match(line) and re.search(r"[{};)\w]$|^$", lines[number - 1]):
+            yield number, ""
+
+
+def mutations(module, chance):
+    """All changes of a module, in random order."""
+    found = [(file, *change) for file in sources(module) for change in changes(file)]
+    chance.shuffle(found)
+    return (changed(module, *change) for change in found)
+
+
+def changed(module, file, number, line):
+    lines = file.text.split("\n")
+    sentence = f"{file.path}:{number + 1}: {lines[number].strip()}  →  {line.strip() or 'nothing'}"
+    lines[number] = line
+    return Bug(module, sentence, {file.path: "\n".join(lines)})
+
+
+# The copy ------------------------------------------------------------------------------------------
+
+
+class Copy:
+    """A copy of the project as it is now, which is built again and again."""
+
+    def __init__(self, scratch):
+        self.scratch = scratch
+        self.folder = os.path.join(scratch, "copy")
+        listed = subprocess.run(
+            ["git", "ls-files", "--cached", "--others", "--exclude-standard", "Package.swift", "Sources", "Tests"],
+            cwd=TOP, check=True, stdout=subprocess.PIPE, text=True).stdout.split("\n")
+        self.files = {}
+        for path in listed:
+            if os.path.isfile(os.path.join(TOP, path)):
+                with open(os.path.join(TOP, path), "rb") as file:
+                    self.files[path] = file.read()
+        for folder, _, names in os.walk(self.folder):
+            for name in names:
+                path = os.path.relpath(os.path.join(folder, name), self.folder)
+                if path not in self.files:
+                    os.remove(os.path.join(self.folder, path))
+        self.heal(self.files)
+
+    def heal(self, paths):
+        """Restores files; one that is the same already keeps its date."""
+        for path in paths:
+            self.write(path, self.files[path])
+
+    def write(self, path, content):
+        target = os.path.join(self.folder, path)
+        os.makedirs(os.path.dirname(target), exist_ok=True)
+        if os.path.exists(target):
+            with open(target, "rb") as file:
+                if file.read() == content:
+                    return
+        with open(target, "wb") as file:
+            file.write(content)
+
+    def run(self, modules, limit, *words):
+        """Runs `swift` until it ends, a test fails or the time is up; then kills everything that is left."""
+        environment = dict(os.environ, RAFT_ONLY=",".join(sorted(modules)))
+        log = os.path.join(self.scratch, "swift.log")
+        with open(log, "wb") as output, open(log, encoding="utf-8", errors="replace") as reader:
+            process = subprocess.Popen(
+                ["swift", *words, "--package-path", self.folder, "--scratch-path", os.path.join(self.scratch, "build")],
+                env=environment, stdout=output, stderr=subprocess.STDOUT, start_new_session=True)
+            said, end = "", time.monotonic() + limit
+            while (status := process.poll()) is None and not FAILURE.search(said):
+                if time.monotonic() > end:
+                    said = "it takes too long"
+                    break
+                time.sleep(0.2)
+                said += reader.read()
+            # The tests run in a process group of their own, but in the same session.
+            subprocess.run(["pkill", "-KILL", "--session", str(process.pid)], check=False)
+            process.wait()
+            return 1 if status is None else status, said + reader.read()
+
+    def build(self, modules):
+        status, said = self.run(modules, 1800, "build", "--build-tests")
+        return None if status == 0 else "\n".join(re.findall(r"^.*error: .*$", said, re.M)[:3]) or said[-500:]
+
+    def test(self, bug, limit=900):
+        """The failure that the tests report for a bug; `None` if they pass."""
+        pattern = "^(" + "|".join(bug.tests) + ")"
+        status, said = self.run(bug.modules, limit, "test", "--skip-build", "--filter", pattern)
+        if status == 0 and not re.search(r"Test run with [1-9]", said):
+            sys.exit(f"{pattern} runs no test")
+        failed = FAILURE.findall(said)
+        others = re.findall(r"Fatal error: .*|it takes too long", said)
+        return None if status == 0 else (failed or others or ["it fails"])[0]
+
+
+def judge(copy, bug, limit):
+    """The test that catches a bug, if there is one; raises `Misfit` if the bug does not compile."""
+    try:
+        for path, text in bug.files.items():
+            copy.write(path, text.encode())
+        if error := copy.build(bug.modules):
+            raise Misfit(f"does not compile: {error}")
+        return copy.test(bug, limit)
+    finally:
+        copy.heal(bug.files)
+
+
+# The command ---------------------------------------------------------------------------------------
+
+
+def arguments():
+    known = sorted(name.removesuffix(".txt") for name in os.listdir(HERE) if name.endswith(".txt"))
+    parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
+    parser.add_argument("modules", nargs="*", metavar="MODULE", help="only these modules")
+    parser.add_argument("--check", action="store_true", help="only see whether each rule fits the sources")
+    parser.add_argument("--random", action="store_true", help="random changes in place of the rules")
+    parser.add_argument("--with", dest="words", default="", metavar="WORDS", help="only rules that say this")
+    parser.add_argument("--count", type=int, metavar="N", help="at most N bugs of each module, none that needs real clusters (random: 20)")
+    parser.add_argument("--seed", type=int, default=int(time.time()), help="decides which; printed")
+    parser.add_argument("--results", metavar="FILE", help="write a line for each bug to FILE")
+    parser.add_argument("--scratch", default=os.path.join(TOP, ".build-mutants"), metavar="DIR")
+    asked = parser.parse_args()
+    for module in asked.modules:
+        if module != "Raft" and not glob.glob(os.path.join(TOP, "Tests/*", f"{module}Tests")):
+            parser.exit(64, f"run.py: {module} has no tests\n")
+    asked.modules = asked.modules or known
+    return asked
+
+
+def chosen(module, asked, chance):
+    """The bugs of a module to try."""
+    if asked.random:
+        return mutations(module, chance)
+    bugs = [bug for bug in planted(module) if isinstance(bug, Bug) and asked.words in bug.sentence]
+    if asked.count:
+        bugs = [bug for bug in bugs if "EndToEndTests" not in bug.modules]
+        bugs = chance.sample(bugs, min(asked.count, len(bugs)))
+    return bugs
+
+
+def examine(copy, module, asked, chance):
+    """Tries the bugs of a module; returns how many were tried and how many caught."""
+    bugs = chosen(module, asked, chance)
+    sound = Bug(module, "", {})
+    if error := copy.build(sound.modules):
+        sys.exit(f"{module} does not build: {error}")
+    began = time.monotonic()
+    if failed := copy.test(sound):
+        sys.exit(f"{module} fails without any bug: {failed}")
+    limit = 3 * (time.monotonic() - began) + 30
+    tried = caught = 0
+    for bug in bugs:
+        try:
+            found = judge(copy, bug, limit + (600 if len(bug.tests) > 1 else 0))
+        except Misfit as misfit:
+            if asked.random:
+                continue
+            found = None
+            print(misfit)
+        tried += 1
+        caught += found is not None
+        line = f"{'caught' if found else 'SURVIVES'}\t{module}\t{bug.sentence}\t{found or ''}"
+        if not found or asked.random:
+            print(line.replace("\t", "  "), flush=True)
+        if asked.results:
+            with open(asked.results, "a", encoding="utf-8") as file:
+                print(line, file=file)
+        if asked.random and tried == (asked.count or 20):
+            break
+    print(f"{module}: {caught} of {tried} caught", flush=True)
+    return tried, caught
+
+
+def main():
+    asked = arguments()
+    if not asked.random:
+        misfits = [bug for module in asked.modules for bug in planted(module) if isinstance(bug, str)]
+        print("\n".join(misfits) if misfits else "each rule fits one place")
+        if misfits or asked.check:
+            return 1 if misfits else 0
+    if not shutil.which("swift"):
+        sys.exit("swift is needed")
+    print(f"--seed {asked.seed}", flush=True)
+    chance = random.Random(asked.seed)
+    copy = Copy(os.path.abspath(asked.scratch))
+    # A test that is killed cannot remove its files.
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as os.environ["TMPDIR"]:
+        results = [examine(copy, module, asked, chance) for module in asked.modules]
+    return 0 if all(tried == caught for tried, caught in results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,138 @@
+import Raft
+import RaftSafetyChecker
+import Testing
+
+@Suite("Linearizability")
+struct LinearizabilityTests {
+    @Test("an answer may come at any time after its change took effect")
+    func concurrent() {
+        let history: [KeyOperation] = [
+            .write("a", from: 0, to: 9), .read("a", from: 1, to: 2), .read("a", from: 3, to: 4),
+            .write("b", from: 3, to: 12), .read("b", from: 10, to: 11),
+        ]
+        #expect(Linearizability.contradiction(in: history) == nil)
+    }
+
+    @Test(
+        "a stale read is a contradiction, and the report omits unrelated operations")
+    func staleRead() {
+        let history: [KeyOperation] = [
+            .write("a", from: 0, to: 1), .read("a", from: 2, to: 3), .write("b", from: 4, to: 9),
+            .read("b", from: 5, to: 6), .read("a", from: 7, to: 8), .write("c", from: 20, to: 21),
+        ]
+        #expect(
+            Linearizability.contradiction(in: history)?.map(\.description) == [
+                "from 0 to 1: writes a", "from 4 on, without an answer: writes b",
+                "from 5 to 6: finds b", "from 7 to 8: finds a",
+            ])
+    }
+
+    @Test(
+        "a history that a single copy of a key could not produce is detected",
+        arguments: [
+            // An acknowledged change is lost.
+            [.write("a", from: 0, to: 1), .read(nil, from: 2, to: 3)],
+            // A value comes from nowhere.
+            [.write("a", from: 0, to: 1), .read("b", from: 2, to: 3)],
+            // A value is read before it is written.
+            [.read("a", from: 0, to: 1), .write("a", from: 2, to: 3)],
+            // Two clients replace the same value.
+            [
+                .write("a", from: 0, to: 1), .write("b", if: .value("a"), from: 2, to: 5),
+                .write("c", if: .value("a"), from: 3, to: 6),
+            ],
+            // A change without an answer takes effect twice.
+            [
+                .write("a", from: 0, to: nil), .read("a", from: 1, to: 2),
+                .write("b", from: 3, to: 4), .read("a", from: 5, to: 6),
+            ],
+            // A change is refused although its condition holds.
+            [.write("a", from: 0, to: 1), .conflict(with: "a", from: 2, to: 3)],
+            // A key that was deleted comes back.
+            [
+                .write("a", from: 0, to: 1), .write(nil, from: 2, to: 3),
+                .read("a", from: 4, to: 5),
+            ],
+        ] as [[KeyOperation]])
+    func wrong(history: [KeyOperation]) {
+        #expect(Linearizability.contradiction(in: history) != nil)
+    }
+
+    @Test("the search agrees with brute force on 5,000 small histories")
+    func everyOrder() {
+        var chance = SplitMix64(seed: 27)
+        var contradictions = 0
+        for _ in 0..<5_000 {
+            let history = randomHistory(&chance)
+            let isWrong = Linearizability.contradiction(in: history) != nil
+            guard isWrong == !hasOrder(history[...], nil) else {
+                Issue.record("\(history)")
+                return
+            }
+            contradictions += isWrong ? 1 : 0
+        }
+        #expect((1_000...4_000).contains(contradictions))
+    }
+
+    /// Up to six operations on a few values, so that many histories are borderline.
+    private func randomHistory(_ chance: inout SplitMix64) -> [KeyOperation] {
+        func below(_ limit: UInt64) -> Int64 { Int64(chance.next() % limit) }
+        let values = [nil, "a", "b", "c"]
+        return (0..<2 + below(5)).map { _ in
+            let start = below(12)
+            let end = start + 1 + below(8)
+            let (one, other) = (values[Int(below(4))], values[Int(below(4))])
+            let answer = below(3) == 0 ? nil : end
+            return switch below(6) {
+            case 0, 1: .read(one, from: start, to: end)
+            case 2, 3: .write(one, from: start, to: answer)
+            case 4: .write(one, if: .value(other), from: start, to: answer)
+            default: .conflict(with: one, from: start, to: end)
+            }
+        }
+    }
+
+    /// Tries each operation that could come first, then recurses on the rest.
+    private func hasOrder(_ history: ArraySlice<KeyOperation>, _ value: String?) -> Bool {
+        guard let firstEnd = history.compactMap(\.end).min() else { return true }
+        return history.indices.contains { index in
+            let operation = history[index]
+            guard operation.start <= firstEnd, operation.condition.isMet(by: value) else {
+                return false
+            }
+            let rest = history[..<index] + history[(index + 1)...]
+            guard case .value(let written) = operation.effect else { return hasOrder(rest, value) }
+            return hasOrder(rest, written)
+        }
+    }
+
+    @Test("a long history with hundreds of unknown outcomes is decided quickly")
+    func unknownOutcomes() {
+        var history: [KeyOperation] = []
+        for round in 0..<3_000 as Range<Int64> {
+            let (time, last) = (round * 10, "\(round - 1)")
+            // One write in three gets no answer, and some of those are read.
+            let isSeen = round % 9 != 0
+            history.append(
+                .write("\(round)", from: time, to: round % 3 == 0 ? nil : time + 25))
+            if isSeen { history.append(.read("\(round)", from: time + 26, to: time + 27)) }
+            history.append(
+                .write("x\(round)", if: .value(last), from: time, to: nil))
+        }
+        let clock = ContinuousClock()
+        let span = clock.measure { #expect(Linearizability.contradiction(in: history) == nil) }
+        #expect(span < .seconds(20))
+        history.append(.read("7", from: 40_000, to: 40_001))
+        #expect(Linearizability.contradiction(in: history)?.count ?? .max < 6)
+    }
+}
+
+extension KeyOperation.Condition {
+    fileprivate func isMet(by value: String?) -> Bool {
+        switch self {
+        case .anything: true
+        case .value(let needed): value == needed
+        case .anythingBut(let refused): value != refused
+        }
+    }
+}

@@ -1,0 +1,103 @@
+import RaftPOSIX
+import Raft
+@testable import RaftSimulation
+import Testing
+
+@testable import RaftWire
+
+/// Compares the page's tables with the values that a program can send.
+///
+/// The page shows a value that is missing from a table by its raw name.
+@Suite("The page explains only values that a program can send")
+struct PageTablesTests {
+    private let script: Script
+
+    init() throws { script = try Script("words.js") }
+
+    @Test("every observation on the page exists")
+    func observations() {
+        #expect(
+            script.keys(of: "KINDS").isSubset(of: Observation.Kind.allCases.map(\.rawValue)))
+    }
+
+    @Test("every step cause and world event on the page exists")
+    func causes() {
+        let known = script.keys(of: "STEPS").union(script.keys(of: "WORLD_WORDS"))
+        let onlyLive: Set = [
+            "reported", "unwatched", "unreachable",
+        ]
+        #expect(known.isSubset(of: onlyLive.union(Recording.Cause.Kind.allCases.map(\.rawValue))))
+    }
+
+    @Test("every refusal or step-down reason on the page exists")
+    func reasons() {
+        let reasons =
+            VoteRefusal.Kind.allCases.map(\.rawValue) + StepDownReason.Kind.allCases.map(\.rawValue)
+            + TransferRefusal.Kind.allCases.map(\.rawValue)
+        #expect(script.keys(of: "REASONS").isSubset(of: reasons))
+    }
+
+    @Test("every command state on the page exists")
+    func commands() {
+        #expect(
+            script.keys(of: "COMMAND_NEWS").isSubset(
+                of: CommandReport.State.allCases.map(\.rawValue)))
+    }
+
+    @Test("every election cause on the page exists")
+    func electionCauses() {
+        #expect(
+            script.keys(of: "CAUSES").isSubset(of: ElectionCause.allCases.map(\.rawValue)))
+    }
+
+    @Test("the page knows every peer datagram, and refused connections")
+    func datagrams() throws {
+        let peers = RPC.all.filter { $0.queryBytes == 0 }.map(\.name)
+        #expect(try Script("recording.js").cases == Set(peers).union(["Challenge", "Put"]))
+        #expect(script.keys(of: "DATAGRAMS").contains("refused"))
+    }
+
+    @Test(
+        "each table entry has a rule and an explanation",
+        arguments: [
+            "KINDS", "STEPS", "WORLD_WORDS", "REASONS", "CAUSES", "DATAGRAMS", "COMMAND_NEWS",
+        ])
+    func rules(_ table: String) {
+        let rules = script.keys(of: "RULES")
+        for (key, entry) in script.entries(of: table) {
+            let rule = entry.split(separator: "rule: \"").dropFirst().first?.prefix { $0 != "\"" }
+            #expect(rule.map { rules.contains(String($0)) } == true, "\(table).\(key) has no rule")
+            let isTold = entry.contains("what: \"") || ["datagram", "clock"].contains(key)
+            #expect(isTold, "\(table).\(key) is not explained")
+        }
+    }
+}
+
+/// The tables in one of the page's source files: `const NAME = {`, then one line per entry.
+private struct Script {
+    private let lines: [Substring]
+
+    init(_ name: String, file: String = #filePath) throws {
+        let top = file.split(separator: "/").dropLast(4).joined(separator: "/")
+        let path = "/\(top)/Sources/Programs/CRaftPage/Source/\(name)"
+        let text = String(decoding: try WholeFile.read(path, atMost: 1 << 20), as: UTF8.self)
+        lines = text.split(separator: "\n")
+    }
+
+    func entries(of table: String) -> [(key: String, text: Substring)] {
+        lines.drop { $0 != "const \(table) = {" }.dropFirst().prefix { $0 != "};" }.map { line in
+            (line.dropFirst(2).prefix { $0 != ":" }.filter { $0 != "\"" }, line)
+        }
+    }
+
+    func keys(of table: String) -> Set<String> { Set(entries(of: table).map(\.key)) }
+
+    /// The case labels of the file's only switch.
+    var cases: Set<String> {
+        Set(
+            lines.compactMap { line in
+                let parts = line.split(separator: "\"", omittingEmptySubsequences: false)
+                return parts.count > 2 && parts[0].hasSuffix("case ") ? String(parts[1]) : nil
+            })
+    }
+}

@@ -1,0 +1,260 @@
+import Glibc
+import RaftPOSIX
+import Raft
+import RaftGuard
+import Testing
+
+@testable import RaftDaemon
+
+@Suite("A guard's options and the processes that it starts")
+struct GuardTasksTests {
+    @Test("the options survive a round trip through the guard's command line")
+    func arguments() {
+        var options = GuardOptions(
+            command: ["./svc", "--guard", ""], cleanup: "rm -f a", check: "test -e a",
+            checkPlan: CheckPlan(
+                interval: .seconds(1), timeout: .seconds(2), failures: 3, grace: .seconds(4)),
+            grace: .seconds(5))
+        options.lostTerm = Term(6)
+        #expect(GuardOptions(options.arguments) == options)
+        #expect(GuardOptions(GuardOptions().arguments) == GuardOptions())
+        #expect(GuardOptions(["--id", "1"]) == nil)
+    }
+
+    @Test("the stop options reach the guard")
+    func stopOptions() throws {
+        let signal = try #require(StopSignal("SIGRTMIN+3"))
+        let options = GuardOptions(command: ["./svc"], stopSignal: signal, stopsMainFirst: true)
+        let read = try #require(GuardOptions(options.arguments))
+        #expect(read == options)
+        #expect(read.plan.stopSignal == signal && read.plan.stopsMainFirst)
+    }
+
+    /// Collects the events of these tasks until all their processes are gone.
+    private static func ends(
+        _ tasks: inout GuardTasks, killing isKilling: Bool = false
+    ) throws -> [GuardInput] {
+        if isKilling { _ = tasks.killAll() }
+        var inputs: [GuardInput] = []
+        let end = Instant.now + .seconds(20)
+        while !inputs.contains(.descendantsGone), Instant.now < end {
+            tasks.checkOutput?.read()
+            while let input = try tasks.next() {
+                inputs.append(input)
+                if input == .descendantsGone { break }
+            }
+            Poll.pause(for: .milliseconds(1))
+        }
+        _ = tasks.killAll()
+        return inputs
+    }
+
+    /// Waits until a script has written this file.
+    private static func wait(for name: String, in directory: DaemonDirectory) -> Bool {
+        let end = Instant.now + .seconds(20)
+        while !directory.has(name), Instant.now < end { Poll.pause(for: .milliseconds(1)) }
+        return directory.has(name)
+    }
+
+    @Test("a check that has ended leaves nothing running in the background")
+    func background() async {
+        await #expect(processExitsWith: .success) {
+            let check = "sleep 1000 & exit 3"
+            var tasks = try GuardTasks(GuardOptions(command: ["true"], check: check))
+            guard case .spawned = tasks.spawn(.check, in: Term(1)) else { throw Unexpected() }
+            let inputs = try Self.ends(&tasks)
+            #expect(inputs == [.taskEnded(.check, .status(3)), .descendantsGone])
+        }
+    }
+
+    @Test("a check's output is captured, and its last lines are reported if it fails")
+    func output() async {
+        await #expect(
+            processExitsWith: .success,
+            observing: [\.standardOutputContent, \.standardErrorContent],
+            performing: {
+                // More than a pipe holds: the check does not wait for a reader.
+                let check =
+                    #"head -c 200000 /dev/zero; echo; printf "one\\n\\033[2Jtwo" >&2; exit 22"#
+                var tasks = try GuardTasks(GuardOptions(command: ["true"], check: check))
+                guard case .spawned = tasks.spawn(.check, in: Term(1)) else { throw Unexpected() }
+                guard try Self.ends(&tasks).first == .taskEnded(.check, .status(22)) else {
+                    throw Unexpected()
+                }
+                let failure = GuardReport.checked(.failing(inARow: 1, .ended(.status(22))))
+                guard
+                    case .checked(.failing(1, .ended(.status(22)), let text)) = tasks.explain(
+                        failure)
+                else { throw Unexpected() }
+                #expect(text == "one; [2Jtwo")
+            })
+    }
+
+    @Test("a script that cannot start is reported with its missing interpreter")
+    func missingInterpreter() async {
+        await #expect(processExitsWith: .success) {
+            let directory = try DaemonDirectory()
+            let script = try directory.write("#!/no/such/python\n", to: "svc")
+            var tasks = try GuardTasks(GuardOptions(command: [script]))
+            guard tasks.spawn(.command, in: Term(1)) == .spawnFailed(.command, errno: 2) else {
+                throw Unexpected()
+            }
+            let words = "its interpreter /no/such/python is missing"
+            let told = tasks.explain(.cannotStart(Term(1), errno: 2))
+            #expect(told == .cannotStart(Term(1), errno: 2, because: words))
+        }
+    }
+
+    @Test("the stop signal reaches processes in any group, or only the main one if that goes first")
+    func stopSignal() async {
+        for isMainFirst in [false, true] {
+            await #expect(processExitsWith: .success) { [isMainFirst = isMainFirst as Bool] in
+                let directory = try DaemonDirectory()
+                let worker =
+                    "trap 'echo asked >asked; exit' USR1; touch ready; "
+                    + "until test -e end; do sleep 0.01; done"
+                let script =
+                    "trap 'exit 0' USR1; cd \(directory.path); setsid sh -c \"\(worker)\" & "
+                    + "while :; do sleep 0.01; done"
+                var tasks = try GuardTasks(
+                    GuardOptions(
+                        command: ["/bin/sh", "-c", script],
+                        stopSignal: StopSignal("USR1") ?? .terminate))
+                guard case .spawned = tasks.spawn(.command, in: Term(1)),
+                    Self.wait(for: "ready", in: directory)
+                else { throw Unexpected() }
+                if isMainFirst { tasks.terminateMain() } else { tasks.terminateAll() }
+                if isMainFirst {
+                    // The worker keeps running, and exits later by itself.
+                    let end = Instant.now + .seconds(20)
+                    var first: GuardInput?
+                    while first == nil, Instant.now < end { first = try tasks.next() }
+                    guard first == .taskEnded(.command, .status(0), leavingOthers: true) else {
+                        throw Unexpected()
+                    }
+                    try directory.write("", to: "end")
+                }
+                guard try Self.ends(&tasks).last == .descendantsGone else { throw Unexpected() }
+                #expect(directory.has("asked") != isMainFirst)
+            }
+        }
+    }
+
+    @Test("each task gets the term, and all except the clean-up get the socket of that term")
+    func environment() async {
+        await #expect(processExitsWith: .success) {
+            let directory = try DaemonDirectory()
+            _ = unsafe setenv("RAFT_SOCKET", "/sockets", 1)
+            let script = "echo $RAFT_TERM $RAFT_SOCKET >>\(directory.file("told"))"
+            var tasks = try GuardTasks(
+                GuardOptions(command: ["/bin/sh", "-c", script], cleanup: script, check: script))
+            for task in [GuardTask.command, .check, .cleanup] {
+                _ = tasks.spawn(task, in: Term(7))
+                #expect(try Self.ends(&tasks) == [.taskEnded(task, .status(0)), .descendantsGone])
+            }
+            #expect(directory.read("told") == "7 /sockets/7\n7 /sockets/7\n7\n")
+        }
+    }
+
+    @Test("a check that still runs does not count as a process that the command has left")
+    func checkIsNoLeftover() async {
+        await #expect(processExitsWith: .success) {
+            var tasks = try GuardTasks(GuardOptions(command: ["true"], check: "exec sleep 1000"))
+            for task in [GuardTask.check, .command] { _ = tasks.spawn(task, in: Term(1)) }
+            let end = Instant.now + .seconds(20)
+            var first: GuardInput?
+            while first == nil, Instant.now < end { first = try tasks.next() }
+            #expect(first == .taskEnded(.command, .status(0), leavingOthers: false))
+            _ = try Self.ends(&tasks, killing: true)
+        }
+    }
+
+    @Test("the stop signal ends even a frozen command, and only SIGKILL ends its check")
+    func separateEnds() async {
+        await #expect(processExitsWith: .success) {
+            var tasks = try GuardTasks(
+                GuardOptions(command: ["sleep", "1000"], check: "exec sleep 1000"))
+            guard case .spawned = tasks.spawn(.check, in: Term(1)),
+                case .spawned(_, let number) = tasks.spawn(.command, in: Term(1)),
+                let command = ProcessID(rawValue: CInt(number))
+            else { throw Unexpected() }
+            try command.send(.stop)
+            while command.state != .stopped { Poll.pause(for: .milliseconds(1)) }
+            tasks.terminateAll()
+            let end = Instant.now + .seconds(20)
+            while command.state != .ended, Instant.now < end { Poll.pause(for: .milliseconds(1)) }
+            #expect(try tasks.next() == .taskEnded(.command, .signal(15)))
+            tasks.kill(.check)
+            #expect(try Self.ends(&tasks) == [.taskEnded(.check, .signal(9)), .descendantsGone])
+        }
+    }
+
+    @Test("a service that is frozen by a signal is detected, even behind a shell")
+    func stopped() async {
+        await #expect(processExitsWith: .success) {
+            let directory = try DaemonDirectory()
+            let script = "cd \(directory.path); sleep 1000 & echo $! >service; wait"
+            var tasks = try GuardTasks(GuardOptions(command: ["/bin/sh", "-c", script]))
+            guard case .spawned = tasks.spawn(.command, in: Term(1)),
+                Self.wait(for: "service", in: directory)
+            else { throw Unexpected() }
+            while directory.read("service").isEmpty { Poll.pause(for: .milliseconds(1)) }
+            let number = CInt(directory.read("service").dropLast())
+            let service = try #require(number.flatMap(ProcessID.init))
+            #expect(tasks.stopped == nil)
+            try service.send(.stop)
+            let end = Instant.now + .seconds(20)
+            while tasks.stopped != UInt32(service.rawValue) { try #require(Instant.now < end) }
+            _ = tasks.killAll()
+            guard try Self.ends(&tasks).last == .descendantsGone else { throw Unexpected() }
+        }
+    }
+
+    @Test("A process that lingers after its command was killed is named, with the reason")
+    func remainder() async {
+        await #expect(processExitsWith: .success) {
+            var tasks = try GuardTasks(GuardOptions(command: ["sleep", "1000"]))
+            let nothing = "no process of it can be found"
+            #expect(tasks.explain(.lingers(Term(1))) == .lingers(Term(1), because: nothing))
+            guard case .spawned(_, let process) = tasks.spawn(.command, in: Term(1)) else {
+                throw Unexpected()
+            }
+            let words = "process \(process) (sleep) has not ended yet"
+            #expect(tasks.explain(.lingers(Term(1))) == .lingers(Term(1), because: words))
+            _ = try Self.ends(&tasks, killing: true)
+        }
+    }
+
+    @Test("A peer waits for its initial clean-up, unless it is asked to stop")
+    func cleanupAtStart() async {
+        await #expect(processExitsWith: .success) {
+            let signals = try SignalPipe([.terminate])
+            for (command, outcome) in [
+                (nil, GuardOptions.CleanupOutcome.done), ("sleep 0.1", .done),
+                ("exit 3", .failed("exited with status 3")),
+            ] {
+                let options = GuardOptions(cleanup: command)
+                #expect(options.cleanUp(in: .inherited, until: signals) == outcome)
+            }
+            raise(SIGTERM)
+            let options = GuardOptions(cleanup: "sleep 1000 & sleep 1000")
+            #expect(options.cleanUp(in: .inherited, until: signals) == .stopped)
+        }
+    }
+
+    @Test("The orphans of a lost guard are killed and reaped, and a hook that runs is spared")
+    func orphans() async {
+        await #expect(processExitsWith: .success) {
+            try ThisProcess.adoptOrphans()
+            let shell = { Launch.shell($0, environment: .inherited) }
+            var starter = try ChildProcess(shell("sleep 1000 & setsid sleep 1000 & exit 0"))
+            _ = try starter.wait()
+            let hook = try shell("sleep 1000; true").start()
+            let leftovers = Leftovers(sparing: [hook])
+            let end = Instant.now + .seconds(20)
+            while leftovers.clear().isEmpty, Instant.now < end { Poll.pause(for: .milliseconds(1)) }
+            #expect(ProcessID.current.children == [hook] && hook.state != .ended)
+            hook.sendToGroup(.kill)
+        }
+    }
+}

@@ -1,0 +1,60 @@
+import RaftPOSIX
+import Raft
+import Testing
+
+@testable import RaftDaemon
+@testable import RaftServer
+
+@Suite("The hook for changes of leader")
+struct HookTests {
+    private let notice = ChangeNotice(
+        term: Term(7), leader: NodeID(2), address: "10.0.0.2:7001", reason: "elected")
+
+    @Test("it finds the change in its environment")
+    func environment() throws {
+        let directory = try DaemonDirectory()
+        var hook = Hook(
+            command:
+                "echo $RAFT_TERM $RAFT_LEADER $RAFT_LEADER_ADDRESS $RAFT_REASON >\(directory.file("told"))",
+            environment: .inherited)
+        #expect(hook.run(notice) == nil)
+        try wait { hook.reap() }
+        #expect(directory.read("told") == "7 2 10.0.0.2:7001 elected\n")
+        #expect(hook.process == nil)
+    }
+
+    @Test("without a command, a change is handled at once, and there is nothing to reap")
+    func withoutCommand() {
+        var hook = Hook(command: nil, environment: .inherited)
+        let (input, hasEnded) = (hook.run(notice), hook.reap())
+        #expect(input == .hookEnded && !hasEnded)
+    }
+
+    @Test("killing a hook also kills its children")
+    func kill() throws {
+        let directory = try DaemonDirectory()
+        var hook = Hook(
+            command: "sleep 1000 & echo $! >\(directory.file("child")); wait",
+            environment: .inherited)
+        #expect(hook.run(notice) == nil)
+        try wait { directory.read("child").hasSuffix("\n") }
+        let number = CInt(directory.read("child").dropLast())
+        let child = try #require(number.flatMap(ProcessID.init))
+        let watch = try ProcessWatch(child)
+        let hasEnded = hook.reap()
+        #expect(!hasEnded)
+        hook.kill()
+        let limit = Instant.now + .seconds(20)
+        #expect(try Poll.wait(for: [watch.descriptor], until: limit) == [.readable])
+        try? child.send(.kill)
+        try wait { hook.reap() }
+    }
+
+    private func wait(until isTrue: () throws -> Bool) throws {
+        let end = Instant.now + .seconds(20)
+        while try !isTrue() {
+            try #require(Instant.now < end)
+            Poll.pause(for: .milliseconds(1))
+        }
+    }
+}

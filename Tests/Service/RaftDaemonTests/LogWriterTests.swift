@@ -1,0 +1,133 @@
+import Glibc
+import RaftPOSIX
+import Raft
+import RaftServer
+import Testing
+
+@testable import RaftDaemon
+
+@Suite("Lines of the log")
+struct LogWriterTests {
+    private func line(_ format: LogFormat, isJournal: Bool = false) -> String {
+        var log = LogWriter(cluster: "demo", peer: NodeID(2), level: .info, format: format)
+        log.isJournal = isJournal
+        return log.line(.linesLost(12), at: "2026-01-31T23:59:59.123Z")
+    }
+
+    @Test("lines dropped while the reader hangs are counted, and reported when it resumes")
+    func lost() async {
+        await #expect(processExitsWith: .success) {
+            // The test library writes to standard error too, after the reader is gone.
+            SignalPipe.ignoreBrokenPipes()
+            var pipe = try Pipe()
+            let reader = pipe.takeReader()
+            let writer = pipe.takeWriter()
+            dup2(writer.rawValue, STDERR_FILENO)
+            while StandardStream.error.offer(String(repeating: "x", count: 4_096)) {}
+            var log = LogWriter(cluster: "demo", peer: NodeID(2), level: .info, format: .text)
+            for _ in 1...3 { log.write(.linesLost(99)) }
+            while case .bytes = try reader.read(maximumBytes: 65_536) {}
+            log.write(.linesLost(99))
+            guard case .bytes(let bytes) = try reader.read(maximumBytes: 4_096) else {
+                throw Unexpected()
+            }
+            let text = String(decoding: bytes, as: UTF8.self)
+            #expect(text.contains("lost 3 lines of this log\n"))
+        }
+    }
+
+    @Test("a text line has the time, the level and a sentence")
+    func text() {
+        #expect(
+            line(.text) == "2026-01-31T23:59:59.123Z warning peer 2: lost 12 lines of this log\n")
+    }
+
+    @Test("a key is redacted from a log line", arguments: LogFormat.allCases)
+    func key(_ format: LogFormat) {
+        let key = String(repeating: "0123456789abcdef", count: 4)
+        let log = LogWriter(cluster: "demo", peer: NodeID(2), level: .info, format: format)
+        let line = log.line(.fatal("cannot start \(key): no such file"), at: "noon")
+        #expect(line.contains("cannot start (a key): no such file"))
+    }
+
+    @Test("a line for the journal has a priority and no time")
+    func journal() {
+        #expect(line(.text, isJournal: true) == "<4>peer 2: lost 12 lines of this log\n")
+    }
+
+    @Test("a JSON line for the journal also has a priority")
+    func priorities() {
+        #expect(line(.json, isJournal: true) == "<4>" + line(.json))
+    }
+
+    @Test("a newline is written first if another process may have left a line unfinished")
+    func newLine() {
+        var log = LogWriter(cluster: "demo", peer: NodeID(2), level: .info, format: .json)
+        log.isJournal = false
+        let cases: [(followsCommand: Bool, endsLine: Bool?, beginsNewLine: Bool)] = [
+            (false, true, false), (true, true, false), (false, false, true), (true, false, true),
+            (false, nil, false), (true, nil, true),
+        ]
+        for known in cases {
+            log.followsCommand = known.followsCommand
+            #expect(log.beginsNewLine(after: known.endsLine) == known.beginsNewLine, "\(known)")
+        }
+        log.followsCommand = false
+        log.isJournal = true
+        #expect(log.beginsNewLine(after: nil), "the journal leaves out empty lines")
+    }
+
+    @Test("in a file, and after the end of a command in a pipe, an event has a line of its own")
+    func unfinishedLine() async {
+        await #expect(processExitsWith: .success) {
+            let directory = try DaemonDirectory()
+            try directory.write("", to: "log")
+            let file = unsafe open(directory.file("log"), O_WRONLY | O_APPEND)
+            dup2(file, STDERR_FILENO)
+            var log = LogWriter(cluster: "demo", peer: NodeID(2), level: .info, format: .text)
+            log.write(.linesLost(1))
+            StandardStream.error.write("bye")
+            log.write(.linesLost(2))
+            log.write(.linesLost(3))
+            let lines = directory.read("log").split(
+                separator: "\n", omittingEmptySubsequences: false)
+            guard lines.count == 5, lines[1] == "bye", lines[4] == "" else { throw Unexpected() }
+            // The test library writes to standard error too, after the reader is gone.
+            SignalPipe.ignoreBrokenPipes()
+            var pipe = try Pipe()
+            let reader = pipe.takeReader()
+            let writer = pipe.takeWriter()
+            dup2(writer.rawValue, STDERR_FILENO)
+            log.followsCommand = true
+            log.write(.linesLost(4))
+            log.write(.linesLost(5))
+            guard case .bytes(let bytes) = try reader.read(maximumBytes: 4_096) else {
+                throw Unexpected()
+            }
+            let rest = String(decoding: bytes, as: UTF8.self)
+            #expect(rest.hasPrefix("\n2") && rest.split(separator: "\n").count == 2)
+        }
+    }
+
+    @Test("the fatal last line follows the log format")
+    func lastLine() {
+        func line(_ format: LogFormat, isJournal: Bool) -> String {
+            format.lastLine("no such file", of: nil, nil, isJournal: isJournal, at: "noon")
+        }
+        #expect(line(.text, isJournal: false) == "raftd: no such file\n")
+        #expect(line(.text, isJournal: true) == "<3>raftd: no such file\n")
+        #expect(
+            line(.json, isJournal: true)
+                == #"<3>{"time":"noon","level":"error","event":"fatal","cluster":null,"peer":null,"#
+                + #""message":"no such file"}"# + "\n")
+    }
+
+    @Test("a JSON line has the event, the cluster, the peer, the fields and the message")
+    func json() {
+        #expect(
+            line(.json)
+                == #"{"time":"2026-01-31T23:59:59.123Z","level":"warning","event":"linesLost","#
+                + #""cluster":"demo","peer":2,"lines":12,"message":"lost 12 lines of this log"}"#
+                + "\n")
+    }
+}

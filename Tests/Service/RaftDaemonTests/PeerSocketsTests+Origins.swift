@@ -1,0 +1,146 @@
+import RaftPOSIX
+import Raft
+import Testing
+
+@testable import RaftDaemon
+@testable import RaftServer
+
+// The addresses at which a peer listens, and from which it sends.
+extension PeerSocketsTests {
+    @Test("datagrams to a peer come from this peer's own address, whichever socket sends them")
+    func source() throws {
+        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+        let address = common.localAddress
+        var sockets = PeerSockets(common)
+        for _ in 1...2 { _ = sockets.send(datagram(to: other.localAddress)) }
+        for _ in 1...2 {
+            _ = try Poll.wait(for: [other.descriptor], until: .now + .seconds(5))
+            let received = try other.receive(maximumBytes: 10)
+            #expect(received?.source == address)
+        }
+    }
+
+    @Test("a client at a wildcard address is answered from the address that it asked")
+    func askedAddress() throws {
+        for family in [SocketAddress.Family.ipv4, .ipv6] {
+            let common = try UDPSocket(boundTo: .wildcard(family, port: 0))
+            let port = common.localAddress.port
+            let asked = try #require(SocketAddress(host: "127.0.0.2", port: port))
+            var sockets = PeerSockets(common, and: [.loopback(.ipv4, port: 0)])
+            for address in [asked, .loopback(.ipv4, port: port)] {
+                #expect(stranger.send([1], to: address) == .sent)
+                let ports = try sources(&sockets, atMost: 1)
+                #expect(ports == [stranger.localAddress.port])
+                let reply = OutgoingDatagram(
+                    bytes: [2], destination: stranger.localAddress, envelope: nil)
+                let outcome = sockets.send(reply)
+                #expect(outcome == .sent)
+                _ = try Poll.wait(for: [stranger.descriptor], until: .now + .seconds(5))
+                #expect(try stranger.receive(maximumBytes: 9)?.source == address)
+            }
+        }
+    }
+
+    @Test("a client is answered from the address that it asked, even if another one asked since")
+    func twoClients() throws {
+        let common = try UDPSocket(boundTo: .wildcard(.ipv4, port: 0))
+        let port = common.localAddress.port
+        let asked = try #require(SocketAddress(host: "127.0.0.2", port: port))
+        var sockets = PeerSockets(common)
+        #expect(stranger.send([1], to: asked) == .sent)
+        #expect(other.send([1], to: .loopback(.ipv4, port: port)) == .sent)
+        let ports = try sources(&sockets, atMost: 2)
+        #expect(ports == [stranger.localAddress.port, other.localAddress.port])
+        let reply = OutgoingDatagram(bytes: [2], destination: stranger.localAddress, envelope: nil)
+        let outcome = sockets.send(reply)
+        #expect(outcome == .sent)
+        _ = try Poll.wait(for: [stranger.descriptor], until: .now + .seconds(5))
+        #expect(try stranger.receive(maximumBytes: 9)?.source == asked)
+    }
+
+    @Test("at [::], ::ffff:127.0.0.1 is not loopback, so it cannot control a peer without keys")
+    func mappedLoopback() throws {
+        let everywhere = try UDPSocket(boundTo: .wildcard(.ipv6, port: 0))
+        let port = everywhere.localAddress.port
+        var sockets = PeerSockets(everywhere)
+        #expect(stranger.send([1], to: .loopback(.ipv4, port: port)) == .sent)
+        var ready = try sockets.wait()
+        let input = try sockets.next(&ready)
+        guard case .datagram(let datagram)? = input else {
+            Issue.record("nothing came in")
+            return
+        }
+        #expect(datagram.source == stranger.localAddress && !datagram.isLocal)
+    }
+
+    @Test("a peer that sends to another local address gets its datagrams from that address")
+    func knownByAnother() throws {
+        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+        let second = try #require(
+            SocketAddress(host: "127.0.0.2", port: common.localAddress.port))
+        var sockets = PeerSockets(common, and: [second])
+        _ = sockets.send(datagram(to: other.localAddress))
+        #expect(other.send([3], to: second) == .sent)
+        _ = try sources(&sockets, atMost: 1)
+        _ = sockets.send(datagram(to: other.localAddress))
+        for address in [second.withPort(second.port), second] {
+            _ = try Poll.wait(for: [other.descriptor], until: .now + .seconds(5))
+            let source = try other.receive(maximumBytes: 9)?.source
+            if source == address { return }
+        }
+        Issue.record("the peer still hears the address that it does not know")
+    }
+
+    @Test("a silent peer is tried from each local address, and keeps the one that it answers")
+    func originsInTurn() async {
+        // A child that another test is starting would hold the address of a closed socket.
+        await #expect(processExitsWith: .success) { try await PeerSocketsTests().tryOrigins() }
+    }
+
+    private func tryOrigins() async throws {
+        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+        let first = common.localAddress
+        let second = try #require(SocketAddress(host: "127.0.0.2", port: first.port))
+        var sockets = PeerSockets(common, and: [second])
+        var origins = [try origin(of: &sockets)]
+        try await Task.sleep(for: .milliseconds(1_050))
+        origins.append(try origin(of: &sockets))
+        #expect(other.send([3], to: second) == .sent)
+        _ = try sources(&sockets, atMost: 1)
+        // The peer moves away and back, so that it gets a new socket.
+        _ = sockets.send(datagram(to: stranger.localAddress))
+        origins.append(try origin(of: &sockets))
+        try await Task.sleep(for: .milliseconds(1_050))
+        origins.append(try origin(of: &sockets))
+        #expect(origins == [first, second, second, second])
+    }
+
+    @Test("a client that has asked nothing gets its datagram from the first address")
+    func firstListener() throws {
+        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+        let first = common.localAddress
+        let second = try #require(SocketAddress(host: "127.0.0.2", port: first.port))
+        var sockets = PeerSockets(common, and: [second])
+        let address = stranger.localAddress
+        _ = sockets.send(OutgoingDatagram(bytes: [1], destination: address, envelope: nil))
+        _ = try Poll.wait(for: [stranger.descriptor], until: .now + .seconds(5))
+        #expect(try stranger.receive(maximumBytes: 9)?.source == first)
+    }
+
+    @Test("a further address is left out if another socket has it, and a wildcard address is last")
+    func addresses() throws {
+        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+        let first = common.localAddress
+        let (taken, free) = (
+            try #require(SocketAddress(host: "127.0.0.2", port: first.port)),
+            try #require(SocketAddress(host: "127.0.0.3", port: first.port))
+        )
+        let holder = try UDPSocket(boundTo: taken)
+        let addresses = PeerSockets(common, and: [holder.localAddress, free]).addresses
+        #expect(addresses == [first, free])
+        let widest = try UDPSocket(boundTo: .wildcard(.ipv4, port: 0))
+        let last = widest.localAddress
+        let both = PeerSockets(widest, and: [free]).addresses
+        #expect(both == [free.withPort(last.port), last])
+    }
+}

@@ -1,0 +1,139 @@
+import RaftPOSIX
+import Raft
+import RaftServer
+import RaftWire
+
+@testable import RaftDaemon
+
+/// A machine whose clock and network the test controls, and that records all actions.
+struct ScriptedMachine: Machine, ~Copyable {
+    final class Script {
+        var now = Instant.zero + .seconds(1_000)
+        var inbox: [ServerInput] = []
+        var elsewhere: [ServerInput] = []
+        var diary: [String] = []
+        var sent: [OutgoingDatagram] = []
+        var isDiskFull = false
+        var isDiskStalled = false
+        /// Whether there is no room for the log.
+        var isLogFull = false
+        var isSaving = false
+        /// The duration that the disk reports for each save.
+        var saveTime = Duration.zero
+        /// The reports about processes that cannot be killed at shutdown.
+        var survivors: [ServerInput] = []
+        /// One step for each wait of the loop; after the last step, the loop gets SIGTERM.
+        var waits: [(Script) -> Void] = []
+    }
+
+    let script: Script
+
+    var now: Instant { script.now }
+
+    mutating func wait(until deadline: Instant) throws(DaemonFailure) {
+        guard !script.waits.isEmpty else { return script.elsewhere = [.signal(.terminate)] }
+        script.waits.removeFirst()(script)
+    }
+
+    mutating func nextFromNetwork() throws(DaemonFailure) -> ServerInput? {
+        script.inbox.isEmpty ? nil : script.inbox.removeFirst()
+    }
+
+    mutating func takeFromElsewhere() throws(DaemonFailure) -> [ServerInput] {
+        defer { script.elsewhere = [] }
+        return script.elsewhere
+    }
+
+    mutating func save(_ change: DurableChange) throws(DaemonFailure) {
+        guard !script.isDiskFull else {
+            throw .system(.init(call: "write", number: .noSpace))
+        }
+        precondition(!script.isSaving, "one change at a time")
+        script.isSaving = true
+        if let isDrained = change.isDrained { script.diary.append("saves drained: \(isDrained)") }
+        if let log = change.log { script.diary.append("saves \(log.entries.count) entries") }
+        if let state = change.state { script.diary.append("saves term \(state.term)") }
+    }
+
+    mutating func takeSaved() throws(DaemonFailure) -> EventLoop.WriteOutcome? {
+        guard script.isSaving, !script.isDiskStalled else { return nil }
+        script.isSaving = false
+        return script.isLogFull ? .full("no room") : .saved(script.saveTime)
+    }
+
+    mutating func perform(_ actions: ServerActions) -> [ServerInput] { send(actions.datagrams) }
+
+    mutating func send(_ datagrams: [OutgoingDatagram]) -> [ServerInput] {
+        script.sent += datagrams
+        for datagram in datagrams {
+            if case .reply? = try? Fixture.codec.decode(datagram.bytes) {
+                script.diary.append("answers")
+            }
+            guard
+                case .peer(_, let to, _, let message, _)? = try? Fixture.codec.decode(
+                    datagram.bytes)
+            else { continue }
+            script.diary.append("sends \(Fixture.name(message)) to \(to)")
+        }
+        return []
+    }
+
+    mutating func serve(_ answers: [ClientAnswer], by server: RaftServer) {
+        script.diary += answers.map { "answers ticket \($0.ticket)" }
+    }
+
+    mutating func write(_ records: [LogRecord]) {
+        script.diary += records.map { "logs \($0.event)" }
+    }
+
+    mutating func leave(by leaseEnd: Instant) -> [ServerInput] {
+        script.diary.append("leaves")
+        return script.survivors
+    }
+}
+
+enum Fixture {
+    static let codec = DatagramCodec(cluster: "demo")
+
+    static func endpoint(_ id: UInt64) -> SocketAddress {
+        SocketAddress(.ipv4(UInt32(id)), port: 7_001)
+    }
+
+    static let settings = ServerSettings(
+        cluster: "demo", id: NodeID(1),
+        peers: [1, 2, 3].map { .init(id: NodeID($0), address: "\($0)", endpoint: endpoint($0)) })
+
+    static func server(at now: Instant) -> RaftServer {
+        var generator = SplitMix64(seed: 3)
+        return RaftServer(
+            settings,
+            restoring: DurableState(term: Term(4), vote: nil, votingRights: .unlimited), at: now,
+            using: &generator)
+    }
+
+    static func datagram(
+        _ message: Message, from id: UInt64, _ sequence: UInt64 = 1
+    ) -> ServerInput {
+        let bytes = try? codec.encode(
+            .peer(from: NodeID(id), to: NodeID(1), sequence: sequence, message))
+        return .datagram(ArrivedDatagram(bytes ?? [], from: endpoint(id)))
+    }
+
+    static let heartbeat = datagram(
+        .appendEntries(
+            AppendEntries(term: Term(4), leader: NodeID(2), previous: .zero, commit: .zero)),
+        from: 2)
+
+    static func name(_ message: Message) -> String {
+        switch message {
+        case .requestVote(let request): request.isPreVote ? "pre-vote" : "vote"
+        case .requestVoteReply: "vote reply"
+        case .appendEntries: "heartbeat"
+        case .appendEntriesReply: "heartbeat reply"
+        case .probe: "probe"
+        case .probeReply: "probe reply"
+        case .timeoutNow: "order"
+        case .timeoutNowReply: "order reply"
+        }
+    }
+}

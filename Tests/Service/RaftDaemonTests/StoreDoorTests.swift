@@ -1,0 +1,116 @@
+import Glibc
+import RaftPOSIX
+import Raft
+import RaftGuard
+import RaftStore
+import Testing
+
+@testable import RaftDaemon
+@testable import RaftServer
+
+@Suite("The guarded command's access to the store")
+struct StoreDoorTests {
+    private static let patience = Duration.seconds(20)
+
+    /// The only peer of a cluster, which leads.
+    static func leader() -> RaftServer {
+        var generator = SplitMix64(seed: 3)
+        let peer = ServerSettings.Peer(id: NodeID(1), address: "1", endpoint: Fixture.endpoint(1))
+        var server = RaftServer(
+            ServerSettings(cluster: "demo", id: NodeID(1), peers: [peer]),
+            restoring: DurableState(term: Term(4), vote: nil, votingRights: .unlimited),
+            machine: Store(), at: .zero, using: &generator)
+        var input = ServerInput.tick
+        while !server.node.isLeader {
+            let output = server.handle(input, at: server.deadline, using: &generator)
+            let change = output.release { _ in }.persisted
+            input = change.map { .event(.persisted($0)) } ?? .tick
+        }
+        return server
+    }
+
+    private static func start(_ term: Term) -> [GuardOrder] { [.start(term, leaseUntil: .now)] }
+
+    @Test("A leadership has one socket, which closes when the next one begins or the peer follows")
+    func leadership() async {
+        await #expect(processExitsWith: .success) {
+            let directory = try DaemonDirectory()
+            _ = unsafe setenv("RUNTIME_DIRECTORY", "\(directory.path):/no/such", 1)
+            var door = StoreDoor(
+                for: GuardOptions(command: ["true"]), lock: STDERR_FILENO, in: "/no/such")
+            let path = try #require(door.announced(in: Environment())["RAFT_SOCKET"])
+            #expect(path.hasPrefix("\(directory.path)/"))
+            let (leader, term) = (Self.leader(), Self.leader().node.durable.term)
+
+            #expect(door.open(for: Self.start(term)) == nil)
+            let client = try StoreSocketTests.ask("GET /store/a", at: "\(path)/\(term)")
+            // The command starts again in the same leadership.
+            #expect(door.open(for: Self.start(term)) == nil)
+            var inputs: [ServerInput] = []
+            let end = Instant.now + Self.patience
+            while inputs.isEmpty, Instant.now < end { inputs = door.receive { _ in true } }
+            guard case .read(let ticket)? = inputs.first else { throw Unexpected() }
+            door.serve([ClientAnswer(ticket: ticket, outcome: .readable)], by: leader)
+            #expect(try StoreSocketTests.status(client) == "HTTP/1.1 404 Not Found")
+            #expect(door.descriptor != nil)
+
+            #expect(door.open(for: Self.start(Term(99))) == nil)
+            #expect(throws: SystemError.self) {
+                _ = try FileDescriptor(connectedTo: "\(path)/\(term)")
+            }
+            _ = try FileDescriptor(connectedTo: "\(path)/99")
+            door.serve([], by: Fixture.server(at: .zero))
+            #expect(door.descriptor == nil)
+            #expect(throws: SystemError.self) { _ = try FileDescriptor(connectedTo: "\(path)/99") }
+            door.close()
+            #expect(throws: SystemError.self) { _ = try LocalListener(at: "\(path)/1") }
+        }
+    }
+
+    @Test("If the socket of a leadership cannot be opened, that is logged, and the old one closes")
+    func failure() async {
+        await #expect(processExitsWith: .success) {
+            let directory = try DaemonDirectory()
+            _ = unsafe setenv("RUNTIME_DIRECTORY", directory.path, 1)
+            var door = StoreDoor(
+                for: GuardOptions(command: ["true"]), lock: STDERR_FILENO, in: "/no/such")
+            let path = try #require(door.announced(in: Environment())["RAFT_SOCKET"])
+            #expect(door.problems == [] && door.open(for: Self.start(Term(1))) == nil)
+            SocketDirectory(existing: path).remove()
+            #expect(door.open(for: Self.start(Term(2)))?.event == "socketFailed")
+            #expect(door.descriptor == nil)
+        }
+    }
+
+    @Test("Without a command there is no socket, and an inherited RAFT_SOCKET is removed")
+    func withoutCommand() {
+        var door = StoreDoor(for: GuardOptions(), lock: STDERR_FILENO, in: "/no/such")
+        #expect(door.announced(in: Environment(["RAFT_SOCKET": "/a"]))["RAFT_SOCKET"] == nil)
+        #expect(door.open(for: Self.start(Term(1))) == nil)
+        #expect(door.descriptor == nil && door.problems.isEmpty)
+    }
+
+    /// A store after this many entries.
+    static func applier(_ count: UInt64) throws -> Applier {
+        var applier = try #require(Applier(Store()))
+        for index in 1...count {
+            _ = applier.apply(LogEntry(term: Term(1), index: LogIndex(index), command: []))
+        }
+        return applier
+    }
+
+    @Test("Snapshots are taken in the background, and wake the event loop when they are done")
+    func snapshots() throws {
+        var jobs = Jobs()
+        #expect(jobs.descriptor == nil)
+        for count in UInt64(1)...2 {
+            let source = try Self.applier(count)
+            #expect(jobs.start(.snapshot(source)) == nil)
+            let descriptor = try #require(jobs.descriptor)
+            let limit = Instant.now + Self.patience
+            #expect(try Poll.wait(for: [descriptor], until: limit) == [.readable])
+            #expect(jobs.next() == .event(.snapshotTaken(source.snapshot())))
+            #expect(jobs.next() == nil)
+        }
+    }
+}

@@ -1,0 +1,242 @@
+import Glibc
+import RaftPOSIX
+import Raft
+import RaftStore
+import Testing
+
+@testable import RaftDaemon
+@testable import RaftServer
+
+@Suite("The socket of a leadership")
+struct StoreSocketTests {
+    /// Waits until the socket has received a request.
+    private static func hear(_ socket: StoreSocket) throws -> [ServerInput] {
+        let end = Instant.now + .seconds(20)
+        while Instant.now < end {
+            _ = try Poll.wait(for: [socket.descriptor], until: end)
+            let inputs = try socket.receive(from: { _ in true }, at: .now)
+            if !inputs.isEmpty { return inputs }
+        }
+        return []
+    }
+
+    /// The status line that a client receives.
+    static func status(_ client: borrowing FileDescriptor) throws -> String? {
+        _ = try Poll.wait(for: [client.rawValue], until: .now + .seconds(20))
+        guard case .bytes(let bytes) = try client.read(maximumBytes: 4_096) else { return nil }
+        return String(String(decoding: bytes, as: UTF8.self).prefix { $0 != "\r\n" })
+    }
+
+    static func ask(
+        _ line: String, fields: String = "", at path: String
+    ) throws -> FileDescriptor {
+        let client = try FileDescriptor(connectedTo: path)
+        let request = "\(line) HTTP/1.1\r\nHost: raft\r\n\(fields)\r\n"
+        _ = try client.write(Array(request.utf8)[...])
+        return client
+    }
+
+    /// Serves the socket until the connection ends, and returns everything that the client got.
+    private static func everything(
+        for client: borrowing FileDescriptor, from socket: StoreSocket
+    ) throws -> [UInt8] {
+        var received: [UInt8] = []
+        let end = Instant.now + .seconds(20)
+        while Instant.now < end {
+            _ = try Poll.wait(for: [socket.descriptor, client.rawValue], until: end)
+            _ = try socket.receive(from: { _ in true }, at: .now)
+            switch try client.read(maximumBytes: 1 << 16) {
+            case .bytes(let bytes): received += bytes
+            case .wouldBlock: continue
+            case .ended: return received
+            }
+        }
+        Issue.record("the connection does not end")
+        return received
+    }
+
+    @Test("a read is answered only after the leader has confirmed it")
+    func answer() throws {
+        let directory = try DaemonDirectory()
+        let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
+        let client = try Self.ask("GET /store/a", at: directory.file("3"))
+        guard case .read(let ticket)? = try Self.hear(socket).first else {
+            return #expect(Bool(false), "a read is what was asked for")
+        }
+        #expect(try client.read(maximumBytes: 1) == .wouldBlock)
+        try socket.take(
+            [ClientAnswer(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
+        #expect(try Self.status(client) == "HTTP/1.1 404 Not Found")
+    }
+
+    @Test("when the leadership ends, waiting clients are answered and the socket is removed")
+    func end() throws {
+        let directory = try DaemonDirectory()
+        let path = directory.file("3")
+        var socket: StoreSocket? = try StoreSocket(at: path, in: Term(3))
+        let client = try Self.ask("DELETE /store/a", at: path)
+        _ = try socket.map { try Self.hear($0) }
+        socket?.end(at: .now)
+        socket = nil
+        #expect(try Self.status(client) == "HTTP/1.1 504 Gateway Timeout")
+        // A child that another test is starting may hold the connection for a moment.
+        _ = try Poll.wait(for: [client.rawValue], until: .now + .seconds(20))
+        #expect(try client.read(maximumBytes: 1) == .ended)
+        #expect(throws: SystemError.self) { _ = try FileDescriptor(connectedTo: path) }
+    }
+
+    @Test(
+        "a stranger gets 403 and no reset, whether it asks before or after it is accepted",
+        arguments: [true, false])
+    func stranger(asksFirst: Bool) async {
+        // A child that another test is starting would keep a closed connection open.
+        await #expect(processExitsWith: .success) { [asksFirst = asksFirst as Bool] in
+            SignalPipe.ignoreBrokenPipes()
+            let directory = try DaemonDirectory()
+            let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
+            let client = try FileDescriptor(connectedTo: directory.file("3"))
+            let request = Array("GET /store/a HTTP/1.1\r\nHost: raft\r\n\r\n".utf8)[...]
+            if asksFirst { #expect(try client.write(request) == .written(request.count)) }
+            #expect(try socket.receive(from: { _ in false }, at: .now) == [])
+            if !asksFirst { #expect(try client.write(request) == .written(request.count)) }
+            #expect(try Self.status(client) == "HTTP/1.1 403 Forbidden")
+            // The system's own call, because `FileDescriptor` takes a reset for the end.
+            var byte: UInt8 = 0
+            let count = unsafe read(client.rawValue, &byte, 1)
+            #expect(count == 0)
+            #expect(try socket.receive(from: { _ in false }, at: .now) == [])
+        }
+    }
+
+    @Test("only the last 16 strangers stay connected, and only until the deadline")
+    func manyStrangers() async {
+        await #expect(processExitsWith: .success) {
+            SignalPipe.ignoreBrokenPipes()
+            let directory = try DaemonDirectory()
+            let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
+            let now = Instant.now
+            let clients = try (1...20).map { _ in
+                let client = try FileDescriptor(connectedTo: directory.file("3"))
+                _ = try socket.receive(from: { _ in false }, at: now)
+                return dup(client.rawValue)
+            }
+            func connected() -> [Int] {
+                clients.indices.filter { unsafe write(clients[$0], "G", 1) == 1 }
+            }
+            #expect(connected() == Array(4..<20))
+            #expect(socket.deadline == now + .seconds(5))
+            _ = try socket.receive(from: { _ in false }, at: now + .seconds(5))
+            #expect(connected() == [] && socket.deadline == nil)
+        }
+    }
+
+    @Test("the store is listed in the background")
+    func listing() throws {
+        let directory = try DaemonDirectory()
+        let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
+        let client = try Self.ask("GET /store", at: directory.file("3"))
+        guard case .read(let ticket)? = try Self.hear(socket).first else {
+            return #expect(Bool(false), "a read is what was asked for")
+        }
+        try socket.take(
+            [ClientAnswer(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
+        #expect(try client.read(maximumBytes: 1) == .wouldBlock)
+        _ = try Poll.wait(
+            for: [socket.descriptor], until: .now + .seconds(20))
+        _ = try socket.receive(from: { _ in true }, at: .now)
+        #expect(try Self.status(client) == "HTTP/1.1 200 OK")
+    }
+
+    @Test("A long answer arrives whole, and then the connection ends if the client asked for that")
+    func longAnswer() throws {
+        let directory = try DaemonDirectory()
+        let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
+        let client = try Self.ask(
+            "GET /store?values=1", fields: "Connection: close\r\n", at: directory.file("3"))
+        guard case .read(let ticket)? = try Self.hear(socket).first else {
+            return #expect(Bool(false), "a read is what was asked for")
+        }
+        // More than a socket holds.
+        var store = Store()
+        for index in UInt64(1)...20 {
+            let key = try #require(StoreKey("\(index)"))
+            let change = StoreChange.put(key, value: [UInt8](repeating: 120, count: 50_000))
+            _ = store.apply(
+                StoreRequest(term: nil, changes: [change]),
+                at: LogPosition(term: Term(3), index: LogIndex(index)))
+        }
+        try socket.take([ClientAnswer(ticket: ticket, outcome: .readable)], from: store, at: .now)
+        let answer = String(decoding: try Self.everything(for: client, from: socket), as: UTF8.self)
+        #expect(answer.hasPrefix("HTTP/1.1 200 OK") && answer.hasSuffix("}\n"))
+        #expect(answer.count { $0 == "x" } >= 1_000_000)
+    }
+
+    @Test("Without a free descriptor, a client waits, and the event loop does not spin")
+    func noDescriptor() async {
+        await #expect(processExitsWith: .success) {
+            let directory = try DaemonDirectory()
+            let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
+            let client = try Self.ask("GET /store/a", at: directory.file("3"))
+            let now = Instant.now
+            let inputs = try withoutDescriptors { try socket.receive(from: { _ in true }, at: now) }
+            #expect(inputs == [])
+            let deadline = try #require(socket.deadline)
+            #expect(deadline > now)
+            #expect(try Poll.wait(for: [socket.descriptor], until: now) == [[]])
+            _ = try socket.receive(from: { _ in true }, at: deadline)
+            #expect(socket.deadline != deadline)
+            #expect(try Self.hear(socket).count == 1)
+            _ = client
+        }
+    }
+
+    @Test("A client that has closed its writing side gets its answer, and wakes no loop until then")
+    func halfClosed() throws {
+        let directory = try DaemonDirectory()
+        let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
+        let client = try Self.ask("GET /store/a", at: directory.file("3"))
+        client.endWriting()
+        guard case .read(let ticket)? = try Self.hear(socket).first else {
+            return #expect(Bool(false), "a read is what was asked for")
+        }
+        _ = try socket.receive(from: { _ in true }, at: .now)
+        #expect(try Poll.wait(for: [socket.descriptor], until: .zero) == [[]])
+        try socket.take(
+            [ClientAnswer(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
+        let answer = try Self.everything(for: client, from: socket)
+        #expect(answer.starts(with: "HTTP/1.1 404 Not Found".utf8))
+    }
+
+    @Test("A request that stays incomplete is answered with 408 at the deadline")
+    func incomplete() throws {
+        let directory = try DaemonDirectory()
+        let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
+        let client = try FileDescriptor(connectedTo: directory.file("3"))
+        _ = try client.write(Array("GET /store/a HTTP/1.1\r\n".utf8)[...])
+        let now = Instant.now
+        // One turn accepts the connection, and the next one reads from it.
+        for _ in 1...2 { #expect(try socket.receive(from: { _ in true }, at: now) == []) }
+        #expect(try client.read(maximumBytes: 1) == .wouldBlock)
+        _ = try socket.receive(from: { _ in true }, at: try #require(socket.deadline))
+        #expect(try Self.status(client) == "HTTP/1.1 408 Request Timeout")
+    }
+
+    @Test("A client that leaves is forgotten, so that the event loop has nothing to wait for")
+    func leavingClient() throws {
+        let directory = try DaemonDirectory()
+        let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
+        do {
+            let client = try Self.ask("GET /store/a", at: directory.file("3"))
+            _ = try Self.hear(socket)
+            #expect(socket.deadline != nil)
+            _ = client
+        }
+        let end = Instant.now + .seconds(20)
+        while socket.deadline != nil, Instant.now < end {
+            _ = try Poll.wait(for: [socket.descriptor], until: end)
+            _ = try socket.receive(from: { _ in true }, at: .now)
+        }
+        #expect(socket.deadline == nil)
+        #expect(try Poll.wait(for: [socket.descriptor], until: Instant.now) == [[]])
+    }
+}

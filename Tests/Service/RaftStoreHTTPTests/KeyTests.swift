@@ -1,0 +1,145 @@
+import Raft
+import RaftStore
+import Testing
+
+@testable import RaftStoreHTTP
+
+private typealias Answer = StoreDesk.Answer
+
+@Suite("A key over HTTP")
+struct KeyTests {
+    @Test("a value is put, read and deleted, and its ETag is its revision")
+    func value() {
+        var desk = StoreDesk()
+        #expect(desk.ask("PUT /store/cursor", content: "42") == Answer(204, tag: "\"1\""))
+        #expect(desk.ask("GET /store/cursor") == Answer(200, tag: "\"1\"", "42"))
+        #expect(desk.ask("HEAD /store/cursor") == Answer(200, tag: "\"1\""))
+        #expect(desk.ask("GET /store/cursor", "If-None-Match: \"1\"") == Answer(304, tag: "\"1\""))
+        #expect(desk.ask("DELETE /store/cursor") == Answer(204))
+        #expect(desk.ask("DELETE /store/cursor") == Answer(204))
+        let missing = desk.ask("GET /store/cursor")
+        #expect(missing?.status == 404)
+        #expect(
+            missing?.body
+                == #"{"error":"notFound","message":"the store has no key \"cursor\"","key":"cursor"}"#
+                + "\n")
+    }
+
+    @Test(
+        "a change whose condition fails has no effect, and the response gives the revision",
+        arguments: [
+            ("PUT", "If-None-Match: *", true), ("PUT", "If-Match: \"7\"", true),
+            ("DELETE", "If-Match: \"7\"", true), ("PUT", "If-Match: *", false),
+            ("PUT", "If-Match: \"7\"", false), ("DELETE", "If-Match: *", false),
+            ("DELETE", "If-Match: \"0\"", false),
+        ])
+    func refused(method: String, field: String, isThere: Bool) {
+        var desk = StoreDesk()
+        _ = desk.ask("PUT /store/\(isThere ? "a" : "b")", content: "old")
+        let entries = desk.store.entries
+        let answer = desk.ask("\(method) /store/a", field, content: method == "PUT" ? "new" : "")
+        #expect(answer?.status == 412)
+        #expect(answer?.error == "conflict")
+        #expect(answer?.tag == (isThere ? "\"1\"" : nil))
+        #expect(answer?.body.contains("\"revision\":\(isThere ? 1 : 0)}") == true)
+        #expect(desk.store.entries == entries)
+    }
+
+    @Test(
+        "a change whose condition holds takes effect",
+        arguments: [
+            ("PUT", "If-None-Match: *", false), ("PUT", "If-Match: \"0\"", false),
+            ("PUT", "If-Match: \"1\"", true), ("PUT", "If-Match: *", true),
+            ("DELETE", "If-Match: 1", true), ("DELETE", "If-Match: *", true),
+        ])
+    func accepted(method: String, field: String, isThere: Bool) {
+        var desk = StoreDesk()
+        _ = desk.ask("PUT /store/\(isThere ? "a" : "b")", content: "old")
+        let answer = desk.ask("\(method) /store/a", field, content: method == "PUT" ? "new" : "")
+        #expect(answer == Answer(204, tag: method == "PUT" ? "\"2\"" : nil))
+        #expect(desk.store.revision == LogIndex(2))
+    }
+
+    @Test("a key in a path is percent-decoded, and a plus sign stays literal")
+    func encoding() {
+        var desk = StoreDesk()
+        _ = desk.ask("PUT /store/a%2Fb+c%20%C3%A9/%25", content: "1")
+        #expect(desk.store.keys().map(\.description) == ["a/b+c é/%"])
+    }
+
+    @Test(
+        "an invalid request is refused, with the reason in JSON",
+        arguments: [
+            ("GET /", 404, "notFound"), ("GET /stores", 404, "notFound"),
+            ("GET /store/", 400, "badRequest"), ("GET /store/%", 400, "badRequest"),
+            ("GET /store/%+1", 400, "badRequest"), ("GET /store/%ff", 400, "badRequest"),
+            ("GET /store/%0A", 400, "badRequest"), ("POST /store/a", 405, "methodNotAllowed"),
+            ("PUT /store", 405, "methodNotAllowed"), ("GET /store/a?x=1", 400, "badRequest"),
+            ("PUT /store/a?revision=1", 400, "badRequest"),
+            ("GET /store/a?after=-1", 400, "badRequest"),
+            ("GET /store/a?after=1&after=2", 400, "badRequest"),
+            ("GET /store/a?after=1&wait=301", 400, "badRequest"),
+            ("GET /store/a?after=1&wait=.", 400, "badRequest"),
+            ("GET /store?values=yes", 400, "badRequest"),
+            ("TRACE /store/a", 405, "methodNotAllowed"), ("GET /a b", 400, "badRequest"),
+        ])
+    func refusals(line: String, status: Int, error: String) {
+        var desk = StoreDesk()
+        let answer = desk.ask(line)
+        #expect(answer?.status == status)
+        #expect(answer?.error == error)
+        #expect(desk.store.entries.isEmpty)
+    }
+
+    @Test("invalid conditional headers are refused and change nothing")
+    func fields() {
+        var desk = StoreDesk()
+        for field in ["If-Match: \"x\"", "If-Match: \"1\", \"2\"", "If-None-Match: \"1\""] {
+            #expect(desk.ask("PUT /store/a", field, content: "1")?.status == 400)
+        }
+        #expect(desk.ask("DELETE /store/a", "If-None-Match: *")?.status == 400)
+        for field in ["If-Match: \"1\"", "If-None-Match: *"] {
+            let content = #"{"do":[{"put":"a","value":"1"}]}"#
+            #expect(desk.ask("POST /store", field, content: content)?.status == 400)
+        }
+        #expect(desk.store.entries.isEmpty)
+    }
+
+    @Test("the longest key and value fit, and one more byte gets a 413 with the limit")
+    func limits() {
+        var desk = StoreDesk()
+        let (key, value) = (
+            String(repeating: "k", count: 256), String(repeating: "v", count: 65_536)
+        )
+        #expect(desk.ask("PUT /store/\(key)", content: value)?.status == 204)
+        #expect(desk.ask("GET /store/\(key)")?.body == value)
+        let tooLong = [
+            desk.ask("PUT /store/\(key)k", content: "1"),
+            desk.ask("PUT /store/a", content: value + "v"),
+            desk.ask("PUT /store/a", content: String(repeating: value, count: 17)),
+            desk.ask("GET /store/\(value)"),
+        ]
+        #expect(tooLong.map { $0?.status } == [413, 413, 413, 413])
+        #expect(tooLong.map { $0?.error } == Array(repeating: "tooLarge", count: 4))
+        for (answer, limit) in zip(tooLong, [256, 65_536, 65_536, 256]) {
+            #expect(
+                answer?.body.hasSuffix("\"limit\":\(limit)}\n") == true
+                    || answer?.body.contains("\"limit\":\(limit)") == true)
+        }
+    }
+
+    @Test("a full store returns 507 but accepts changes that shrink it")
+    func full() {
+        var desk = StoreDesk()
+        let value = String(repeating: "v", count: 65_536)
+        var answers: [Int?] = []
+        for number in 0..<64 {
+            answers.append(desk.ask("PUT /store/\(number)", content: value)?.status)
+        }
+        #expect(Set(answers.dropLast()) == [204])
+        #expect(answers.last == 507)
+        #expect(desk.ask("PUT /store/63", content: value)?.error == "full")
+        #expect(desk.ask("PUT /store/0", content: "")?.status == 204)
+        #expect(desk.ask("PUT /store/63", content: value)?.status == 204)
+    }
+}

@@ -1,0 +1,121 @@
+import Testing
+
+@testable import RaftCommandLine
+
+@Suite("Help, manual pages and completions come from one declaration")
+struct HelpTests {
+    private func text(_ line: [String], _ syntax: ProgramSyntax = Example.commands) throws -> String
+    {
+        guard case .print(let text) = try syntax.parse(line) else {
+            throw UsageError("it prints nothing")
+        }
+        return text
+    }
+
+    @Test("the help of a program lists its commands and flags, and fits 80 columns")
+    func program() throws {
+        #expect(
+            try text(["--help"]) == """
+                usage: tool [--file FILE] [--quiet] COMMAND
+
+                Does things.
+
+                  paint  paint it
+                  open   open it
+                  count  count them
+
+                  --file FILE  the file
+                  --quiet      print nothing
+                  --help       print this help
+                  --version    print the version
+
+                Exit status:
+                  0  done
+
+                Example:
+                  tool paint
+
+                """)
+        #expect(try text(["-h"]) == text(["help"]))
+    }
+
+    @Test("the help of a command has its own flags, however it is asked for")
+    func command() throws {
+        let expected = """
+            usage: tool paint [--colour red|blue] [--here [ID]] [--count N] [--file FILE]
+                              [--quiet]
+
+            Paints it.
+
+              --colour red|blue  which colour
+              --here [ID]        only here
+              --count N          how many
+
+            Example:
+              tool paint --colour red
+
+            """
+        #expect(try text(["paint", "--help"]) == expected)
+        #expect(try text(["--help", "paint", "--count", "x"]) == expected)
+        #expect(try text(["help", "paint"]) == expected)
+        #expect(try text(["help", "paint", "--help"]) == expected)
+    }
+
+    @Test("a usage line that is too long is broken between two flags")
+    func brokenLine() {
+        let flags = (1...9).map { Flag("--flag-number-\($0)", .required("VALUE"), "") }
+        let syntax = ProgramSyntax(
+            "tool", "", explanation: "", flags: flags, sections: [], examples: [])
+        let lines = syntax.usage().split(separator: "\n")
+        #expect(lines.count == 5)
+        #expect(lines.allSatisfy { $0.count <= 80 })
+        #expect(lines.dropFirst().allSatisfy { $0.hasPrefix("            [--flag") })
+    }
+
+    @Test("a hidden flag is accepted, but not shown in help, manual page or completions")
+    func hidden() throws {
+        #expect(try Example.daemon.parse(["--worker"]) != .print(""))
+        for flag in ["--help", "--man-page", "--completions=bash", "--completions=fish"] {
+            #expect(try !text([flag], Example.daemon).contains("worker"))
+        }
+    }
+
+    @Test("every program prints the same version")
+    func version() throws {
+        #expect(try text(["--version"]) == "tool \(ProgramSyntax.version)\n")
+        #expect(try text(["--version"], Example.daemon) == "daemon \(ProgramSyntax.version)\n")
+    }
+
+    @Test("paragraphs are reflowed, and tables keep their lines")
+    func table() throws {
+        let help = try text(["open", "--help"])
+        #expect(help.contains("\n\nOpens it.\n\n  front  first\n  back   last\n\n"))
+    }
+
+    @Test("the manual page has every command and flag, with hyphens that can be copied")
+    func manual() throws {
+        let page = try text(["--man-page"])
+        #expect(page.hasPrefix(".TH TOOL 1 \"\" \"raft \(ProgramSyntax.version)\"\n.SH NAME\n"))
+        for line in [
+            ".SS paint", ".TP\n\\fB\\-\\-colour\\fR \\fIred|blue\\fR\nwhich colour",
+            ".SH EXIT STATUS\n0  done", "\\fB\\-\\-help\\fR",
+        ] { #expect(page.contains(line)) }
+        #expect(try text(["--man-page"], Example.daemon).contains("\\fB\\-\\-\\fR COMMAND ARG..."))
+    }
+
+    @Test("completions know every command, flag and word", arguments: Shell.allCases)
+    func completions(_ shell: Shell) throws {
+        let script = try text(["--completions", shell.rawValue])
+        for word in ["paint", "open", "file", "quiet", "colour", "here", "count", "front", "blue"] {
+            #expect(script.contains(word))
+        }
+    }
+
+    @Test("bash completes paths only for a flag that takes a file")
+    func paths() throws {
+        let lines = try text(["--completions", "bash"]).split(separator: "\n")
+        let paths = lines.filter { $0.contains("-o filenames") }
+        #expect(paths.map { $0.drop { $0 == " " }.prefix { $0 != ")" } } == ["--file"])
+        #expect(lines.last == "complete -F _tool tool")
+    }
+}

@@ -1,0 +1,36 @@
+import RaftHTTP
+import Testing
+
+@Suite("The client's side of HTTP")
+struct ClientTests {
+    @Test("a request reaches the server with its target, its fields and its content")
+    func request() throws {
+        var limits = Limits()
+        limits.contentBytes = 2
+        var parser = RequestParser(limits)
+        parser.append(
+            Request.Method.put.request("/a?b", fields: ["If-Match: *"], content: [0, 255]))
+        var expected = Request(.put, path: "/a", host: "raft")
+        (expected.query, expected.ifMatch, expected.content) = ("b", "*", [0, 255])
+        #expect(parser.next() == .request(expected))
+        #expect(!parser.hasBegun)
+    }
+
+    @Test("a response is complete with the last byte of its body, and not before")
+    func response() throws {
+        let text = "HTTP/1.1 200 OK\r\netag: \"7\"\r\nCONTENT-LENGTH:  6 \r\n\r\na\r\n\r\nb"
+        let bytes = Array(text.utf8)
+        #expect(bytes.indices.allSatisfy { ReceivedResponse(Array(bytes[..<$0])) == nil })
+        let response = try #require(ReceivedResponse(bytes + [1]))
+        #expect(response.status == 200 && response.tag == "7")
+        #expect(response.body == Array("a\r\n\r\nb".utf8))
+    }
+
+    @Test(
+        "without a valid length, a response has no body",
+        arguments: ["", "Content-Length: -1\r\n", "Content-Length: x\r\n"])
+    func noLength(field: String) throws {
+        let response = try #require(ReceivedResponse(Array("nonsense\r\n\(field)\r\nx".utf8)))
+        #expect(response.status == 0 && response.tag == nil && response.body == [])
+    }
+}

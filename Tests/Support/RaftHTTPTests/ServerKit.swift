@@ -1,0 +1,49 @@
+import RaftHTTP
+import Raft
+
+/// A request, and one after which the connection is closed.
+let get = Array("GET /state HTTP/1.1\r\nHost: a\r\n\r\n".utf8)
+let close = Array("GET /a HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n".utf8)
+
+/// How a client uses its connection.
+enum Wish: CaseIterable {
+    /// The client sends nothing, does not read its response, awaits it, or streams events.
+    case silence, answer, patience, events
+}
+
+extension HTTPServer {
+    static func limited(to connections: Int, streams: Int = 128) -> HTTPServer {
+        var limits = Limits()
+        (limits.connections, limits.streams) = (connections, streams)
+        return HTTPServer(limits)
+    }
+
+    /// The connections that are not to be closed.
+    var openNumbers: [Int] { numbers.filter { !isClosed($0) } }
+
+    /// The output that is queued for a client.
+    func text(_ number: Int) -> String { String(decoding: output(of: number), as: UTF8.self) }
+
+    func statusLine(_ number: Int) -> String { String(text(number).prefix { $0 != "\r\n" }) }
+
+    /// Lets the client read its queued output.
+    mutating func drain(_ number: Int, at now: Instant) {
+        noteSent(output(of: number).count, to: number, at: now)
+    }
+
+    /// Opens connections of one client, a millisecond apart, and uses each as `wish` says.
+    mutating func open(_ numbers: ClosedRange<Int>, from client: UInt64, _ wish: Wish) {
+        for number in numbers {
+            let now = Instant.milliseconds(number)
+            open(number, from: Client(0, client), at: now)
+            if wish != .silence { receive(get, from: number, at: now) }
+            if wish == .answer { respond(Response(.ok), to: number, at: now) }
+            if wish == .events { beginStream(to: number, at: now) }
+        }
+    }
+}
+
+extension Instant {
+    static func seconds(_ count: Int) -> Instant { .zero + .seconds(count) }
+    static func milliseconds(_ count: Int) -> Instant { .zero + .milliseconds(count) }
+}

@@ -1,0 +1,36 @@
+import FoundationEssentials
+import Glibc
+import RaftPOSIX
+import Testing
+
+@Suite("Files")
+struct LocalFilesTests {
+    @Test("a write that does not fit in the file is an error")
+    func noRoom() async {
+        await #expect(processExitsWith: .success) {
+            let path = FileManager.default.temporaryDirectory
+                .appending(path: "raft-file-\(UInt64.random(in: 0...UInt64.max))").path
+            signal(SIGXFSZ, SIG_IGN)
+            var limit = rlimit(rlim_cur: 1_000, rlim_max: 1_000)
+            guard unsafe setrlimit(__rlimit_resource_t(RLIMIT_FSIZE.rawValue), &limit) == 0 else {
+                exit(1)
+            }
+            defer { try? FileManager.default.removeItem(atPath: path) }
+            let text = String(repeating: "x", count: 1_500)
+            #expect(throws: SystemError.self) { try WholeFile.write(text, to: path) }
+        }
+    }
+
+    @Test("creating a file that exists leaves it empty")
+    func madeAnew() throws {
+        let path = FileManager.default.temporaryDirectory
+            .appending(path: "raft-files-\(UInt64.random(in: 0...UInt64.max))").path
+        defer { try? FileManager.default.removeItem(atPath: path) }
+        try LocalFiles().makeDirectory(path)
+        let directory = try LocalFiles().openDirectory(path)
+        try directory.create("log").write([1, 2, 3], at: 0)
+        #expect(try directory.open("log")?.read(atMost: 9) == [1, 2, 3])
+        #expect(try directory.create("log").read(atMost: 9) == [])
+        #expect(try directory.open("log")?.read(atMost: 9) == [])
+    }
+}

@@ -1,0 +1,277 @@
+import Glibc
+import Raft
+import Testing
+
+@testable import RaftPOSIX
+
+@Suite("Processes")
+struct ProcessTests {
+    @Test("numbers that denote process groups are not valid process IDs", arguments: [0, -1, -7])
+    func numbers(number: CInt) {
+        #expect(ProcessID(rawValue: number) == nil)
+    }
+
+    @Test("this process exists, and one that is gone does not")
+    func exists() throws {
+        #expect(ProcessID.current.exists)
+        var child = try ChildProcess(Launch("true"))
+        _ = try child.wait()
+        #expect(!child.id.exists)
+        let id = child.id
+        let error = #expect(throws: SystemError.self) { try id.send(.terminate) }
+        #expect(error == SystemError(call: "kill", subject: "\(id)", number: .noSuchProcess))
+        #expect(throws: SystemError.self) { try ProcessStatistics(of: id) }
+    }
+
+    @Test("a process's time, memory and wake-ups are counted")
+    func statistics() throws {
+        let before = try ProcessStatistics(of: .current)
+        let end = Instant.now + .milliseconds(3)
+        while Instant.now < end {}
+        let after = try ProcessStatistics(of: .current)
+        #expect(before.residentBytes > 1_000_000)
+        #expect(after.processorMicroseconds > before.processorMicroseconds)
+        #expect(after.voluntarySwitches >= before.voluntarySwitches)
+    }
+
+    @Test("a sleeping process has plausible statistics")
+    func sleeping() throws {
+        let child = try ChildProcess(Launch("sleep", ["1000"]))
+        var statistics = try ProcessStatistics(of: child.id)
+        // The process is asleep once two consecutive readings are equal.
+        while true {
+            let next = try ProcessStatistics(of: child.id)
+            if next == statistics, next.voluntarySwitches > 0 { break }
+            statistics = next
+        }
+        #expect((1...20_000_000).contains(statistics.residentBytes))
+        #expect((1...1_000_000).contains(statistics.processorMicroseconds))
+    }
+
+    @Test("a process's children include those started by any of its threads")
+    func threads() throws {
+        // Tests do not run on the main thread.
+        let child = try ChildProcess(Launch("sleep", ["1000"]))
+        #expect(ProcessID.current.children.contains(child.id))
+    }
+
+    /// A shell that waits for a program.
+    private struct Family: ~Copyable {
+        private let owner: ChildProcess
+        let program: ProcessID
+        var shell: ProcessID { owner.id }
+
+        init() throws {
+            let shell = try ChildProcess(Launch("sh", ["-c", "sleep 1000 & wait"]))
+            var program = shell.id
+            let limit = patience()
+            while program.name != "sleep" {
+                try #require(Instant.now < limit)
+                program = shell.id.children.first ?? shell.id
+            }
+            self.program = program
+            owner = shell
+        }
+    }
+
+    @Test("without the kernel's lists of children, descendants are found by their parent IDs")
+    func searched() throws {
+        let family = try Family()
+        let (shell, program) = (family.shell, family.program)
+        let table = ProcessID.childrenOfAll()
+        #expect(table[shell] == [program])
+        #expect(table[.current, default: []].contains(shell))
+        let found = ProcessID.current.descendants(except: []) { table[$0] ?? [] }
+        let places = [shell, program].map { found.firstIndex(of: $0) }
+        #expect(try #require(places[0]) < #require(places[1]), "parents come first")
+        #expect(ProcessID.current.descendants().contains(program))
+        let others = ProcessID.current.descendants(except: [shell])
+        #expect(!others.contains(shell) && !others.contains(program))
+    }
+
+    @Test("a process that is reparented during the search is still found")
+    func adopted() throws {
+        let root = try #require(ProcessID(rawValue: 10))
+        let parent = try #require(ProcessID(rawValue: 11))
+        let child = try #require(ProcessID(rawValue: 12))
+        var children = [root: [parent], parent: [child]]
+        let found = root.descendants(except: []) { process in
+            if process == parent { children = [root: [parent, child]] }
+            return children[process] ?? []
+        }
+        #expect(found == [parent, child])
+    }
+
+    @Test("a process descends from its parent and grandparent, but not from itself or its child")
+    func ancestors() throws {
+        let family = try Family()
+        let (shell, program) = (family.shell, family.program)
+        #expect(program.parent == shell)
+        #expect(program.descends(from: shell) && program.descends(from: .current))
+        #expect(!shell.descends(from: program) && !program.descends(from: program))
+    }
+
+    @Test("a stopped process is distinguished from a sleeping one, even behind a shell")
+    func stopped() throws {
+        let family = try Family()
+        let (shell, program) = (family.shell, family.program)
+        #expect(shell.firstStopped == nil)
+        try program.send(.stop)
+        let limit = patience()
+        while program.state != .stopped { try #require(Instant.now < limit) }
+        #expect(shell.firstStopped == program)
+        #expect(shell.state == .other)
+        let gone = try ChildProcess(Launch("true"))
+        while gone.id.state != .ended { try #require(Instant.now < limit) }
+    }
+
+    @Test("the arguments are this process's command line without the program name")
+    func arguments() throws {
+        let line = try WholeFile.read("/proc/self/cmdline", atMost: 1 << 20)
+        let words = line.split(separator: 0, omittingEmptySubsequences: false).dropLast()
+        #expect(ThisProcess.arguments == words.dropFirst().map { String(systemBytes: $0) })
+    }
+
+    @Test("environment variables can be read, set and removed")
+    func environment() {
+        var environment = Environment.inherited
+        let path = unsafe getenv("PATH").map { unsafe String(cString: $0) }
+        #expect(environment["PATH"] == path)
+        environment["RAFT_TERM"] = "7"
+        environment["PATH"] = nil
+        #expect(environment["RAFT_TERM"] == "7")
+        #expect(!environment.entries.contains { $0.hasPrefix("PATH=") })
+    }
+
+    @Test("every signal has the number that the system gives it")
+    func signals() {
+        let numbers: [Signal: CInt] = [
+            .hangUp: SIGHUP, .interrupt: SIGINT, .kill: SIGKILL, .user1: SIGUSR1, .user2: SIGUSR2,
+            .terminate: SIGTERM, .childChanged: SIGCHLD, .resume: SIGCONT, .stop: SIGSTOP,
+        ]
+        for signal in Signal.allCases { #expect(signal.rawValue == numbers[signal]) }
+    }
+
+    @Test("a process that adopts orphans can reap them")
+    func orphans() async {
+        await #expect(processExitsWith: .exitCode(9)) {
+            try ThisProcess.adoptOrphans()
+            var pipe = try Pipe()
+            let reader = pipe.takeReader()
+            let writer = pipe.takeWriter()
+            var child = try ChildProcess(
+                Launch("sh", ["-c", "sleep 1000 & exit 0"], standardOutput: writer.rawValue))
+            _ = consume writer
+            while try Children.next() == .running {}
+            child.sendToGroup(.kill)
+            guard try child.wait() == .status(0), try readToEnd(reader) == "" else { exit(1) }
+            let deadline = patience()
+            while Instant.now < deadline {
+                if case .ended(let orphan, _) = try Children.next() { Children.reap(orphan) }
+                if try Children.next() == .none { exit(9) }
+            }
+            exit(2)
+        }
+    }
+}
+
+@Suite("Standard streams")
+struct StandardStreamTests {
+    @Test("an offer does not block if the reader hangs")
+    func offer() async {
+        await #expect(processExitsWith: .exitCode(9)) {
+            var pipe = try Pipe()
+            let reader = pipe.takeReader()
+            let writer = pipe.takeWriter()
+            // As a shell would hand it over: blocking.
+            _ = fcntl(writer.rawValue, F_SETFL, 0)
+            dup2(writer.rawValue, STDOUT_FILENO)
+            let line = String(repeating: "x", count: 999) + "\n"
+            var taken = 0
+            while StandardStream.output.offer(line) { taken += 1 }
+            var read = 0
+            while case .bytes(let bytes) = try reader.read(maximumBytes: 65_536) {
+                read += bytes.count
+            }
+            guard taken > 0, read == taken * 1_000 else { exit(1) }
+            let hasRoom = StandardStream.output.offer(line)
+            // The reader must live until here, or the offer ends this process.
+            _ = consume reader
+            exit(hasRoom ? 9 : 2)
+        }
+    }
+
+    @Test("an offer with a timeout succeeds if the reader makes room in time")
+    func patience() async {
+        await #expect(processExitsWith: .exitCode(9)) {
+            var pipe = try Pipe()
+            let reader = pipe.takeReader()
+            let writer = pipe.takeWriter()
+            dup2(writer.rawValue, STDERR_FILENO)
+            while StandardStream.error.offer(String(repeating: "x", count: 4_096)) {}
+            let late = Launch(
+                "sh", ["-c", "sleep 0.05; head -c 9000 <&3 >/dev/null"],
+                inherited: [reader.rawValue])
+            let child = try ChildProcess(late)
+            let isTaken = StandardStream.error.offer("the last line\n", for: .seconds(30))
+            _ = consume child
+            _ = consume reader
+            exit(isTaken ? 9 : 1)
+        }
+    }
+
+    @Test("everything is written, however little a pipe takes at a time")
+    func write() async {
+        await #expect(
+            processExitsWith: .exitCode(9), observing: [\.standardOutputContent],
+            performing: {
+                var flags = fcntl(STDOUT_FILENO, F_GETFL)
+                flags |= O_NONBLOCK
+                _ = fcntl(STDOUT_FILENO, F_SETFL, flags)
+                let text = String(repeating: "0123456789", count: 100_000)
+                exit(StandardStream.output.write(text) ? 9 : 1)
+            })
+    }
+
+    @Test("a pipe is not a terminal and has no columns")
+    func noTerminal() async {
+        await #expect(processExitsWith: .exitCode(9)) {
+            var pipe = try Pipe()
+            let writer = pipe.takeWriter()
+            dup2(writer.rawValue, STDOUT_FILENO)
+            exit(StandardStream.output.isTerminal || StandardStream.output.columns != nil ? 1 : 9)
+        }
+    }
+
+    @Test("a file shows whether its last line has ended, and a pipe does not")
+    func endsLine() async {
+        await #expect(processExitsWith: .exitCode(9)) {
+            var name = Array("/tmp/posix-tests-XXXXXX".utf8CString)
+            let file = unsafe mkstemp(&name)
+            guard file >= 0, unsafe unlink(name) == 0, dup2(file, STDOUT_FILENO) >= 0 else {
+                exit(1)
+            }
+            guard StandardStream.output.endsLine == true else { exit(2) }
+            StandardStream.output.write("one\ntwo")
+            guard StandardStream.output.endsLine == false else { exit(3) }
+            StandardStream.output.write("\n")
+            guard StandardStream.output.endsLine == true else { exit(4) }
+            var pipe = try Pipe()
+            let writer = pipe.takeWriter()
+            dup2(writer.rawValue, STDOUT_FILENO)
+            exit(StandardStream.output.endsLine == nil ? 9 : 5)
+        }
+    }
+
+    @Test("a closed standard descriptor is reserved, and reading or writing it fails")
+    func missing() async {
+        await #expect(processExitsWith: .exitCode(9)) {
+            close(STDIN_FILENO)
+            close(STDERR_FILENO)
+            StandardStream.openMissing()
+            let socket = try UDPSocket.local()
+            guard (try? FileDescriptor(owning: 0).read(maximumBytes: 1)) == nil else { exit(2) }
+            exit(socket.descriptor > 2 && !StandardStream.error.write("lost") ? 9 : 1)
+        }
+    }
+}

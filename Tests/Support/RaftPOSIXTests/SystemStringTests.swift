@@ -1,0 +1,85 @@
+import Glibc
+import Raft
+import Testing
+
+@testable import RaftPOSIX
+
+@Suite("System strings that are not necessarily UTF-8")
+struct SystemStringTests {
+    @Test(
+        "every sequence of bytes comes out as it went in",
+        arguments: [
+            [], Array("plain é 🙂".utf8), [0xFF, 0x2F, 0x80], [0xC3], [0xE2, 0x82],
+            [0xF4, 0x8F, 0xBE, 0x80], [0xED, 0xA0, 0x80], [0x61, 0xCC, 0x81],
+            [0xC0, 0xAF, 0x0D, 0x0A],
+        ] as [[UInt8]])
+    func roundTrip(_ bytes: [UInt8]) {
+        #expect(String(systemBytes: bytes).systemBytes == bytes)
+    }
+
+    @Test("valid UTF-8 is decoded, and an invalid byte becomes one character")
+    func text() {
+        #expect(String(systemBytes: "é".utf8) == "é")
+        #expect(String(systemBytes: [0x61, 0xFF]).unicodeScalars.map(\.value) == [0x61, 0x10FFFF])
+    }
+
+    @Test("a program gets arguments and variables that are not UTF-8 unchanged")
+    func launch() throws {
+        let value = String(systemBytes: [0x66, 0xFF, 0xFE])
+        var pipe = try Pipe()
+        let writer = pipe.takeWriter()
+        var child = try ChildProcess(
+            Launch(
+                "/bin/sh", ["-c", #"printf %s "$1$VALUE""#, "sh", value],
+                environment: Environment(["VALUE": value]), standardOutput: writer.rawValue))
+        #expect(try child.wait() == .status(0))
+        let reader = pipe.takeReader()
+        guard case .bytes(let bytes) = try reader.read(maximumBytes: 64) else {
+            Issue.record("the program printed nothing")
+            return
+        }
+        #expect(bytes == [0x66, 0xFF, 0xFE, 0x66, 0xFF, 0xFE])
+    }
+
+    @Test("files are written, listed and removed in a directory whose name is not UTF-8")
+    func paths() throws {
+        let name = "raft-\(ProcessID.current)-" + String(systemBytes: [0xFF])
+        let directory = try #require(SocketDirectory(named: name, in: ["/tmp"]))
+        defer { directory.remove() }
+        try WholeFile.write("x", to: "\(directory.path)/a")
+        #expect(try WholeFile.text(of: "\(directory.path)/a") == "x")
+        directory.remove()
+        #expect(!WholeFile.exists(directory.path))
+    }
+
+    @Test("an environment drops entries without a name, and keeps the first of duplicates")
+    func environment() {
+        let environment = Environment(entries: ["=x", "A=1", "A=2", "B==", "C=\u{301}", "D", "E="])
+        #expect(
+            environment == Environment(["A": "1", "B": "=", "C": "\u{301}", "E": ""]))
+    }
+}
+
+@Suite("Waiting for the reader of an output")
+struct HangUpTests {
+    @Test("the wait reports a hang-up only after the reader has closed")
+    func reader() throws {
+        var pipe = try Pipe()
+        let writer = pipe.takeWriter()
+        let reader = pipe.takeReader()
+        let before = try Poll.wait(for: [], hangUpOf: writer.rawValue, until: .zero)
+        #expect(before == [[]])
+        consume(reader)
+        let after = try Poll.wait(
+            for: [], hangUpOf: writer.rawValue, until: .now + .seconds(5))
+        #expect(after == [.failed])
+    }
+
+    private func consume(_ reader: consuming FileDescriptor) {}
+
+    @Test("a file never hangs up, and is never reported as readable")
+    func file() throws {
+        let file = FileDescriptor(owning: unsafe open("/dev/zero", O_RDONLY | O_CLOEXEC))
+        #expect(try Poll.wait(for: [], hangUpOf: file.rawValue, until: .zero) == [[]])
+    }
+}

@@ -1,0 +1,51 @@
+import RaftPOSIX
+import Raft
+import Testing
+
+@Suite("A worker")
+struct WorkerTests {
+    @Test("runs its jobs in order, in the background")
+    func order() throws {
+        SignalPipe.ignoreBrokenPipes()
+        var done: [Int] = []
+        let worker = try Worker { (job: Int) in
+            Poll.pause(for: .microseconds(100))
+            done.append(job)
+            return done
+        }
+        for job in 1...20 { try worker.give(job) }
+        var answers: [[Int]] = []
+        while answers.count < 20 {
+            _ = try Poll.wait(for: [worker.descriptor], until: .now + .seconds(20))
+            while let answer = try worker.answer() { answers.append(answer) }
+        }
+        #expect(answers == (1...20).map { Array(1...$0) })
+    }
+
+    @Test("ends when it is released, and frees its resources")
+    func end() throws {
+        SignalPipe.ignoreBrokenPipes()
+        var pipe = try Pipe()
+        let reader = pipe.takeReader()
+        var worker: Worker<Int, Int>? = try {
+            let held = pipe.takeWriter()
+            let holder = Holder(held)
+            return try Worker { job in holder.number * 0 + CInt(job) == 0 ? 1 : 2 }
+        }()
+        try worker?.give(0)
+        worker = nil
+        let states = try Poll.wait(
+            for: [reader.rawValue], until: .now + .seconds(20))
+        #expect(states.first?.isEmpty == false)
+        #expect(try reader.read(maximumBytes: 1) == .ended)
+    }
+}
+
+/// Keeps a descriptor open.
+private final class Holder {
+    private let descriptor: FileDescriptor
+
+    var number: CInt { descriptor.rawValue }
+
+    init(_ descriptor: consuming FileDescriptor) { self.descriptor = descriptor }
+}

@@ -1,0 +1,202 @@
+import RaftAuthentication
+import RaftPOSIX
+import Raft
+import RaftClient
+import RaftConfiguration
+import RaftTesting
+import RaftWire
+import Testing
+
+/// A cluster with keys, and an attacker between its peers.
+///
+/// The attacker captures everything and can spoof any peer's address, but has no key.
+private final class Attack {
+    /// A datagram that appears to come from a peer.
+    typealias Forgery = (route: Route, bytes: [UInt8])
+
+    let cluster: Cluster
+    let proxy: DatagramProxy
+
+    init() throws {
+        cluster = try startedKeyedCluster(3, proxied: true)
+        proxy = try #require(cluster.proxy)
+    }
+
+    /// All datagrams between the peers so far, including lost ones.
+    var heard: [Forgery] { proxy.captured.map { ($0.route, $0.bytes) } }
+
+    /// Waits for a leader, and lets it lead for a while.
+    func settle(after term: Term? = nil) throws -> Leadership {
+        let leadership = try cluster.waitForLeader(after: term)
+        try cluster.watch(for: .milliseconds(500)) { _ in }
+        return leadership
+    }
+
+    /// Sends datagrams, a few at a time so that no buffer overflows, and expects that they change
+    /// nothing.
+    func send(_ datagrams: [Forgery], expecting leadership: Leadership) throws {
+        for start in stride(from: 0, to: datagrams.count, by: 20) {
+            for datagram in datagrams[start...].prefix(20) {
+                proxy.inject(datagram.bytes, on: datagram.route)
+            }
+            try cluster.expectUnchanged(leadership, for: .milliseconds(10))
+        }
+        try cluster.expectUnchanged(leadership, for: .seconds(1))
+    }
+
+    /// Forges a message from each peer to each other: first unsigned, then with copied signatures.
+    func forge(_ message: (Route) -> Message) throws -> [[Forgery]] {
+        let codec = DatagramCodec(cluster: cluster.configuration.cluster)
+        let routes = cluster.ids.flatMap { from in
+            cluster.others(than: from).map { Route(from: from, to: $0) }
+        }
+        let plain = try routes.map { route -> Forgery in
+            let bytes = try codec.encode(
+                .peer(
+                    from: route.from, to: route.to, sequence: Instant.now.microseconds,
+                    message(route)))
+            return (route, bytes)
+        }
+        return [plain, plain.flatMap(withSignaturesOfOthers)]
+    }
+
+    /// The datagram with each of the latest signatures that were captured on its route.
+    private func withSignaturesOfOthers(_ datagram: Forgery) -> [Forgery] {
+        let signed = heard.filter { $0.route == datagram.route }.suffix(5)
+        return signed.compactMap { other -> Forgery? in
+            guard let start = other.bytes.lastIndex(of: UInt8(ascii: ",")) else { return nil }
+            return (datagram.route, datagram.bytes.dropLast() + other.bytes[start...])
+        }
+    }
+}
+
+extension RealProcesses {
+    @Suite("An attacker on the wire of a cluster with keys")
+    struct AttackTests {
+        @Test("forged terms, heartbeats, votes, orders and replies have no effect")
+        func forged() throws {
+            let attack = try Attack()
+            let leadership = try attack.settle()
+            let last = Term.last
+            let forgeries: [(Route) -> Message] = [
+                { .appendEntries(Self.heartbeat(of: $0.from, in: last)) },
+                { .appendEntries(Self.heartbeat(of: $0.from, in: leadership.term)) },
+                { .appendEntries(Self.heartbeat(of: $0.from, in: leadership.term.next)) },
+                { _ in .appendEntriesReply(.init(term: last, isSuccess: false)) },
+                { .requestVote(.init(term: last, candidate: $0.from, lastLog: .zero)) },
+                { _ in .requestVoteReply(.init(term: last, isGranted: false)) },
+                { .timeoutNow(.init(term: leadership.term, leader: $0.from, lease: .zero)) },
+            ]
+            for forgery in forgeries {
+                for datagrams in try attack.forge(forgery) {
+                    try attack.send(datagrams, expecting: leadership)
+                }
+            }
+        }
+
+        private static func heartbeat(of leader: NodeID, in term: Term) -> AppendEntries {
+            AppendEntries(term: term, leader: leader, previous: .zero, commit: .zero)
+        }
+
+        @Test("captured datagrams with a flipped bit have no effect")
+        func flipped() throws {
+            let attack = try Attack()
+            let leadership = try attack.settle()
+            let changed = attack.heard.suffix(200).map { datagram -> Attack.Forgery in
+                var bytes = datagram.bytes
+                bytes[Int.random(in: bytes.indices)] ^= 1 << UInt8.random(in: 0...7)
+                return (datagram.route, bytes)
+            }
+            try attack.send(changed, expecting: leadership)
+        }
+
+        @Test("a replay has no effect: at once, after a failover, or after all peers restart")
+        func replayed() throws {
+            let attack = try Attack()
+            let cluster = attack.cluster
+            let first = try attack.settle()
+            // Right away, and on every route, even back to the sender.
+            try attack.send(attack.heard, expecting: first)
+            let reflected = attack.heard.suffix(200).map { datagram -> Attack.Forgery in
+                (Route(from: datagram.route.to, to: datagram.route.from), datagram.bytes)
+            }
+            try attack.send(reflected, expecting: first)
+            // The dead leader's heartbeats must not keep its followers loyal, and its will must
+            // work only once.
+            try cluster[first.leader].kill()
+            let second = try attack.settle(after: first.term)
+            #expect(second.term == first.term.next)
+            try attack.send(attack.heard, expecting: second)
+            try cluster[first.leader].start()
+            #expect(try attack.settle() == second)
+            try attack.send(attack.heard, expecting: second)
+            // Replace all processes whose datagrams were captured.
+            for id in cluster.ids { try cluster[id].kill() }
+            try cluster.startAll()
+            let third = try attack.settle(after: second.term)
+            try attack.send(attack.heard, expecting: third)
+        }
+
+        @Test("replayed heartbeats of a dead leader do not disturb the failover")
+        func replayedDuringFailover() throws {
+            let attack = try Attack()
+            let cluster = attack.cluster
+            let first = try attack.settle()
+            let heartbeats = attack.heard.filter { $0.route.from == first.leader }.suffix(60)
+            try cluster[first.leader].kill()
+            for datagram in heartbeats { attack.proxy.inject(datagram.bytes, on: datagram.route) }
+            let second = try cluster.waitForLeader(after: first.term)
+            #expect(
+                second.term == first.term.next, "\(cluster.peers.map(\.log).joined())")
+        }
+
+        @Test("a signed Transfer is accepted from any address, and an unsigned one is ignored")
+        func transfer() throws {
+            let cluster = try startedKeyedCluster(3)
+            let old = try cluster.waitForLeader()
+            let elsewhere = try #require(SocketAddress(host: "127.88.77.66", port: 0))
+            let socket = try UDPSocket(boundTo: elsewhere)
+            let codec = DatagramCodec(cluster: cluster.configuration.cluster)
+            let question = try codec.encode(.query(.transfer(to: nil), sequence: 1))
+            let address = cluster[old.leader].address
+            for _ in 1...3 { _ = socket.send(question, to: address) }
+            try cluster.expectUnchanged(old, for: .milliseconds(500))
+            #expect(try socket.receive(maximumBytes: Limits.datagramBytes) == nil)
+            var generator = SystemRandomNumberGenerator()
+            let keys = try KeyFile.keys(in: Array(TestKey.old.utf8), mode: 0o600)
+            var session = ClientSession(
+                with: old.leader.number, cluster: codec.cluster, ring: keys, using: &generator)
+            let opening = session.sign(question)
+            _ = socket.send(opening, to: address)
+            let challenge = try cluster.wait(for: "a challenge", upTo: .seconds(5)) { _ in
+                try socket.receive(maximumBytes: Limits.datagramBytes)
+            }
+            #expect(session.receive(challenge.bytes) == .challenged)
+            try cluster.expectUnchanged(old, for: .milliseconds(200))
+            _ = socket.send(session.sign(question), to: address)
+            let new = try cluster.waitForLeader(after: old.term)
+            #expect(new.leader != old.leader)
+            // The signature was for the old leader, and must be worthless to that peer and to all
+            // others.
+            for id in cluster.ids { _ = socket.send(opening, to: cluster[id].address) }
+            try cluster.expectUnchanged(new, for: .milliseconds(500))
+        }
+
+        @Test("raftctl transfer succeeds with the key, and changes nothing without it")
+        func control() throws {
+            let cluster = try startedKeyedCluster(3)
+            let old = try cluster.waitForLeader()
+            let lines = cluster.directory.read("cluster.json").split(separator: "\n")
+            let plain = try cluster.directory.write(
+                lines.filter { !$0.contains("keyFile") }.joined(separator: "\n"), to: "plain.json")
+            let without = try ProgramRun(raftctl, ["transfer", "--config", plain])
+            #expect(without.exit == .status(1))
+            #expect(without.error.contains("did not answer"))
+            try cluster.expectUnchanged(old, for: .milliseconds(300))
+            let with = try ProgramRun(
+                raftctl, ["transfer", "--config", cluster.configurationPath, "--timeout", "5000"])
+            #expect(with.exit == .status(0), "\(with.error)")
+            #expect(try cluster.waitForLeader(after: old.term).leader != old.leader)
+        }
+    }
+}

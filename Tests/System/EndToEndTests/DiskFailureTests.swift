@@ -1,0 +1,83 @@
+import RaftPOSIX
+import Raft
+import RaftTesting
+import RaftWire
+import Testing
+
+extension RealProcesses {
+    @Suite(
+        "A disk that fails",
+        .enabled(
+            if: SystemCallTrace.isAvailable && ProcessID.isRoot,
+            "needs strace, and the right to attach it (root)"))
+    struct DiskFailureTests {
+        @Test("raftd stops the command, waits for the guard, and then logs the failure")
+        func underACommand() throws {
+            // With a lease of several seconds, the command still has time to end by itself.
+            let stage = try ServiceStage(
+                peers: 3, proxied: true,
+                timing: Timing(electionTimeout: .seconds(2) ... .seconds(3)),
+                command: Self.script)
+            let cluster = stage.cluster
+            let run = try stage.waitForRun(after: 0)
+            try cluster.waitUntilAllMayVote()
+            let daemon = try #require(cluster[run.id].processID)
+            let started = daemon.descendants()
+            #expect(started.count >= 2)
+            let strace = try failWrites(of: daemon, cluster)
+            try deposeLeader(run.id, of: run.term, cluster)
+            #expect(try cluster.waitForExit(of: run.id, upTo: .seconds(10)) == .status(74))
+            // Do not wait: when the daemon has ended, nothing may be left of the command.
+            #expect(started.filter(\.exists) == [])
+            #expect(cluster.directory.read("endings") == "\(run.term)\n")
+            let last = try #require(cluster[run.id].logLines.last)
+            #expect(last.event == "fatal" && last.message.contains("Input/output error"), "\(last)")
+            try stage.waitForRun(after: 1)
+            stage.expectNeverTwo()
+            _ = strace
+        }
+
+        @Test("a command whose guard is frozen is killed before its lease ends")
+        func besideStoppedGuard() throws {
+            let stage = try ServiceStage(
+                peers: 3, proxied: true,
+                timing: Timing(electionTimeout: .seconds(2) ... .seconds(3)))
+            let cluster = stage.cluster
+            let run = try stage.waitForRun(after: 0)
+            try cluster.waitUntilAllMayVote()
+            let daemon = try #require(cluster[run.id].processID)
+            let started = daemon.descendants()
+            try #require(started.first).send(.stop)
+            let strace = try failWrites(of: daemon, cluster)
+            try deposeLeader(run.id, of: run.term, cluster)
+            #expect(try cluster.waitForExit(of: run.id, upTo: .seconds(10)) == .status(74))
+            #expect(started.filter(\.exists) == [])
+            try stage.waitForRun(after: 1)
+            stage.expectNeverTwo()
+            _ = strace
+        }
+
+        /// The command takes a moment to exit, during which the next one must not run.
+        ///
+        /// If it records its exit, it was given that moment.
+        private static let script =
+            ServiceStage.script.replacing("trap 'echo", with: "trap 'sleep 0.1; echo")
+
+        /// Makes all writes of a process fail from now on.
+        private func failWrites(of process: ProcessID, _ cluster: Cluster) throws -> ChildProcess {
+            try SystemCallTrace.attach(to: process, of: cluster, inject: "pwrite64:error=EIO")
+        }
+
+        /// Sends a leader a later term, which it has to save.
+        private func deposeLeader(_ leader: NodeID, of term: Term, _ cluster: Cluster) throws {
+            let proxy = try #require(cluster.proxy)
+            let other = cluster.others(than: leader)[0]
+            let codec = DatagramCodec(cluster: "test")
+            let heartbeat = AppendEntries(
+                term: term.next, leader: other, previous: .zero, commit: .zero)
+            let bytes = try codec.encode(
+                .peer(from: other, to: leader, sequence: 1, .appendEntries(heartbeat)))
+            proxy.inject(bytes, on: Route(from: other, to: leader))
+        }
+    }
+}

@@ -1,0 +1,249 @@
+import Foundation
+import RaftPOSIX
+import Raft
+import RaftClient
+import RaftTesting
+import RaftWire
+import Synchronization
+import Testing
+
+extension RealProcesses {
+    /// Situations in which no service runs, or two do, and which `raftctl state` must not hide.
+    @Suite("Diagnostics for the operator")
+    struct DrillTests {
+        /// Runs `raftctl` on another thread, because the proxy forwards only while this one waits.
+        private func raftctl(_ cluster: Cluster, _ arguments: String...) throws -> ProgramRun {
+            let arguments = arguments + ["--config", cluster.configurationPath]
+            guard cluster.proxy != nil else {
+                return try ProgramRun(EndToEndTests.raftctl, arguments)
+            }
+            let outcome = Mutex<Result<ProgramRun, any Error>?>(nil)
+            Thread.detachNewThread {
+                let run = Result { try ProgramRun(EndToEndTests.raftctl, arguments) }
+                outcome.withLock { $0 = run }
+            }
+            return try cluster.wait(for: "raftctl", upTo: .seconds(20)) { _ in
+                outcome.withLock { $0 }
+            }.get()
+        }
+
+        /// The peer that gets another file, its side of the partition, and the other side.
+        private let odd = NodeID(2)
+        private let near = [NodeID(1), NodeID(2)]
+        private let far = [NodeID(3), NodeID(4), NodeID(5)]
+
+        /// Restarts a peer with another file.
+        private func restart(
+            _ id: NodeID, of cluster: Cluster, rewriting: (String) -> String
+        ) throws {
+            try cluster[id].kill()
+            let name = "cluster-\(id).json"
+            try cluster.directory.write(rewriting(cluster.directory.read(name)), to: name)
+            try cluster[id].start()
+        }
+
+        private func expectDissent(
+            _ cluster: Cluster, _ words: (here: String, there: String)
+        ) throws {
+            try cluster.wait(for: "otherConfiguration", by: odd) {
+                $0.text("detail") == words.here
+            }
+            let others = cluster.others(than: odd)
+            var leadership = try cluster.waitForLeader(among: others)
+            // The peer's old file names peers 1 to 3, so it never speaks to another leader.
+            if leadership.leader > NodeID(3) {
+                #expect(try raftctl(cluster, "transfer", "--to", "1").exit == .status(0))
+                leadership = try cluster.waitForLeader(among: others, after: leadership.term)
+            }
+            try cluster.wait(for: "otherConfiguration", by: leadership.leader) {
+                $0.other == odd && $0.text("detail") == words.there
+            }
+            let state = try raftctl(cluster, "state")
+            #expect(state.exit == .status(0), "a majority is led")
+            #expect(state.output.contains("peer 2 has other ids or timing"))
+            #expect(try raftctl(cluster, "check").exit == .status(1))
+        }
+
+        @Test("with an outdated peer list and a partition, only one side leads, and both log why")
+        func staleFile() throws {
+            let cluster = try startedCluster(5, proxied: true)
+            try cluster.waitForLeader()
+            try restart(odd, of: cluster) { file in
+                let lines = file.split(separator: "\n").filter {
+                    !$0.contains(#""id": 4"#) && !$0.contains(#""id": 5"#)
+                }
+                return lines.map { $0.contains(#""id": 3"#) ? $0.dropLast() : $0 }
+                    .joined(separator: "\n")
+            }
+            try expectDissent(cluster, ("5 peers, this one 3", "3 peers, this one 5"))
+            for one in near {
+                for other in far {
+                    cluster.proxy?[.init(from: one, to: other)] = .cut
+                    cluster.proxy?[.init(from: other, to: one)] = .cut
+                }
+            }
+            let leadership = try cluster.waitForLeader(among: far)
+            try cluster.watch(for: .seconds(1)) { _ in }
+            try cluster.watch(for: .seconds(2)) { reports in
+                #expect(!near.contains { reports[$0]?.isLeader == true })
+            }
+            #expect(try cluster.waitForLeader(among: far) == leadership)
+        }
+
+        @Test("peers with different election timeouts reject each other, and both log why")
+        func otherTiming() throws {
+            let cluster = try startedCluster(3)
+            try cluster.waitForLeader()
+            try restart(odd, of: cluster) { file in
+                file.split(separator: "\n").map {
+                    $0.contains("electionTimeout")
+                        ? #"  "electionTimeoutMilliseconds": [3000, 5000],"# : $0
+                }.joined(separator: "\n")
+            }
+            let words = "another heartbeat or election timeout"
+            try expectDissent(cluster, (words, words))
+            try cluster.watch(for: .seconds(1)) { #expect($0[odd]?.isLeader != true) }
+        }
+
+        @Test(
+            "a command that does not run is seen in the state, in the metrics, and by --running",
+            arguments: [
+                (["/nowhere"], "cannot-start", "commandCannotStart"),
+                (["/bin/sh", "-c", "exit 3"], "backing-off", "commandEnded"),
+            ])
+        func command(_ command: [String], _ name: String, _ event: String) throws {
+            var plan = ClusterPlan(raftd, peers: 3)
+            plan.arguments = ["--"] + command
+            let cluster = try Cluster(plan)
+            try cluster.startAll()
+            let leadership = try cluster.waitForLeader()
+            let line = try cluster.wait(for: event, by: leadership.leader)
+            #expect(line.text("command") == command[0])
+            #expect(line.number("status") == (event == "commandEnded" ? 3 : nil))
+            try cluster.watch(for: .milliseconds(800)) { _ in }
+            let said = try Regex(#""state":"\#(name)".*"nextTry":\d+"#)
+            // The command is retried periodically, and runs for a moment each time.
+            func isSeen(_ look: () throws -> Bool) rethrows -> Bool {
+                try (1...5).contains { _ in try look() }
+            }
+            #expect(try isSeen { try raftctl(cluster, "state", "--json").output.contains(said) })
+            #expect(try raftctl(cluster, "state").output.contains("COMMAND"))
+            let here = ["leader", "--here", "\(leadership.leader)"]
+            #expect(try raftctl(cluster, here[0], here[1], here[2]).exit == .status(0))
+            #expect(
+                try isSeen {
+                    try raftctl(cluster, here[0], here[1], here[2], "--running").exit == .status(1)
+                })
+            let hasMetric = try isSeen {
+                try raftctl(cluster, "metrics").output.split(separator: "\n").contains {
+                    $0.hasPrefix("raft_command_state{") && $0.contains(#"state="\#(name)""#)
+                        && $0.hasSuffix(" 1")
+                }
+            }
+            #expect(hasMetric)
+            guard name == "cannot-start" else { return }
+            for id in cluster.ids {
+                let warnings = cluster[id].logged("commandMissing")
+                #expect(warnings.map { $0.text("command") } == ["/nowhere"])
+            }
+        }
+
+        @Test("the logs report a silent peer, its return, and that there is no leader")
+        func silence() throws {
+            let cluster = try startedCluster(3, proxied: true)
+            let leadership = try cluster.waitForLeader()
+            let followers = cluster.others(than: leadership.leader)
+            cluster.proxy?.isolate([followers[0]])
+            try cluster.wait(for: "peerSilent", by: leadership.leader) {
+                $0.other == followers[0] && $0.counts == [2, 3]
+            }
+            try cluster.wait(for: "leaderSuspected", by: followers[0]) {
+                $0.number("leader") == leadership.leader.number
+            }
+            cluster.proxy?.isolate([])
+            try cluster.wait(for: "peerBack", by: leadership.leader) {
+                $0.other == followers[0] && $0.counts == [3, 3]
+            }
+            try cluster.expectUnchanged(leadership, for: .milliseconds(300))
+            let last = try #require(cluster[followers[0]].logLines.last)
+            #expect(last.event != "leaderSuspected", "\(last)")
+            for id in followers { try cluster[id].kill() }
+            try cluster.wait(for: "leaderless", by: leadership.leader) { $0.counts == [1, 3] }
+        }
+
+        @Test("state marks a peer that may not vote yet, and does not count it as a spare")
+        func replacedDisk() throws {
+            // The leader has to last for a while, although one peer is stopped and the other may
+            // not vote.
+            let cluster = try startedCluster(3, timing: .patient)
+            let leadership = try cluster.waitForLeader()
+            let others = cluster.others(than: leadership.leader)
+            let (wiped, other) = (others[0], others[1])
+            try cluster[wiped].kill()
+            cluster.wipe(wiped)
+            cluster[other].send(.stop)
+            try cluster[wiped].start()
+            try cluster.waitForLeader(among: [leadership.leader, wiped])
+            let verdict =
+                "2 of 3 peers agree; the cluster cannot lose another peer; peer \(wiped) may not vote yet: waits for "
+                + "peer \(other)\n"
+            try cluster.wait(for: verdict, upTo: .seconds(5)) { _ in
+                try raftctl(cluster, "state").output.hasSuffix(verdict) ? true : nil
+            }
+            cluster[other].send(.resume)
+            try cluster.waitUntilAllMayVote()
+            try cluster.wait(for: "one more that may be lost", upTo: .seconds(5)) { _ in
+                let state = try raftctl(cluster, "state").output
+                return state.hasSuffix("; the cluster can lose 1 more peer\n") ? true : nil
+            }
+        }
+
+        @Test("history counts from the old leader's last sign of life, and shows a current gap")
+        func history() throws {
+            let cluster = try startedCluster(3)
+            let first = try cluster.waitForLeader()
+            // The old leader lives for a while, which must not count.
+            let began = Instant.now
+            try cluster.watch(for: .seconds(1)) { _ in }
+            let others = cluster.others(than: first.leader)
+            cluster[first.leader].send(.stop)
+            let second = try cluster.waitForLeader(among: others, after: first.term)
+            let span = (Instant.now - began).milliseconds
+            let text = try raftctl(cluster, "history", "--json").output
+            let gap = text.split(separator: "nobodyBeforeMilliseconds\":").last?.prefix {
+                $0.isNumber
+            }
+            let found = try #require(gap.flatMap { Int64($0) }, "\(text)")
+            #expect(100..<span ~= found, "it died within \(span) ms, history says \(found)")
+            try cluster[second.leader].kill()
+            try cluster.wait(for: "a row for now", upTo: .seconds(5)) { _ in
+                let rows = try raftctl(cluster, "history").output
+                return rows.contains("no leader now") ? true : nil
+            }
+        }
+
+        @Test("history shows the service's downtime at each change of leader")
+        func serviceHistory() throws {
+            var plan = ClusterPlan(raftd, peers: 3)
+            plan.arguments = ["--", "/bin/sleep", "1000"]
+            let cluster = try Cluster(plan)
+            try cluster.startAll()
+            try cluster.waitUntilAllMayVote()
+            for change in 0...2 {
+                if change > 0 { _ = try raftctl(cluster, "transfer", "--timeout", "5000") }
+                try cluster.wait(for: "the leader's command", upTo: .seconds(10)) { reports in
+                    let leader = reports.values.first(where: \.isLeader)
+                    return leader?.command?.state == .running ? true : nil
+                }
+            }
+            let text = try raftctl(cluster, "history", "--json").output
+            let gaps = text.matches(of: /"noServiceBeforeMilliseconds":\d+/)
+            #expect(gaps.count == 2, "\(text)")
+        }
+    }
+}
+
+extension LogLine {
+    /// How many peers answer, and how many there are.
+    fileprivate var counts: [UInt64?] { [number("answering"), number("peers")] }
+}

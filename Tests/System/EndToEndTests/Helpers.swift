@@ -1,0 +1,88 @@
+import RaftPOSIX
+import Raft
+import RaftClient
+import RaftTesting
+import RaftWire
+import Testing
+
+/// The tests with real processes, which run one after the other because they measure time.
+///
+/// None of them is asynchronous. A peer dies with the thread that started it, and only a
+/// synchronous test stays on one thread.
+@Suite("Real processes", .serialized)
+enum RealProcesses {}
+
+/// The `raftd` of the same build.
+let raftd = siblingProgram("raftd")
+
+/// The `raftctl` of the same build.
+let raftctl = siblingProgram("raftctl")
+
+/// Starts a cluster of this many peers, and waits until all of them may vote.
+func startedCluster(
+    _ count: Int, proxied isProxied: Bool = false, timing: Timing = Timing()
+) throws -> Cluster {
+    var plan = ClusterPlan(raftd, peers: count)
+    plan.timing = timing
+    plan.isProxied = isProxied
+    let cluster = try Cluster(plan)
+    try cluster.startAll()
+    try cluster.waitUntilAllMayVote()
+    return cluster
+}
+
+extension ClusterPlan {
+    /// A wrapper that runs the peers and their commands in the cluster's directory.
+    static let inDirectory: @Sendable (NodeID, String) -> [String] = { _, path in
+        let directory = path.split(separator: "/").dropLast().joined(separator: "/")
+        return ["/bin/sh", "-c", "cd /\(directory) && exec \"$0\" \"$@\""]
+    }
+
+    /// A shell command that runs until there is a file `fail`, and removes that file, so that only
+    /// one peer's command fails.
+    static func runUntilTold(exit status: Int) -> String {
+        "until rm fail 2>/dev/null; do sleep 0.01; done; exit \(status)"
+    }
+}
+
+extension Timing {
+    /// No follower suspects its leader for two seconds, so a faster successor was asked to lead.
+    static let patient = Timing(electionTimeout: .seconds(2) ... .seconds(3), isProbing: false)
+}
+
+/// The number in an environment variable, or a default.
+func parameter(_ name: String, default fallback: Int) -> Int {
+    Environment.inherited[name].flatMap(Int.init) ?? fallback
+}
+
+extension Cluster {
+    /// Expects that leader and term stay the same for all of these peers for a while.
+    func expectUnchanged(
+        _ leadership: Leadership, for span: Duration, among ids: [NodeID]? = nil
+    ) throws {
+        let ids = ids ?? running
+        try watch(for: span) { reports in
+            for report in ids.compactMap({ reports[$0] }) {
+                try #require(report.term == leadership.term, "\(report)")
+                try #require(report.leader == leadership.leader, "\(report)")
+            }
+        }
+        #expect(try waitForLeader(among: ids) == leadership)
+    }
+
+    /// Waits until there is no leader, and expects that it stays so for a while.
+    ///
+    /// A leader may take an election timeout to notice that it has no majority.
+    func expectNoLeader(for span: Duration) throws {
+        let count = running.count
+        try wait(for: "nobody to lead", upTo: .seconds(2)) { reports in
+            reports.count == count && !reports.values.contains { $0.isLeader } ? true : nil
+        }
+        try watch(for: span) { reports in
+            let leaders = reports.values.filter(\.isLeader)
+            try #require(leaders.isEmpty)
+        }
+    }
+
+    func others(than id: NodeID) -> [NodeID] { ids.filter { $0 != id } }
+}

@@ -1,0 +1,277 @@
+import RaftPOSIX
+import Raft
+import RaftClient
+import RaftTesting
+import RaftWire
+import Testing
+
+/// Lines for key files.
+enum TestKey {
+    static let old = String(repeating: "01", count: 32)
+    static let new = String(repeating: "02", count: 32)
+}
+
+/// Starts a cluster with one key, and waits until all peers may vote.
+func startedKeyedCluster(
+    _ count: Int, proxied isProxied: Bool = false, timing: Timing = Timing()
+) throws -> Cluster {
+    var plan = ClusterPlan(raftd, peers: count)
+    plan.isProxied = isProxied
+    plan.timing = timing
+    plan.keys = [TestKey.old]
+    let cluster = try Cluster(plan)
+    try cluster.startAll()
+    try cluster.waitUntilAllMayVote()
+    return cluster
+}
+
+extension Cluster {
+    /// Sends SIGHUP to a peer, and waits until it has logged one more event of this kind.
+    @discardableResult
+    func reload(_ id: NodeID, until event: String) throws -> LogLine {
+        let count = self[id].logged(event).count
+        self[id].send(.hangUp)
+        return try wait(for: "peer \(id) to log \(event)", upTo: .seconds(5)) { _ in
+            let lines = self[id].logged(event)
+            return lines.count > count ? lines.last : nil
+        }
+    }
+
+    /// Replaces a peer's key file, and waits until the peer has read it.
+    fileprivate func reload(_ id: NodeID, keys: [String]) throws {
+        try writeKeys(keys, of: id)
+        try reload(id, until: "keysRead")
+    }
+}
+
+extension PeerProcess {
+    /// The log messages about missing, unexpected or unknown signatures.
+    fileprivate var distrust: [String] {
+        ["peerUnsigned", "peerSigned", "peerKeyUnknown"].flatMap { logged($0).map(\.message) }
+    }
+}
+
+extension RealProcesses {
+    @Suite("Clusters with keys")
+    struct KeyedClusterTests {
+        /// The machine on which the operator types.
+        private let machine = NodeID(1)
+
+        @Test("a killed leader is replaced as soon as its guard reports the death")
+        func kill() throws {
+            let cluster = try startedKeyedCluster(3, timing: .patient)
+            var known = try cluster.waitForLeader()
+            for _ in 1...5 {
+                // Wait until the guard has a will, whose signatures need the sessions of the
+                // followers.
+                try cluster.expectUnchanged(known, for: .milliseconds(300))
+                let next = try killed(known, in: cluster)
+                #expect(next.term == known.term.next)
+                try cluster[known.leader].start()
+                #expect(try cluster.waitForLeader() == next)
+                known = next
+            }
+        }
+
+        @Test("the leader hands over on SIGTERM")
+        func terminate() throws {
+            let cluster = try startedKeyedCluster(3)
+            let first = try cluster.waitForLeader()
+            cluster[first.leader].send(.terminate)
+            #expect(try cluster.waitForExit(of: first.leader, upTo: .seconds(5)) == .status(0))
+            let second = try cluster.waitForLeader(after: first.term)
+            #expect(second.term == first.term.next)
+        }
+
+        @Test(
+            "a key is rotated without a change of leader: add it, put it first, remove the old one")
+        func rotation() throws {
+            let (old, new) = (try generatedKey(), try generatedKey())
+            let stage = try ServiceStage(peers: 3, timing: .patient, keys: [old])
+            let (cluster, person) = (stage.cluster, Operator(of: stage.cluster))
+            let leadership = try person.settle(on: machine)
+            let signer = try commonKey(seenBy: person)
+            for lines in [[old, new], [new, old], [new]] {
+                for id in cluster.ids {
+                    try cluster.reload(id, keys: lines)
+                    try cluster.expectUnchanged(leadership, for: .milliseconds(200))
+                    #expect(try person.settle(on: machine) == leadership)
+                }
+            }
+            try cluster.expectUnchanged(leadership, for: .seconds(1))
+            #expect(try ![signer, nil].contains(commonKey(seenBy: person)))
+            #expect(cluster.peers.flatMap(\.distrust) == [])
+            // The will must be signed with the new key too.
+            _ = try killed(leadership, in: cluster)
+        }
+
+        @Test("a peer that a rotation skips rejects the others, and returns without an election")
+        func skipped() throws {
+            let (old, new) = (TestKey.old, TestKey.new)
+            let stage = try ServiceStage(peers: 3, timing: .patient, keys: [old])
+            let (cluster, person) = (stage.cluster, Operator(of: stage.cluster))
+            let leadership = try person.settle(on: machine)
+            let skipped = cluster.others(than: leadership.leader)[0]
+            for lines in [[old, new], [new, old]] {
+                for id in cluster.others(than: skipped) { try cluster.reload(id, keys: lines) }
+            }
+            func rejections() throws -> Int {
+                let metrics = try person.run("metrics", "--here", "\(skipped)", on: skipped)
+                let line = metrics.output.split(separator: "\n")
+                    .first { $0.contains(#"reason="unauthenticated"}"#) }
+                return try #require(line?.split(separator: " ").last.flatMap { Int($0) })
+            }
+            let before = try rejections()
+            try cluster.wait(for: "a rejected datagram", upTo: .seconds(30)) { _ in
+                try rejections() > before ? true : nil
+            }
+            #expect(try person.leader(of: leadership.leader) == leadership.leader)
+            try cluster.reload(skipped, keys: [new, old])
+            #expect(try person.settle(on: machine) == leadership)
+        }
+
+        private func generatedKey() throws -> String {
+            String(try ProgramRun(raftctl, ["keygen"]).output.dropLast())
+        }
+
+        /// Expects that all peers sign with one key, and returns its name; `nil` if no peer signs.
+        private func commonKey(seenBy person: Operator) throws -> String? {
+            let keys = try person.state(on: machine).map(\.key)
+            #expect(Set(keys).count == 1)
+            return keys[0]
+        }
+
+        /// Kills a leader, and returns its successor.
+        ///
+        /// The successor must take over when the guard's will arrives, before it suspects the
+        /// leader. It must also report that the leader died.
+        private func killed(_ old: Leadership, in cluster: Cluster) throws -> Leadership {
+            func suspicions(of id: NodeID) -> Int { cluster[id].logged("leaderSuspected").count }
+            let before = cluster.others(than: old.leader).map { ($0, suspicions(of: $0)) }
+            try cluster[old.leader].kill()
+            let next = try cluster.waitForLeader(after: old.term)
+            let cause = try cluster.wait(for: "its cause", upTo: .seconds(5)) {
+                $0[next.leader]?.cause
+            }
+            #expect(cause == "refused")
+            #expect(suspicions(of: next.leader) == before.first { $0.0 == next.leader }?.1)
+            return next
+        }
+
+        @Test("an invalid key file is logged on SIGHUP, and the old keys stay in use")
+        func refusedFile() throws {
+            let cluster = try startedKeyedCluster(3)
+            let leadership = try cluster.waitForLeader()
+            for id in cluster.ids {
+                try cluster.writeKeys([TestKey.old, "one that is no key"], of: id)
+                let refusal = try cluster.reload(id, until: "keysRefused")
+                let path = cluster.directory.file("cluster-\(id).key")
+                let reason = "\(path): line 2: expected a key of 64 hexadecimal digits"
+                #expect(refusal.text("detail")?.hasPrefix(reason) == true, "\(refusal)")
+            }
+            try cluster.expectUnchanged(leadership, for: .seconds(1))
+        }
+
+        @Test("a peer with keys and one without reject each other, and each logs that once")
+        func mixed() throws {
+            let secrets = try TemporaryDirectory()
+            let path = try secrets.write(TestKey.old, to: "cluster.key", isSecret: true)
+            var plan = ClusterPlan(raftd, peers: 3)
+            plan.argumentsOfPeer = { id in id == NodeID(3) ? ["--key-file", path] : [] }
+            let cluster = try Cluster(plan)
+            try cluster.startAll()
+            let leadership = try cluster.waitForLeader(among: [NodeID(1), NodeID(2)])
+            try cluster.expectUnchanged(
+                leadership, for: .seconds(2), among: [NodeID(1), NodeID(2)])
+            try cluster.watch(for: .milliseconds(100)) { reports in
+                #expect(reports[NodeID(3)].map { $0.term == .zero && $0.leader == nil } ?? true)
+            }
+            let (plain, signing) = ([NodeID(1), NodeID(2)], NodeID(3))
+            #expect(Set(cluster[signing].logged("peerUnsigned").map(\.other)) == Set(plain))
+            #expect(cluster[signing].distrust.count == 2)
+            for id in plain {
+                #expect(cluster[id].logged("peerSigned").map(\.other) == [signing])
+                #expect(cluster[id].distrust.count == 1)
+            }
+        }
+
+        @Test("keys are switched on in a running cluster without a change of leader")
+        func switchedOn() throws {
+            let stage = try ServiceStage(peers: 3)
+            let (cluster, person) = (stage.cluster, Operator(of: stage.cluster))
+            var known = try person.settle(on: machine)
+            #expect(try commonKey(seenBy: person) == nil)
+            let key = try generatedKey()
+            for unsigned in [#""unsigned":"accepted","#, ""] {
+                for id in cluster.others(than: known.leader) + [known.leader] {
+                    try cluster.writeKeys([key], of: id)
+                    try cluster.configure(
+                        id, peers: cluster.ids,
+                        fields: #""keyFile":"cluster-\#(id).key","# + unsigned)
+                    let before = known
+                    try cluster.stop(id)
+                    try cluster[id].start()
+                    known = try person.settle(on: machine)
+                    #expect(before.leader == id || known == before)
+                }
+                #expect(try commonKey(seenBy: person) != nil)
+            }
+            #expect(cluster.peers.flatMap(\.distrust) == [])
+        }
+
+        @Test("an invalid key file gives status 78 and advice, both at startup and with --check")
+        func refusedStart() throws {
+            var plan = ClusterPlan(raftd, peers: 1)
+            plan.keys = ["12"]
+            let cluster = try Cluster(plan)
+            let path = cluster.directory.file("cluster-1.key")
+            let arguments = [
+                "--config", cluster.directory.file("cluster-1.json"), "--id", "1",
+                "--data-dir", cluster.directory.file("data-1"),
+            ]
+            let refusal =
+                "\(path): line 1: expected a key of 64 hexadecimal digits (raftctl keygen prints "
+                + "one), found 2 digits"
+            let run = try ProgramRun(raftd, arguments)
+            #expect(run.exit == .status(78))
+            #expect(run.error == "raftd: \(refusal)\n")
+            let check = try ProgramRun(raftd, arguments + ["--check"])
+            #expect(check.exit == .status(78))
+            #expect(check.output.contains("✗ key file \(refusal)\n"))
+            let other = try cluster.directory.write(TestKey.new, to: "other.key", isSecret: true)
+            let named = try ProgramRun(raftd, arguments + ["--key-file", other, "--check"])
+            #expect(named.exit == .status(0))
+            #expect(named.output.contains("✓ key file \(other): signs with key "))
+            try cluster.writeKeys([TestKey.old], of: NodeID(1))
+            let good = try ProgramRun(raftd, arguments + ["--check"])
+            #expect(good.exit == .status(0))
+            #expect(good.output.contains("✓ key file \(path): signs with key "))
+        }
+
+        @Test("other processes of the same user cannot read the memory of a peer that has keys")
+        func memory() throws {
+            guard ProcessID.isRoot else { return }
+            for (keys, owner) in [([], "65534"), ([TestKey.old], "0")] {
+                var plan = ClusterPlan(raftd, peers: 1)
+                plan.keys = keys
+                plan.wrapper = { _, path in
+                    let directory = path.split(separator: "/").dropLast().joined(separator: "/")
+                    return [
+                        "/bin/sh", "-c",
+                        "chown -R 65534 /\(directory); exec setpriv --reuid=65534 \"$0\" \"$@\"",
+                    ]
+                }
+                let cluster = try Cluster(plan)
+                try cluster.startAll()
+                try cluster.waitForLeader()
+                let process = try #require(cluster.peers[0].processID)
+                let run = try ProgramRun("stat", ["-c", "%u", "/proc/\(process)/mem"])
+                #expect(run.output == "\(owner)\n")
+                // Its guard, which starts the command, has no key, so its memory is not protected.
+                let guardian = try #require(process.children.first)
+                let other = try ProgramRun("stat", ["-c", "%u", "/proc/\(guardian)/mem"])
+                #expect(other.output == "65534\n")
+            }
+        }
+    }
+}

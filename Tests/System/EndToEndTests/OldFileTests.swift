@@ -1,0 +1,62 @@
+import RaftPOSIX
+import Raft
+import RaftTesting
+import RaftWire
+import Testing
+
+extension RealProcesses {
+    @Suite("A machine that returns with an outdated cluster.json")
+    struct OldFileTests {
+        private let returning = [NodeID(1), NodeID(2)]
+        private let three = [NodeID(1), NodeID(2), NodeID(3)]
+
+        @Test("two of five peers that return with an old three-peer file elect no second leader")
+        func oldFile() throws {
+            let cluster = try startedCluster(5)
+            try cluster.waitForLeader()
+            for id in returning {
+                try cluster.wait(for: "peer \(id) to save its members", upTo: .seconds(10)) { _ in
+                    cluster.directory.read("data-\(id)/peers").isEmpty ? nil : true
+                }
+                try cluster[id].kill()
+                try cluster.configure(id, peers: three)
+            }
+            for id in returning { try cluster[id].start() }
+            for id in returning {
+                let line = try cluster.wait(for: "otherMembers", by: id)
+                #expect(line.message.contains("1, 2, 3, 4, 5"))
+            }
+            try cluster.waitForLeader(among: [NodeID(3), NodeID(4), NodeID(5)])
+            try cluster.watch(for: .seconds(2)) { reports in
+                for id in returning { try #require(reports[id]?.isLeader != true) }
+            }
+            for id in returning {
+                try cluster[id].kill()
+                try cluster.configure(id, peers: cluster.ids)
+                try cluster[id].start()
+            }
+            try cluster.waitUntilAllMayVote()
+            try cluster.waitForLeader()
+        }
+
+        @Test("a cluster grows by two peers with only a stop, a new file and a start")
+        func stopAllStartAll() throws {
+            let cluster = try Cluster(ClusterPlan(raftd, peers: 5))
+            for id in three {
+                try cluster.configure(id, peers: three)
+                try cluster[id].start()
+            }
+            let before = try cluster.wait(for: "the leader of three", upTo: .seconds(10)) { _ in
+                cluster.peers.prefix(3).allSatisfy { peer in
+                    !(peer.logged("following") + peer.logged("leadershipWon")).isEmpty
+                } ? true : nil
+            }
+            #expect(before)
+            for id in cluster.running { try cluster[id].kill() }
+            for id in three { try cluster.configure(id, peers: cluster.ids) }
+            try cluster.startAll()
+            try cluster.waitForLeader()
+            try cluster.waitUntilAllMayVote()
+        }
+    }
+}

@@ -1,0 +1,77 @@
+import RaftPOSIX
+import Raft
+import RaftClient
+import RaftTesting
+import Testing
+
+extension RealProcesses {
+    @Suite("Common ways to start a service")
+    struct OrdinaryServiceTests {
+        /// Takes some time to save its data when it is asked to end.
+        ///
+        /// The reader of its output may exit first. The shell then reports the end of `sleep` to a
+        /// closed pipe, and must survive the SIGPIPE.
+        private static let service = """
+            trap '' PIPE
+            trap 'sleep 0.2; echo yes >saved; exit' TERM
+            echo $$ >service
+            while :; do sleep 0.01; done
+            """
+
+        @Test(
+            "A service gets time to save its data, however it was started",
+            arguments: [
+                "sh ./service.sh; echo ended", "sh ./service.sh 2>&1 | cat",
+                "flock lock sh ./service.sh; true", "setsid sh ./service.sh & wait",
+            ])
+        func grace(script: String) throws {
+            let stage = try GuardedPeer(
+                "cat >service.sh <<'END'\n\(Self.service)\nEND\n\(script)")
+            let process = try stage.process("service")
+            stage.peer.send(.terminate)
+            #expect(try stage.waitForExit() == .status(0))
+            #expect(stage.cluster.directory.read("saved") == "yes\n")
+            #expect(!process.exists)
+        }
+
+        @Test("A process that left the command's session ends even if the kernel lists no children")
+        func hiddenChildren() throws {
+            let kernel = try PreloadedLibrary(PreloadedLibrary.withoutChildren)
+            let stage = try GuardedPeer(
+                "setsid bash -c \"trap '' TERM; echo \\$\\$ >child; while :; do sleep 1; done\" & wait",
+                preloading: kernel)
+            let first = try stage.process("child")
+            stage.cluster.directory.remove("child")
+            try stage.peer.kill()
+            try stage.peer.start()
+            let second = try stage.process("child")
+            #expect(first != second && !first.exists)
+            stage.peer.send(.terminate)
+            #expect(try stage.waitForExit() == .status(0))
+            #expect(!second.exists)
+            #expect(stage.peer.logged("commandLingers").isEmpty)
+        }
+
+        @Test("A library that sets a variable before main does not hide the command line")
+        func preloadedLibrary() throws {
+            let agent = try PreloadedLibrary(PreloadedLibrary.settingVariable)
+            let stage = try GuardedPeer("echo $$ >command; exec sleep 1000", preloading: agent)
+            #expect(try stage.process("command").exists)
+        }
+
+        @Test("Output of a command or hook without a final newline does not corrupt log events")
+        func unfinishedLine() throws {
+            var plan = ClusterPlan(raftd, peers: 1)
+            plan.arguments = [
+                "--on-change", "printf changed", "--check-command", "printf healthy",
+                "--", "/bin/sh", "-c", "sleep 1.2; printf bye; exit 3",
+            ]
+            let cluster = try Cluster(plan)
+            try cluster.startAll()
+            let leader = try cluster.waitForLeader().leader
+            let ended = try cluster.wait(for: "commandEnded", by: leader) { _ in true }
+            #expect(ended.number("status") == 3)
+            #expect(!cluster[leader].log.contains("healthy{"))
+        }
+    }
+}

@@ -1,0 +1,176 @@
+import RaftJSON
+import RaftPOSIX
+import Raft
+import RaftTesting
+import Testing
+
+extension RealProcesses {
+    @Suite("A peer for tests in other languages")
+    struct RaftlabTests {
+        @Test("it applies commands in order, and begins with its snapshot after a restart")
+        func snapshot() throws {
+            let lab = try Lab(peers: 1)
+            let peer = lab.peers[0]
+            while try lab.ask(peer, "state", "{}", "state")["isLeader"] != .bool(true) {}
+            for (index, command) in ["one", "two", "three"].enumerated() {
+                let text = Base64.text(of: Array(command.utf8))
+                let answer = try lab.ask(peer, "propose", #"{"command":"\#(text)"}"#, "proposed")
+                #expect(answer["index"] == .number("\(index + 1)"))
+            }
+            try lab.run { peer.events == ["applied 1 one", "applied 2 two", "applied 3 three"] }
+            let state = Base64.text(of: Array("one and two".utf8))
+            _ = try lab.ask(peer, "snapshot", #"{"index":2,"data":"\#(state)"}"#, "snapshot")
+            try peer.start()
+            try lab.run { peer.events == ["installed 2 one and two", "applied 3 three"] }
+        }
+
+        @Test("peers form a cluster when their datagrams are relayed to each other")
+        func cluster() throws {
+            let lab = try Lab(peers: 3)
+            let command = Base64.text(of: Array("same".utf8))
+            while !lab.peers.allSatisfy({ $0.events.first == "applied 1 same" }) {
+                for peer in lab.peers {
+                    _ = try lab.ask(peer, "propose", #"{"command":"\#(command)"}"#, "proposed")
+                }
+            }
+        }
+
+        @Test(
+            "it exits with 64 on an invalid input line",
+            arguments: ["nonsense", #"{"states":{}}"#, #"{"receive":{"from":9,"datagram":""}}"#])
+        func unreadable(line: String) throws {
+            let lab = try Lab(peers: 1)
+            try lab.peers[0].tell(line)
+            #expect(try lab.peers[0].end() == .status(64))
+        }
+
+        @Test("it exits with 0 at the end of its input")
+        func end() throws {
+            let lab = try Lab(peers: 1)
+            lab.peers[0].closeInput()
+            #expect(try lab.peers[0].end() == .status(0))
+        }
+    }
+}
+
+/// The network and the service of some peers.
+private struct Lab {
+    let peers: [LabPeer]
+    private let limit = Instant.now + .seconds(20)
+
+    init(peers count: Int) throws {
+        SignalPipe.ignoreBrokenPipes()
+        let directory = try TemporaryDirectory()
+        let ids = (1...count).map(String.init)
+        peers = try ids.map { try LabPeer($0, of: ids, in: directory) }
+    }
+
+    /// Relays datagrams until the condition holds.
+    func run(until isDone: () throws -> Bool) throws {
+        while try !isDone() {
+            try #require(Instant.now < limit, "\(peers.map(\.events))")
+            _ = try Poll.wait(for: peers.map(\.descriptor), until: .now + .milliseconds(100))
+            for peer in peers {
+                for datagram in try peer.read() {
+                    let receiver = peers.first { .number($0.id) == datagram["to"] }
+                    let bytes = datagram["datagram"]?.description ?? ""
+                    try receiver?.tell(#"{"receive":{"from":\#(peer.id),"datagram":\#(bytes)}}"#)
+                }
+            }
+        }
+    }
+
+    /// Sends a request to a peer, and waits for the answer.
+    func ask(
+        _ peer: LabPeer, _ question: String, _ fields: String, _ answer: String
+    ) throws -> JSONValue {
+        peer.answers = []
+        try peer.tell("{\"\(question)\":\(fields)}")
+        try run { peer.answers.contains { $0[answer] != nil } }
+        return try #require(peer.answers.lazy.compactMap { $0[answer] }.first)
+    }
+}
+
+/// A process of `raftlab`.
+private final class LabPeer {
+    let id: String
+    private let ids: [String]
+    private let directory: TemporaryDirectory
+    private var process: ChildProcess?
+    private var input: FileDescriptor?
+    private var output: FileDescriptor
+    private var unread: [UInt8] = []
+
+    /// The events that the peer has reported to its service.
+    private(set) var events: [String] = []
+    var answers: [JSONValue] = []
+
+    var descriptor: CInt { output.rawValue }
+
+    init(_ id: String, of ids: [String], in directory: TemporaryDirectory) throws {
+        (self.id, self.ids, self.directory) = (id, ids, directory)
+        var nothing = try Pipe()
+        output = nothing.takeReader()
+        try start()
+    }
+
+    /// Kills the process, if there is one, and starts the next one.
+    func start() throws {
+        process = nil
+        (events, unread) = ([], [])
+        var there = try Pipe()
+        var back = try Pipe()
+        let reader = there.takeReader()
+        let writer = back.takeWriter()
+        try writer.makeBlocking()
+        process = try ChildProcess(
+            Launch(
+                "/bin/sh",
+                [
+                    "-c", "exec \"$0\" \"$@\" <&3 3<&-", siblingProgram("raftlab"), "--id", id,
+                    "--peers", ids.joined(separator: ","), "--data-dir",
+                    "\(directory.path)/\(id)",
+                ], standardOutput: writer.rawValue, inherited: [reader.rawValue],
+                diesWithParent: true))
+        input = there.takeWriter()
+        output = back.takeReader()
+    }
+
+    /// Writes a line; a pipe that is full loses it, as a network does.
+    func tell(_ line: String) throws { _ = try input?.write(Array("\(line)\n".utf8)[...]) }
+
+    func closeInput() { input = nil }
+
+    func end() throws -> ChildExit { try #require(try process?.wait()) }
+
+    /// Returns the datagrams that the peer sends, and records the rest of its output.
+    func read() throws -> [JSONValue] {
+        guard case .bytes(let bytes) = try output.read(maximumBytes: 1 << 16) else { return [] }
+        unread += bytes
+        var datagrams: [JSONValue] = []
+        while let end = unread.firstIndex(of: UInt8(ascii: "\n")) {
+            let line = try JSONParser.value(of: Array(unread[..<end]))
+            unread.removeFirst(end + 1)
+            if let datagram = line["send"] {
+                datagrams.append(datagram)
+            } else if let command = line["applied"] {
+                events.append("applied \(command.text("command"))")
+            } else if let snapshot = line["installed"] {
+                events.append("installed \(snapshot.text("data"))")
+            } else {
+                answers.append(line)
+            }
+        }
+        return datagrams
+    }
+}
+
+extension JSONValue {
+    /// The index of an event, and its bytes as text.
+    fileprivate func text(_ key: String) -> String {
+        guard case .string(let text)? = self[key], case .number(let index)? = self["index"],
+            let bytes = Base64.bytes(of: text)
+        else { return "\(self)" }
+        return "\(index) \(String(decoding: bytes, as: UTF8.self))"
+    }
+}

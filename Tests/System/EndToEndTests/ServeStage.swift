@@ -1,0 +1,111 @@
+import Glibc
+import Raft
+import RaftClient
+import RaftTesting
+import Testing
+
+@testable import RaftPOSIX
+
+/// Three peers, and a `raftctl serve` for their leader.
+final class ServeStage {
+    private let cluster: Cluster
+    private let leadership: Leadership
+    private let server: ChildProcess
+    private let address: SocketAddress
+
+    /// The server's open files, and its resident memory in kibibytes, before its first client.
+    private var atFirst = (files: 0, memory: 0)
+
+    /// Starts the peers, and a server that may open this many files.
+    init(files: Int = 1_024) throws {
+        cluster = try startedCluster(3)
+        leadership = try cluster.waitForLeader()
+        let serve =
+            "ulimit -n \(files); exec \(raftctl) serve --config \(cluster.configurationPath) "
+            + "--here \(leadership.leader) --listen 127.0.0.1:0 --timeout 20000"
+        let directory = cluster.directory
+        server = try ChildProcess(.shell("\(serve) >\(directory.file("served"))"))
+        address = try cluster.wait(for: "the server's address", upTo: .seconds(20)) { _ in
+            let words = directory.read("served").split(separator: "/")
+            return words.count == 3 ? SocketAddress(text: String(words[1])) : nil
+        }
+        atFirst = (files: openFiles, memory: try memory("VmRSS"))
+        SignalPipe.ignoreBrokenPipes()
+    }
+
+    /// Opens a connection from an address of the loopback interface, and sends a text.
+    func send(_ text: String, from host: String = "127.0.0.1") throws -> WebConnection {
+        let source = try #require(SocketAddress(host: host, port: 0))
+        return try WebConnection(from: source, to: address, sending: text)
+    }
+
+    /// The status of the response to a text; `nil` if the connection ends without one.
+    func status(of text: String, from host: String = "127.0.0.1") throws -> Int? {
+        let connection = try send(text, from: host)
+        connection.endWriting()
+        let response = try connection.read()
+        guard !response.isEmpty else { return nil }
+        let status = try #require(Int(response.dropFirst("HTTP/1.1 ".count).prefix(3)))
+        #expect(response.hasPrefix("HTTP/1.1 \(status) "))
+        return status
+    }
+
+    /// Expects that the clients, which are gone, have left no trace in the server or the cluster.
+    func expectUnharmed() throws {
+        // The server may have opened some files to query the peers.
+        try cluster.wait(for: "the server to close its connections", upTo: .seconds(20)) { _ in
+            openFiles <= atFirst.files + 8 ? true : nil
+        }
+        #expect(try memory("VmHWM") - atFirst.memory < 16_384)
+        #expect(try cluster.waitForLeader() == leadership)
+    }
+
+    private var openFiles: Int { WholeFile.paths(matching: "/proc/\(server.id)/fd/*").count }
+
+    private func memory(_ field: String) throws -> Int {
+        let status = try WholeFile.text(of: "/proc/\(server.id)/status")
+        let words = status.split(whereSeparator: \.isWhitespace).drop { $0 != "\(field):" }
+        return try #require(words.dropFirst().first.flatMap { Int($0) })
+    }
+}
+
+/// A client's end of a TCP connection.
+final class WebConnection {
+    private let socket: FileDescriptor
+
+    init(from source: SocketAddress, to server: SocketAddress, sending text: String) throws {
+        socket = try openSocket(.ipv4, SOCK_STREAM)
+        try socket.makeBlocking()
+        try bindSocket(socket.rawValue, to: source)
+        try connectSocket(socket.rawValue, to: server, .ipv4)
+        let written = try socket.write(Array(text.utf8)[...])
+        #expect(written == .written(text.utf8.count))
+    }
+
+    func endWriting() { socket.endWriting() }
+
+    /// Reads until the connection ends, or until the text so far is enough.
+    func read(until isEnough: (String) -> Bool = { _ in false }) throws -> String {
+        let end = Instant.now + .seconds(20)
+        var text = ""
+        while !isEnough(text) {
+            guard try isReadable(until: end) else { throw Timeout("the server has sent: \(text)") }
+            guard case .bytes(let bytes) = try socket.read(maximumBytes: 1 << 16) else { break }
+            text += String(decoding: bytes, as: UTF8.self)
+        }
+        return text
+    }
+
+    /// Whether another event comes after those that have already arrived.
+    func getsEvents() throws -> Bool {
+        while try isReadable(until: .zero) {
+            if try socket.read(maximumBytes: 1 << 16) == .ended { return false }
+        }
+        let event = "event: timers\n"
+        return try read { $0.contains(event) }.contains(event)
+    }
+
+    private func isReadable(until end: Instant) throws -> Bool {
+        try Poll.wait(for: [socket.rawValue], until: end) != [[]]
+    }
+}

@@ -1,0 +1,35 @@
+import RaftPOSIX
+import RaftTesting
+
+/// A small file system in memory, removed when this value is released.
+final class SmallDisk: Sendable {
+    /// Whether this user may mount one here.
+    static let isAvailable = (try? SmallDisk()) != nil
+
+    let path: String
+
+    /// Mounts an empty file system of this size.
+    init(kibibytes: Int = 256) throws {
+        let name = UInt64.random(in: 0..<1 << 48)
+        path = "/tmp/raft-disk-\(name)"
+        try Self.run("mkdir", path)
+        try Self.run("mount", "-t", "tmpfs", "-o", "size=\(kibibytes)k", "none", path)
+    }
+
+    /// Writes until nothing more fits.
+    func fill() throws {
+        _ = try ProgramRun("dd", ["if=/dev/zero", "of=\(path)/filler", "bs=4k"])
+    }
+
+    func makeRoom() throws { try Self.run("rm", "\(path)/filler") }
+
+    private static func run(_ program: String, _ arguments: String...) throws {
+        let run = try ProgramRun(program, arguments)
+        guard run.exit == .status(0) else { throw Timeout("\(program): \(run.error)") }
+    }
+
+    deinit {
+        _ = try? Self.run("umount", "--lazy", path)
+        _ = try? Self.run("rmdir", path)
+    }
+}

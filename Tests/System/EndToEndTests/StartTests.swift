@@ -1,0 +1,246 @@
+import RaftPOSIX
+import Raft
+import RaftTesting
+import Testing
+
+extension RealProcesses {
+    @Suite("Startup and startup errors")
+    struct StartTests {
+        private let directory: TemporaryDirectory
+
+        init() throws { directory = try TemporaryDirectory() }
+
+        @Test(
+            "--help and --version print to standard output, in 80 columns",
+            arguments: ["--help", "--version"])
+        func information(flag: String) throws {
+            let run = try ProgramRun(raftd, [flag])
+            #expect(run.exit == .status(0))
+            let start = flag == "--help" ? "usage: raftd [--config FILE]" : "raftd 0."
+            #expect(run.output.hasPrefix(start))
+            #expect(run.output.split(separator: "\n").allSatisfy { $0.count <= 80 })
+            #expect(run.error == "")
+        }
+
+        @Test(
+            "An invalid command line gives status 64, the reason, and a pointer to the usage",
+            arguments: [
+                (["--id"], "--id needs a value, N"),
+                (["--id", "one"], "--id takes a whole number from 0 to 9007199254740991, not one"),
+                (["--colour", "red"], "there is no flag --colour"),
+                (
+                    ["--id", "1", "./svc.sh"],
+                    "the command comes after --: raftd --id 1 -- ./svc.sh"
+                ),
+                (
+                    ["cluster.json"],
+                    "unexpected argument \"cluster.json\"; did you mean --config cluster.json?"
+                ),
+                (
+                    ["--id", "1\r"],
+                    #"--id takes a whole number from 0 to 9007199254740991, not 1\r"#
+                ),
+                (
+                    ["--grace", "10x"],
+                    "--grace takes a time from 0ms to 24h, where a number alone means seconds, "
+                        + "not 10x"
+                ),
+                (
+                    ["--check-timeout", "500ms"],
+                    "--check-timeout takes a time from 1s to 24h, where a number alone means "
+                        + "seconds, not 500ms"
+                ),
+                (["--id", "1", "--"], "there is no command after --"),
+                (
+                    ["--log-level", "loud"],
+                    "--log-level takes one of error, warning, info, debug, not loud"
+                ),
+                (
+                    ["--stop-signal", "SIGSTOP"],
+                    "--stop-signal takes a signal that ends programs, such as SIGQUIT, not SIGSTOP"
+                ),
+            ])
+        func usage(arguments: [String], reason: String) throws {
+            let run = try ProgramRun(raftd, arguments)
+            #expect(run.exit == .status(64))
+            #expect(run.output == "")
+            #expect(run.error == "raftd: \(reason) (usage: raftd --help)\n")
+        }
+
+        @Test("a data directory with an unexpanded ~ is rejected, unless it already exists")
+        func unreplacedHome() throws {
+            let path = try directory.write(
+                #"{"cluster": "demo", "peers": [{"id": 1, "address": "127.0.0.1:7997"}]}"#,
+                to: "cluster.json")
+            let data = directory.file("~/raft")
+            let arguments = ["--config", path, "--data-dir=\(data)", "--check"]
+            let mistake = "\(data): no shell replaced ~; write the whole path"
+            let refused = try ProgramRun(raftd, arguments)
+            #expect(refused.exit == .status(64))
+            #expect(refused.error == "raftd: --data-dir \(mistake) (usage: raftd --help)\n")
+            for part in ["~", "~/raft"] { try LocalFiles().makeDirectory(directory.file(part)) }
+            let checked = try ProgramRun(raftd, arguments)
+            #expect(checked.exit == .status(78))
+            #expect(checked.output.contains("✗ \(mistake)\n"))
+            let run = try ProgramRun(
+                "timeout", ["--preserve-status", "1", raftd] + arguments.dropLast())
+            #expect(run.exit == .status(0))
+            #expect(run.error.contains(" warning peer 1: \(mistake)\n"))
+        }
+
+        @Test("Without --id, raftd runs as the peer that has an address of this machine")
+        func defaultID() throws {
+            func run(_ addresses: [String], _ flags: String...) throws -> ProgramRun {
+                let peers = addresses.enumerated().map {
+                    #"{"id": \#($0), "address": "\#($1)"}"#
+                }
+                let path = try directory.write(
+                    #"{"cluster": "demo", "peers": [\#(peers.joined(separator: ","))]}"#,
+                    to: "cluster.json")
+                let arguments = ["--config", path, "--data-dir", directory.file("data")]
+                return try ProgramRun(raftd, arguments + flags)
+            }
+            let one = try run(
+                ["198.51.100.1:7001", "127.0.0.1:7999", "198.51.100.2:7001"], "--check")
+            // The other peers could not reach it at a loopback address.
+            #expect(one.exit == .status(78))
+            #expect(one.output.hasPrefix("✓ \(directory.file("cluster.json")): peer 1 of 3 in"))
+            // The status is not 64, which the unit treats as final, because the machine may get the
+            // address soon.
+            let cases: [([String], CInt, String)] = [
+                (["198.51.100.1:7001"], 71, "has an address of this machine (yet)\n"),
+                (
+                    ["127.0.0.1:7998", "127.0.0.1:7999"], 64,
+                    "have an address of this machine: 0, 1\n"
+                ),
+            ]
+            for (addresses, status, reason) in cases {
+                let started = try run(addresses)
+                #expect(started.exit == .status(status))
+                #expect(started.error.hasSuffix(reason))
+                let checked = try run(addresses, "--check")
+                #expect(checked.exit == .status(78))
+                #expect(checked.output.hasPrefix("✗ ") && checked.output.hasSuffix(reason))
+            }
+        }
+
+        @Test("An address without its interface keeps the peer from starting; --check says so")
+        func missingInterface() throws {
+            let path = try directory.write(
+                #"{"cluster": "demo", "peers": [{"id": 1, "address": "[fe80::1%nosuch0]:7001"}]}"#,
+                to: "cluster.json")
+            let arguments = ["--config", path, "--id", "1", "--data-dir", directory.file("data")]
+            let started = try ProgramRun("timeout", ["10", raftd] + arguments)
+            #expect(started.exit == .status(71))
+            #expect(started.error.contains("nosuch0"))
+            let checked = try ProgramRun(raftd, arguments + ["--check"])
+            #expect(checked.exit == .status(78))
+            #expect(checked.output.contains("✗ peer 1: ") && checked.output.contains("nosuch0"))
+        }
+
+        @Test("a fatal error is printed as JSON if the log format is JSON")
+        func lastLine() throws {
+            let run = try ProgramRun(
+                raftd, ["--log-format", "json", "--config", directory.file("none.json")])
+            #expect(run.exit == .status(78))
+            #expect(run.error.hasPrefix(#"{"time":""#))
+            #expect(run.error.contains(#""level":"error","event":"fatal","cluster":null"#))
+        }
+
+        @Test(
+            "A wrong configuration: status 78, and one line that names the file and the key",
+            arguments: [
+                (
+                    #"{"cluster": "demo", "peers": [], "colour": "red"}"#,
+                    "colour: expected one of the keys cluster, heartbeatMilliseconds, "
+                        + "electionTimeoutMilliseconds, probing, "
+                        + "preempt, keyFile, unsigned, logLevel, peers, found an unknown key; "
+                        + "begin the key of a note with _"
+                ),
+                (
+                    #"{"cluster": "demo", "heartbeatMilliseconds": 50, "peers": []}"#,
+                    "heartbeatMilliseconds: expected a whole number of milliseconds from 100 to 1666, found 50"
+                ),
+                (
+                    #"{"cluster": "demo", "peers": [{"id": 1, "address": "127.0.0.1:7001"}]}"#,
+                    "there is no peer 2; its peers are 1"
+                ),
+            ])
+        func configuration(json: String, problem: String) throws {
+            let path = try directory.write(json, to: "cluster.json")
+            expectRefusal(
+                try ProgramRun(raftd, ["--config", path, "--id", "2"]), 78, "\(path): \(problem)")
+        }
+
+        @Test("No configuration: status 78, and what to do")
+        func noConfiguration() throws {
+            let path = directory.file("missing.json")
+            expectRefusal(
+                try ProgramRun(raftd, ["--config", path, "--id", "2"]), 78,
+                "\(path): no such file; name another file with --config or RAFT_CONFIG")
+        }
+
+        @Test("An address that is in use: status 71")
+        func takenAddress() throws {
+            let cluster = try Cluster(ClusterPlan(raftd, peers: 1))
+            let other = try UDPSocket(boundTo: cluster.peers[0].address)
+            expectRefusal(
+                try ProgramRun(raftd, arguments(cluster)), 71,
+                "bind \(other.localAddress): Address already in use; is this peer running already? "
+                    + "Stop what has the address, or choose another")
+        }
+
+        @Test("A data directory that another process uses: status 71")
+        func takenDirectory() throws {
+            let cluster = try startedCluster(1)
+            try cluster.waitForLeader()
+            expectRefusal(
+                try ProgramRun(raftd, arguments(cluster) + ["--listen", "127.0.0.1:0"]), 71,
+                "\(cluster.directory.file("data-1")) is in use by another process; stop that one "
+                    + "first, or give this peer another data directory")
+        }
+
+        @Test("Another peer's data directory: status 78")
+        func foreignDirectory() throws {
+            let cluster = try startedCluster(3)
+            try cluster.waitForLeader()
+            try cluster.peers[0].kill()
+            try cluster.peers[1].kill()
+            let run = try ProgramRun(
+                raftd,
+                [
+                    "--config", cluster.configurationPath, "--id", "2",
+                    "--data-dir", cluster.directory.file("data-1"),
+                ])
+            #expect(run.exit == .status(78))
+            #expect(
+                run.error.contains("belongs to peer 1 of cluster test, not to peer 2 of cluster"))
+            #expect(run.error.split(separator: "\n").count == 1)
+        }
+
+        @Test("A peer writes only to standard error, one event per line")
+        func silentOutput() throws {
+            let cluster = try Cluster(ClusterPlan(raftd, peers: 1))
+            let run = try ProgramRun(
+                "timeout", ["--preserve-status", "1", raftd] + arguments(cluster))
+            #expect(run.exit == .status(0))
+            #expect(run.output == "")
+            let lines = run.error.split(separator: "\n")
+            #expect(lines.allSatisfy { $0.contains(" peer 1: ") })
+            #expect(lines.contains { $0.hasSuffix("peer 1: stopped") })
+        }
+
+        private func arguments(_ cluster: Cluster) -> [String] {
+            [
+                "--config", cluster.configurationPath, "--id", "1",
+                "--data-dir", cluster.directory.file("data-1"),
+            ]
+        }
+
+        private func expectRefusal(_ run: ProgramRun, _ status: CInt, _ reason: String) {
+            #expect(run.exit == .status(status))
+            #expect(run.output == "")
+            #expect(run.error == "raftd: \(reason)\n")
+        }
+    }
+}

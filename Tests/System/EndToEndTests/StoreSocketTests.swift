@@ -1,0 +1,99 @@
+import RaftPOSIX
+import Raft
+import RaftClient
+import RaftTesting
+import Testing
+
+extension RealProcesses {
+    @Suite("The store for the command of the leader")
+    struct StoreSocketTests {
+        /// Continues from the number that the last run wrote, and records each acknowledged number.
+        private static let counter = """
+            url=http://raft/store/cursor
+            cursor=$(curl -s -f --unix-socket "$RAFT_SOCKET" $url || echo 0)
+            echo "$RAFT_TERM $cursor" >>starts
+            while curl -s -f --unix-socket "$RAFT_SOCKET" $url -X PUT --data-binary $((cursor + 1))
+            do cursor=$((cursor + 1)); echo "$cursor" >>acknowledged-$RAFT_TERM; done
+            sleep 100
+
+            """
+
+        private static func numbers(_ text: String) -> [[Int]] {
+            text.split(separator: "\n").map { $0.split(separator: " ").compactMap { Int($0) } }
+        }
+
+        @Test(
+            "after kill -9 of the leader, the next run continues from the last acknowledged number")
+        func cursor() throws {
+            let stage = try ServiceStage(peers: 3, command: Self.counter)
+            let directory = stage.cluster.directory
+            func acknowledged(in term: Int) -> Int {
+                Self.numbers(directory.read("acknowledged-\(term)")).last?.first ?? 0
+            }
+            for round in 1...3 {
+                let starts: [[Int]] = try stage.cluster.wait(
+                    for: "ten more numbers", upTo: .seconds(20)
+                ) {
+                    _ in
+                    let starts = Self.numbers(directory.read("starts"))
+                    guard starts.count == round, let start = starts.last else { return nil }
+                    return acknowledged(in: start[0]) >= start[1] + 10 ? starts : nil
+                }
+                let leadership = try stage.cluster.waitForLeader()
+                #expect(UInt64(starts[round - 1][0]) == leadership.term.number)
+                try stage.cluster[leadership.leader].kill()
+                _ = try stage.cluster.wait(for: "another run", upTo: .seconds(10)) { _ in
+                    Self.numbers(directory.read("starts")).count > round ? true : nil
+                }
+                let last = acknowledged(in: starts[round - 1][0])
+                let found = Self.numbers(directory.read("starts"))[round][1]
+                // The last write may have succeeded although its acknowledgement was lost.
+                #expect((last...last + 1).contains(found))
+                try stage.cluster[leadership.leader].start()
+                try stage.cluster.waitUntilAllMayVote()
+            }
+        }
+
+        @Test("another user's process may use the socket only if the command started it")
+        func strangers() throws {
+            guard ProcessID.isRoot else { return }
+            let ask = "setpriv --reuid=65534 --clear-groups curl -s --unix-socket $RAFT_SOCKET"
+            let script = """
+                \(ask) http://raft/store -o /dev/null -w '%{http_code}' >own
+                echo "$RAFT_SOCKET" >socket
+                sleep 100
+
+                """
+            let stage = try ServiceStage(peers: 1, command: script)
+            let directory = stage.cluster.directory
+            let path = try stage.cluster.wait(for: "the socket", upTo: .seconds(10)) { _ in
+                directory.read("socket").split(separator: "\n").first.map(String.init)
+            }
+            #expect(directory.read("own") == "200")
+            let stranger = try ProgramRun(
+                "/bin/sh", ["-c", "RAFT_SOCKET=\(path); \(ask) http://raft/store"])
+            #expect(stranger.exit == .status(0))
+            #expect(stranger.output.hasPrefix(#"{"error":"forbidden""#))
+            let root = try ProgramRun(
+                "curl", ["-s", "--unix-socket", path, "http://raft/store/a"])
+            #expect(root.output.hasPrefix(#"{"error":"notFound""#))
+            let peer = stage.cluster[NodeID(1)]
+            peer.send(.terminate)
+            _ = try stage.cluster.waitForExit(of: NodeID(1), upTo: .seconds(5))
+            #expect(!WholeFile.exists(path))
+        }
+
+        @Test("a cluster that only elects writes no entry: an earlier version can read its files")
+        func onlyElections() throws {
+            let cluster = try startedCluster(3)
+            let first = try cluster.waitForLeader()
+            try cluster[first.leader].kill()
+            _ = try cluster.waitForLeader(among: cluster.others(than: first.leader))
+            for id in cluster.ids {
+                let log = try WholeFile.read(
+                    cluster.directory.file("data-\(id)/log"), atMost: 1_000)
+                #expect(log.count == 96)
+            }
+        }
+    }
+}

@@ -1,0 +1,153 @@
+#!/usr/bin/env python3
+"""Runs the examples of the manual's page "Remember things" on three real peers, and brings the store back
+after a majority of the disks is lost.
+
+usage: store.py RAFTD RAFTCTL
+"""
+
+import json
+import os
+import re
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
+
+from cluster import IDS, ServedCluster, check, free_ports, wait
+
+MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../Sources/Manual.docc")
+
+# Gives the test its socket, waits until the test has typed the other examples, and runs both
+# scripts.
+COMMAND = """
+echo "$RAFT_SOCKET" >socket
+until [ -e typed ]; do sleep 0.05; done
+./slot & exec ./worker >>items
+"""
+
+
+def example(section, beginning, page="Store.md"):
+    """The only block of a section that begins with this text; without a name, the text before all
+    sections."""
+    with open(os.path.join(MANUAL, page), encoding="utf-8") as file:
+        text = file.read().split(f"# {section}\n" if section else "\n", 1)[1].split("\n## ")[0]
+    found = [block for block in re.findall(r"^```\w*\n(.*?)^```$", text, re.M | re.S) if block.startswith(beginning)]
+    check(len(found) == 1, f"{section}: {len(found)} blocks begin with {beginning}")
+    return found[0]
+
+
+def write_scripts(directory):
+    """Writes the scripts, with shorter pauses, and with a report that only writes a line."""
+    worker = example("Continue where the last run stopped", "#!/bin/sh").replace("sleep 1;", "sleep 0.05;")
+    slot = example("Do something once per time slot", "#!/bin/sh").replace("sleep 10;", "sleep 0.05;")
+    slot = slot.replace("/usr/local/bin/report", "./report")
+    for name, text in {"worker": worker, "slot": slot, "report": '#!/bin/sh\necho "$1" >>reports\n'}.items():
+        with open(os.path.join(directory, name), "w", encoding="utf-8") as file:
+            file.write(text)
+        os.chmod(file.name, 0o755)
+
+
+def lines(cluster, name):
+    return cluster.read(name).splitlines() if os.path.exists(cluster.path(name)) else []
+
+
+def type_in(cluster, block, **environment):
+    """Runs a block as if it was typed, and returns its output."""
+    return subprocess.run(["sh", "-ec", block], cwd=cluster.directory, env=os.environ | environment, check=True,
+                          stdout=subprocess.PIPE, text=True, timeout=60).stdout
+
+
+def can_be_typed(cluster):
+    """Runs the blocks for a shell, one after the other."""
+    type_in(cluster, example("", "cursor="))
+    socket = wait(lambda: lines(cluster, "socket"), "the command runs")[-1]
+    read, write = example("HTTP", "curl").splitlines()
+    check(type_in(cluster, read, RAFT_SOCKET=socket) == "42", "HTTP reads what raftctl wrote")
+    type_in(cluster, write.replace("42", "43"), RAFT_SOCKET=socket)
+    back_up, restore = example("Back up", "raftctl export").splitlines()
+    type_in(cluster, f"{back_up}\nraftctl delete cursor\n{restore}")
+    check(type_in(cluster, "raftctl get cursor") == "43", "the backup has what HTTP wrote")
+
+
+def count_together(cluster):
+    """Programs that count at the same moment lose nothing."""
+    script = example("Change a value that others change too", "#!/bin/sh").replace("sleep 0.1", "sleep 0.01")
+    cluster.write("count", script)
+    counters = [subprocess.Popen(["sh", "-ec", "for _ in 1 2 3 4 5; do sh ./count; done"], cwd=cluster.directory,
+                                 stderr=subprocess.DEVNULL) for _ in range(3)]
+    for counter in counters:
+        check(counter.wait(60) == 0, "a counter ends")
+    check(type_in(cluster, "raftctl get count") == "15", "three programs have counted to 15")
+
+
+def go_on_elsewhere(cluster):
+    """After a failover, each item is handled at least once and in order, and each hour's report is made
+    once."""
+    cluster.write("typed", "")
+    # A leader that dies between writing the hour and the report makes no report.
+    wait(lambda: len(lines(cluster, "items")) > 5 and lines(cluster, "reports"), "both scripts work")
+    cluster.kill(cluster.wait_for_leader())
+    count = len(lines(cluster, "items"))
+    wait(lambda: len(lines(cluster, "items")) > count + 5, "another peer goes on")
+    found = [re.fullmatch(r"peer (\d) handles item (\d+)", line).groups() for line in lines(cluster, "items")]
+    items = [int(item) for _, item in found]
+    steps = {after - before for before, after in zip(items, items[1:])}
+    check(items[0] == 44 and steps <= {0, 1} and len({peer for peer, _ in found}) == 2,
+          f"each item follows the last one: {found}")
+    reports = lines(cluster, "reports")
+    check(reports and len(set(reports)) == len(reports), f"one report an hour: {reports}")
+
+
+def lose_a_majority(cluster):
+    """Two disks are gone: the store of the last one comes back, and the service goes on from there."""
+    left = cluster.wait_for_leader()
+    for id in set(IDS) - {left}:
+        cluster.kill(id)
+        shutil.rmtree(cluster.path(f"data-{id}"))
+    cluster.stop(left)
+    last = int(lines(cluster, "items")[-1].split()[-1])
+    section = "Save the store of a peer that is left"
+    port = str(free_ports(1, socket.SOCK_DGRAM)[0])
+    rescue = json.loads(example(section, "{", "Maintenance.md").replace("7999", port))
+    rescue["peers"][0]["id"] = left
+    cluster.write("rescue.json", json.dumps(rescue | {"cluster": "store-test"}))
+    block = example(section, "cp -a", "Maintenance.md").replace("/var/lib/raft/cluster", f"data-{left}")
+    block = block.replace("vouch 1", f"vouch {left}")
+    subprocess.run(["bash", "-emc", block], cwd=cluster.directory, check=True, timeout=60,
+                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    shutil.rmtree(cluster.path(f"data-{left}"))
+    cluster.configure(cluster="store-test-2")
+    command, cluster.command = cluster.command, lambda id: []
+    for id in IDS:
+        cluster.start_peer(id)
+    type_in(cluster, "raftctl import store.jsonl")
+    cluster.command = command
+    for id in IDS:
+        cluster.peers[id].terminate()
+        cluster.peers[id].wait(30)
+        cluster.start_peer(id)
+    count = len(lines(cluster, "items"))
+    wait(lambda: len(lines(cluster, "items")) > count, "the service runs again")
+    check(int(lines(cluster, "items")[count].split()[-1]) in (last, last + 1), "it goes on after its last item")
+
+
+def main():
+    raftd, raftctl = map(os.path.abspath, sys.argv[1:3])
+    os.environ["PATH"] = os.path.dirname(raftctl) + ":" + os.environ["PATH"]
+    with tempfile.TemporaryDirectory() as directory:
+        write_scripts(directory)
+        with ServedCluster(directory, raftd, raftctl, "store-test", lambda id: ["sh", "-c", COMMAND]) as cluster:
+            cluster.wait_for_leader()
+            can_be_typed(cluster)
+            count_together(cluster)
+            go_on_elsewhere(cluster)
+            lose_a_majority(cluster)
+    print("store: the examples of the manual work, and go on after a failover and after a lost majority")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
