@@ -1,84 +1,100 @@
 # Alerts for Prometheus. The last one needs node_exporter.
+#
+# Several servers may report the same peer, so each rule first reduces them to one series with max or min.
+# If a target has its own label "cluster", Prometheus renames ours to "exported_cluster", so each rule keeps both.
 groups:
   - name: raft
     rules:
+      # A cluster whose peers are all dead has no metrics, so this rule remembers each cluster for a day.
       - alert: RaftNoLeader
         expr: >
-          sum by (cluster) (raft_role{role="leader"}) < 1
-            or sum by (cluster) (raft_peer_reachable) == 0 or absent(raft_peer_reachable)
+          max by (cluster, exported_cluster) (raft_role{role="leader"}) < 1
+            or (
+              max by (cluster, exported_cluster) (max_over_time(raft_peer_reachable[1d]))
+                unless max by (cluster, exported_cluster) (raft_peer_reachable) > 0
+            )
+            or absent_over_time(raft_peer_reachable[1d])
         for: 30s
         labels: { severity: page }
         annotations:
-          summary: Cluster {{ $labels.cluster }} has had no leader for 30 s.
+          summary: Cluster {{ or $labels.exported_cluster $labels.cluster }} has had no leader for 30 s.
       - alert: RaftPeerDown
-        expr: raft_peer_reachable == 0
+        expr: min by (cluster, exported_cluster, peer) (raft_peer_reachable) == 0
         for: 2m
         labels: { severity: ticket }
         annotations:
           summary: Peer {{ $labels.peer }} has not answered for 2 min.
       - alert: RaftLeaderFlaps
-        expr: max by (cluster) (sum by (cluster, peer) (increase(raft_leader_changes_total[15m]))) > 4
+        expr: max by (cluster, exported_cluster) (sum without (cause) (increase(raft_leader_changes_total[15m]))) > 4
         labels: { severity: ticket }
         annotations:
           summary: The leader changed more than four times in 15 min.
       - alert: RaftLeaseLost
         expr: >
-          max by (cluster) (raft_lease_seconds) == 0
-            and sum by (cluster) (raft_role{role="leader"}) > 0
+          max by (cluster, exported_cluster) (raft_lease_seconds) == 0
+            and max by (cluster, exported_cluster) (raft_role{role="leader"}) > 0
         for: 1m
         labels: { severity: page }
         annotations:
           summary: There is a leader without a lease, so no service runs.
       - alert: RaftCommandDown
-        expr: raft_command_state{state=~"cannot-start|backing-off|failing-check"} == 1
+        expr: >
+          max by (cluster, exported_cluster, peer, state)
+            (raft_command_state{state=~"cannot-start|backing-off|failing-check"}) == 1
         for: 1m
         labels: { severity: page }
         annotations:
           summary: The command of peer {{ $labels.peer }}, which leads, does not run ({{ $labels.state }}).
       - alert: RaftConfigurationsDiffer
-        expr: raft_other_configurations > 0
+        expr: max by (cluster, exported_cluster, peer) (raft_other_configurations) > 0
         for: 10m
         labels: { severity: ticket }
         annotations:
           summary: Peer {{ $labels.peer }} has another cluster.json than {{ $value }} of the others.
       - alert: RaftDatagramsDropped
-        expr: sum by (cluster, peer, reason) (rate(raft_datagrams_dropped_total[5m])) > 1
+        expr: max by (cluster, exported_cluster, peer, reason) (rate(raft_datagrams_dropped_total[5m])) > 1
         for: 10m
         labels: { severity: ticket }
         annotations:
           summary: Peer {{ $labels.peer }} drops datagrams ({{ $labels.reason }}).
       - alert: RaftDiskSlow
-        expr: rate(raft_flush_seconds_total[15m]) / rate(raft_flushes_total[15m]) > 0.1
+        expr: >
+          max by (cluster, exported_cluster, peer)
+            (rate(raft_flush_seconds_total[15m]) / rate(raft_flushes_total[15m])) > 0.1
         for: 5m
         labels: { severity: ticket }
         annotations:
           summary: A flush of the disk of peer {{ $labels.peer }} takes more than 100 ms.
       - alert: RaftDiskFull
-        expr: raft_disk_full == 1
+        expr: max by (cluster, exported_cluster, peer) (raft_disk_full) == 1
         for: 1m
         labels: { severity: ticket }
         annotations:
           summary: The disk of peer {{ $labels.peer }} is full.
       - alert: RaftDiskHung
-        expr: raft_disk_hung == 1
+        expr: max by (cluster, exported_cluster, peer) (raft_disk_hung) == 1
         for: 1m
         labels: { severity: ticket }
         annotations:
           summary: A write to the disk of peer {{ $labels.peer }} hangs.
       - alert: RaftStoreFull
-        expr: max by (cluster) (raft_store_bytes) > 0.9 * 4194304
+        expr: max by (cluster, exported_cluster) (raft_store_bytes) > 0.9 * 4194304
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: The store of cluster {{ $labels.cluster }} is 90 % full.
+          summary: The store of cluster {{ or $labels.exported_cluster $labels.cluster }} is 90 % full.
       - alert: RaftChangesFail
-        expr: sum by (cluster) (rate(raft_store_changes_total{outcome=~"full|busy|unknown"}[5m])) > 0.1
+        expr: >
+          sum by (cluster, exported_cluster) (max by (cluster, exported_cluster, peer, outcome)
+            (rate(raft_store_changes_total{outcome=~"full|busy|unknown"}[5m]))) > 0.1
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: Changes of the store of cluster {{ $labels.cluster }} fail.
+          summary: Changes of the store of cluster {{ or $labels.exported_cluster $labels.cluster }} fail.
       - alert: RaftFollowerLags
-        expr: max by (cluster) (raft_commit_index) - on (cluster) group_right () raft_commit_index > 1000
+        expr: >
+          max by (cluster, exported_cluster) (raft_commit_index) - on (cluster, exported_cluster) group_right ()
+            max by (cluster, exported_cluster, peer) (raft_commit_index) > 1000
         for: 5m
         labels: { severity: ticket }
         annotations:

@@ -91,6 +91,53 @@ tests:
       - { eval_time: 12m, alertname: RaftStoreFull, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a}, exp_annotations: {summary: The store of cluster a is 90 % full.} } ] }
       - { eval_time: 12m, alertname: RaftChangesFail, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a}, exp_annotations: {summary: Changes of the store of cluster a fail.} } ] }
       - { eval_time: 12m, alertname: RaftFollowerLags, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "3"}, exp_annotations: {summary: "Peer 3 lacks more than 1,000 entries of the log."} } ] }
+  - name: all peers of one of two clusters are dead, so that its server has no metrics
+    interval: 1m
+    input_series:
+      - { series: 'raft_role{cluster="a",peer="1",role="leader"}', values: 1x200 }
+      - { series: 'raft_peer_reachable{cluster="a",peer="1"}', values: 1x200 }
+      - { series: 'raft_role{cluster="b",peer="1",role="leader"}', values: 1 1 stale }
+      - { series: 'raft_peer_reachable{cluster="b",peer="1"}', values: 1 1 stale }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: RaftNoLeader, exp_alerts: [] }
+      - { eval_time: 3m, alertname: RaftNoLeader, exp_alerts: [ { exp_labels: {severity: page, cluster: b}, exp_annotations: {summary: Cluster b has had no leader for 30 s.} } ] }
+      - { eval_time: 30m, alertname: RaftNoLeader, exp_alerts: [ { exp_labels: {severity: page, cluster: b}, exp_annotations: {summary: Cluster b has had no leader for 30 s.} } ] }
+  - name: three servers neither multiply a count nor repeat an alert
+    interval: 1m
+    input_series:
+      - { series: 'raft_leader_changes_total{cluster="a",peer="1",cause="refused",instance="m1"}', values: 0 0 1 1 1 2x20 }
+      - { series: 'raft_leader_changes_total{cluster="a",peer="1",cause="refused",instance="m2"}', values: 0 0 1 1 1 2x20 }
+      - { series: 'raft_leader_changes_total{cluster="a",peer="1",cause="refused",instance="m3"}', values: 0 0 1 1 1 2x20 }
+      - { series: 'raft_datagrams_dropped_total{cluster="a",peer="1",reason="stranger",instance="m1"}', values: 0+30x20 }
+      - { series: 'raft_datagrams_dropped_total{cluster="a",peer="1",reason="stranger",instance="m2"}', values: 0+30x20 }
+      - { series: 'raft_datagrams_dropped_total{cluster="a",peer="1",reason="stranger",instance="m3"}', values: 0+30x20 }
+      - { series: 'raft_store_changes_total{cluster="a",peer="1",outcome="busy",instance="m1"}', values: 0+3x20 }
+      - { series: 'raft_store_changes_total{cluster="a",peer="1",outcome="busy",instance="m2"}', values: 0+3x20 }
+      - { series: 'raft_store_changes_total{cluster="a",peer="1",outcome="busy",instance="m3"}', values: 0+3x20 }
+      - { series: 'raft_peer_reachable{cluster="a",peer="2",instance="m1"}', values: 0x20 }
+      - { series: 'raft_peer_reachable{cluster="a",peer="2",instance="m2"}', values: 0x20 }
+      - { series: 'raft_peer_reachable{cluster="a",peer="2",instance="m3"}', values: 0x20 }
+      - { series: 'raft_disk_full{cluster="a",peer="1",instance="m1"}', values: 1x20 }
+      - { series: 'raft_disk_full{cluster="a",peer="1",instance="m2"}', values: 1x20 }
+      - { series: 'raft_disk_full{cluster="a",peer="1",instance="m3"}', values: 1x20 }
+    alert_rule_test:
+      - { eval_time: 14m, alertname: RaftLeaderFlaps, exp_alerts: [] }
+      - { eval_time: 19m, alertname: RaftDatagramsDropped, exp_alerts: [] }
+      - { eval_time: 19m, alertname: RaftChangesFail, exp_alerts: [] }
+      - { eval_time: 19m, alertname: RaftPeerDown, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "2"}, exp_annotations: {summary: Peer 2 has not answered for 2 min.} } ] }
+      - { eval_time: 19m, alertname: RaftDiskFull, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "1"}, exp_annotations: {summary: The disk of peer 1 is full.} } ] }
+  - name: a target label "cluster" does not mix two clusters up
+    interval: 1m
+    input_series:
+      - { series: 'raft_role{cluster="prod",exported_cluster="a",peer="1",role="leader"}', values: 1x10 }
+      - { series: 'raft_role{cluster="prod",exported_cluster="b",peer="1",role="leader"}', values: 0x10 }
+      - { series: 'raft_peer_reachable{cluster="prod",exported_cluster="a",peer="1"}', values: 1x10 }
+      - { series: 'raft_peer_reachable{cluster="prod",exported_cluster="b",peer="1"}', values: 1x10 }
+      - { series: 'raft_commit_index{cluster="prod",exported_cluster="a",peer="1"}', values: 9000x10 }
+      - { series: 'raft_commit_index{cluster="prod",exported_cluster="b",peer="1"}', values: 5x10 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: RaftFollowerLags, exp_alerts: [] }
+      - { eval_time: 9m, alertname: RaftNoLeader, exp_alerts: [ { exp_labels: {severity: page, cluster: prod, exported_cluster: b}, exp_annotations: {summary: Cluster b has had no leader for 30 s.} } ] }
   # Of three machines one writes its metrics, one has stopped writing them, and one writes an empty file.
   - interval: 60s
     input_series:
