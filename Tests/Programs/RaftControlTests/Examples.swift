@@ -1,1 +1,1 @@
-../RaftClientTests/Examples.swift
+../../Peer/RaftClientTests/Examples.swift
