@@ -23,6 +23,7 @@ struct KeyFileTests {
     @Test("digits of either case, spaces around them and carriage returns make no difference")
     func spellings() throws {
         #expect(try read(line) == read(" \(line.uppercased())\t\r\n"))
+        #expect(try read(line) == read("# a comment\r\r\(line)\r"))
     }
 
     @Test("a printed key is read back as the same key")

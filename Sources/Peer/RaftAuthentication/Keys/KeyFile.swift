@@ -25,8 +25,7 @@ package enum KeyFile {
 
     private static func keys(in text: [UInt8]) throws(KeyFileError) -> [Key] {
         var keys: [Key] = []
-        let lines = text.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-        for (index, line) in lines.enumerated() {
+        for (index, line) in lines(of: text).enumerated() {
             let content = trimmed(line)
             if content.isEmpty || content.first == UInt8(ascii: "#") { continue }
             guard keys.count < KeyRing.counts.upperBound else {
@@ -37,6 +36,13 @@ package enum KeyFile {
             keys.append(try key(content, line: index + 1))
         }
         return keys
+    }
+
+    /// The lines of a text, which may end with LF, CR LF, or CR alone.
+    private static func lines(of text: [UInt8]) -> [ArraySlice<UInt8>] {
+        text.split(separator: 0x0a, omittingEmptySubsequences: false).flatMap { line in
+            trimmed(line).split(separator: 0x0d, omittingEmptySubsequences: false)
+        }
     }
 
     private static func key(_ digits: ArraySlice<UInt8>, line: Int) throws(KeyFileError) -> Key {
