@@ -60,7 +60,7 @@ package enum StoreLimits {
     package static let overhead = 64
 
     /// How many bytes of the store's limit a key uses.
-    static func cost(of key: StoreKey, _ value: [UInt8]) -> Int {
+    package static func cost(of key: StoreKey, _ value: [UInt8]) -> Int {
         key.bytes.count + value.count + overhead
     }
 }

@@ -85,7 +85,8 @@ extension StoreOutcome {
         case .full:
             StoreProblem(
                 .full,
-                "the store is full: it has room for \(StoreLimits.storeBytes) bytes; delete some keys",
+                "the store is full: it has room for \(StoreLimits.storeBytes) bytes; delete some "
+                    + "keys, for example with raftctl delete --prefix",
                 limit: StoreLimits.storeBytes)
         case .forgotten:
             StoreProblem(

@@ -53,6 +53,32 @@ struct StoreRecordTests {
         #expect(lines.contains { $0.hasPrefix("raft_store_bytes{") && $0.hasSuffix(" 67") })
     }
 
+    @Test("a change that finds the store full is logged, but only once a minute")
+    func full() throws {
+        var alarm = StoreAlarm()
+        func answers(_ outcome: StoreOutcome) -> [ClientAnswer] {
+            [ClientAnswer(ticket: 1, outcome: .applied(.zero, response: outcome.encoded))]
+        }
+        let turns: [(StoreOutcome, Int)] = [
+            (.done(.zero), 0), (.full, 1), (.full, 60), (.full, 61),
+        ]
+        let logged = turns.map { alarm.isFull(by: answers($0), at: .zero + .seconds($1)) }
+        #expect(logged == [false, true, false, true])
+    }
+
+    @Test("a leader says once that no majority saves its entries, and says when that is over")
+    func stalled() throws {
+        var (leader, alarm) = (leader(), StoreAlarm())
+        func watch(at seconds: Int) -> String? {
+            alarm.watch(leader.server.node, at: .zero + .seconds(seconds))?.event
+        }
+        #expect([0, 10].map(watch) == [nil, nil])
+        leader.take(.command(try put("a", in: Term(5)), ticket: 1))
+        #expect([10, 12, 13, 20].map(watch) == [nil, nil, "storeStalled", nil])
+        leader.oblige([2])
+        #expect([21, 30].map(watch) == ["storeResumed", nil])
+    }
+
     @Test("requests that carry changes do not count as heartbeats")
     func heartbeats() throws {
         var leader = leader()

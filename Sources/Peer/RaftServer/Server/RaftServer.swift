@@ -24,6 +24,7 @@ package struct RaftServer: Hashable, Sendable {
     var applier: Applier?
     var requests = ClientRequests()
     var desk = StoreDesk()
+    var storeAlarm = StoreAlarm()
     var will = WillRecord()
     var notifier = ChangeNotifier()
     var history = LeaderHistory()

@@ -43,6 +43,12 @@ extension RaftServer {
     }
 
     mutating func answerDesk(_ turn: inout Turn) {
+        if storeAlarm.isFull(by: turn.output.actions.answers, at: turn.now),
+            let store = machine as? Store
+        {
+            turn.note(.storeFull(keys: store.entries.count, bytes: store.size))
+        }
+        if applier != nil { turn.note(storeAlarm.watch(node, at: turn.now)) }
         desk.forget(at: turn.now)
         let answers = turn.output.actions.answers.filter { $0.ticket >= StoreDesk.firstTicket }
         guard !answers.isEmpty else { return }
