@@ -87,6 +87,12 @@ extension StoreListing {
     /// The keys in the order of their bytes, as a JSON object.
     package var object: [UInt8] {
         var writer = JSONWriter()
+        write(to: &writer)
+        return writer.object
+    }
+
+    /// Adds the fields of ``object``.
+    package func write(to writer: inout JSONWriter) {
         writer.write(revision.number, "revision")
         writer.writeList(of: elements.sorted { $0.key < $1.key }, "keys") { element, writer in
             writer.write("\(element.key)", "key")
@@ -94,7 +100,6 @@ extension StoreListing {
             writer.write(UInt64(element.bytes), "bytes")
             if let value = element.value { writer.write(value: value) }
         }
-        return writer.object
     }
 }
 

@@ -1,4 +1,5 @@
 internal import RaftHTTP
+internal import RaftJSON
 internal import Raft
 internal import RaftStore
 
@@ -31,18 +32,52 @@ extension Response {
         }
     }
 
-    /// The value of a key, or status 304 if the client already has this value.
-    init(_ key: StoreKey, in store: Store, known: LogIndex?) {
+    /// The response to content that is not the whole value as it is; `nil` for other requests.
+    init?(refusingContentOf request: Request) {
+        guard request.method == .put || request.method == .post else { return nil }
+        let codings = (request.contentEncoding ?? "").lowercased().split { ", \t".contains($0) }
+        if request.contentRange != nil {
+            // A server "SHOULD respond with a 400" to a partial PUT (RFC 9110, §14.5).
+            self.init(
+                StoreProblem(.badRequest, "Content-Range is not supported: send the whole value"))
+        } else if codings.contains(where: { $0 != "identity" }) {
+            let problem = StoreProblem(
+                .badRequest, "Content-Encoding is not supported: send the content as it is")
+            self.init(.unsupportedMediaType, .json, problem.object + [UInt8(ascii: "\n")])
+        } else {
+            return nil
+        }
+    }
+
+    /// The value of a key, unless the conditions of the read prevent that (RFC 9110, §13.2.2).
+    init(_ key: StoreKey, in store: Store, for read: StoreRead) {
         guard let entry = store.entries[key] else {
-            self.init(.missing(key))
+            var problem = StoreProblem.missing(key)
+            if let other = read.withSpaces.flatMap({ StoreKey($0) }), store.entries[other] != nil {
+                problem.message += ", but it has \("\(other)".quoted): \(StoreRead.plusAdvice)"
+            }
+            self.init(problem)
             return
         }
-        if known == entry.revision {
+        if !read.preconditions.matches(entry.revision) {
+            let message = "the key \("\(key)".quoted) has revision \(entry.revision)"
+            self.init(StoreProblem(.conflict, message, key: key, revision: entry.revision))
+        } else if read.preconditions.excludes(entry.revision) {
             self.init(.notModified)
         } else {
             self.init(.ok, .bytes, entry.value)
         }
         tag = "\(entry.revision)"
+    }
+
+    /// The response if the conditions of a read prevent a listing; `nil` if they do not.
+    init?(insteadOfListingFor read: StoreRead) {
+        switch read.preconditions.statusOfListing {
+        case nil: return nil
+        case .notModified?: self.init(.notModified)
+        case _?:
+            self.init(StoreProblem(.conflict, "a listing has no ETag that If-Match could name"))
+        }
     }
 
     /// The response if nothing has changed while the client waited.
@@ -94,8 +129,13 @@ extension Status {
 }
 
 extension StoreProblem {
-    /// The leader did not accept the request, or does not answer in time.
+    /// The leader did not accept the request.
     static let busy = StoreProblem(.busy, "the leader is busy, and nothing was done; try again")
+
+    /// The leader has not allowed a read in time.
+    static let stalled = StoreProblem(
+        .busy,
+        "the leader cannot answer yet, as when the disks of a majority are full; see raftctl check")
 
     /// The outcome of a change is not known.
     static let unknown = StoreProblem(
@@ -130,6 +170,7 @@ extension Limits {
         // A client that sends too much must be able to read the error before the connection is
         // reset.
         limits.endingBytes = 1 << 26
+        limits.methodsOfPath = { StoreDemand.methods(of: $0) }
         limits.refusal = { status, method in
             let body = status.problem(of: method).object + [UInt8(ascii: "\n")]
             return Response(status == .uriTooLong ? .contentTooLarge : status, .json, body)
@@ -146,8 +187,23 @@ package struct StoreListingJob: Sendable {
     let store: Store
     let question: StoreQuestion
 
+    /// The prefix that the client may have meant, see ``StoreRead/withSpaces``.
+    let withSpaces: [UInt8]?
+
     package func run() -> [UInt8] {
         guard case .keys(let listing) = store.answer(to: question) else { return [] }
-        return listing.object + [UInt8(ascii: "\n")]
+        var writer = JSONWriter()
+        listing.write(to: &writer)
+        if let withSpaces, store.entries.keys.contains(where: { $0.bytes.starts(with: withSpaces) })
+        {
+            let other = String(decoding: withSpaces, as: UTF8.self).quoted
+            writer.write("other keys begin with \(other): \(StoreRead.plusAdvice)", "hint")
+        }
+        return writer.object + [UInt8(ascii: "\n")]
     }
+}
+
+extension StoreRead {
+    /// Forms, and so curl and Python, encode a space as `+`.
+    fileprivate static let plusAdvice = "+ is a plus here, so write a space as %20"
 }

@@ -24,8 +24,10 @@ struct StoreRead: Hashable, Sendable {
     /// How long to wait for that.
     var wait = Duration.zero
 
-    /// The revision that the client has already.
-    var known: LogIndex?
+    var preconditions = Preconditions()
+
+    /// The key or the prefix if each `+` is taken for a space; `nil` if the request has no `+`.
+    var withSpaces: [UInt8]?
 
     /// How long a client waits by default, and how long it may wait at most, in seconds.
     static let (defaultWait, longestWait) = (30, 300)
@@ -50,6 +52,19 @@ struct StoreEdit: Hashable, Sendable {
     let style: Style
     var conditions: [StoreCondition] = []
     let changes: [StoreChange]
+
+    /// The fields from which the conditions of a PUT or a DELETE are made.
+    var preconditions: Preconditions?
+
+    /// The next attempt after this outcome; `nil` if the outcome is final.
+    func retry(after outcome: StoreOutcome) -> StoreEdit? {
+        guard case .conflict(let key, let found) = outcome, let preconditions,
+            preconditions.allows(found)
+        else { return nil }
+        var edit = self
+        edit.conditions = preconditions.conditions(on: key, found: found)
+        return edit
+    }
 }
 
 extension StoreDemand {
@@ -67,14 +82,20 @@ extension StoreDemand {
         }
     }
 
+    /// The methods that a path allows; `nil` if it is no path of the store.
+    static func methods(of path: String) -> [Request.Method]? {
+        if path == "/store" { return [.get, .head, .options, .post] }
+        return path.hasPrefix("/store/") ? [.get, .head, .options, .put, .delete] : nil
+    }
+
     private static func store(_ request: Request) throws(StoreProblem) -> StoreDemand {
         switch request.method {
         case .get, .head, .options:
             let query = try StoreQuery(
                 request.query, knowing: ["prefix", "values", "after", "wait"])
             let prefix = StoreKey.Prefix(query.bytes("prefix") ?? [])
-            return .read(
-                try read(.listing(prefix, withValues: query.flag("values")), query, request))
+            let subject = StoreRead.Subject.listing(prefix, withValues: try query.flag("values"))
+            return .read(try read(subject, spelled: query.spelling("prefix"), query, request))
         case .post:
             _ = try StoreQuery(request.query, knowing: [])
             guard request.ifMatch == nil, request.ifNoneMatch == nil else {
@@ -91,64 +112,32 @@ extension StoreDemand {
         switch request.method {
         case .get, .head, .options:
             let query = try StoreQuery(request.query, knowing: ["after", "wait"])
-            return .read(try read(.value(key), query, request))
+            let spelling = request.path.dropFirst("/store/".count)
+            return .read(try read(.value(key), spelled: spelling, query, request))
         case .put, .delete:
             _ = try StoreQuery(request.query, knowing: [])
             let isPut = request.method == .put
             let change = isPut ? StoreChange.put(key, value: request.content) : .delete(key)
+            let preconditions = try Preconditions(changing: request)
             return .change(
                 StoreEdit(
-                    style: isPut ? .put : .delete,
-                    conditions: try StoreCondition.conditions(of: request, on: key),
-                    changes: [change]))
+                    style: isPut ? .put : .delete, conditions: preconditions.conditions(on: key),
+                    changes: [change], preconditions: preconditions))
         case .post: throw .method(request, "a key takes GET, PUT and DELETE; /store takes POST")
         }
     }
 
     private static func read(
-        _ subject: StoreRead.Subject, _ query: StoreQuery, _ request: Request
+        _ subject: StoreRead.Subject, spelled spelling: Substring, _ query: StoreQuery,
+        _ request: Request
     ) throws(StoreProblem) -> StoreRead {
         let after = try query.revision("after")
         let wait = try query.seconds("wait", upTo: StoreRead.longestWait)
         return StoreRead(
             subject: subject, after: after, wait: wait ?? .seconds(StoreRead.defaultWait),
-            known: request.ifNoneMatch.flatMap { LogIndex(tag: $0) })
-    }
-}
-
-extension StoreCondition {
-    /// The conditions that `If-Match` and `If-None-Match` set for a change of a key.
-    fileprivate static func conditions(
-        of request: Request, on key: StoreKey
-    ) throws(StoreProblem) -> [StoreCondition] {
-        var conditions: [StoreCondition] = []
-        if let tag = request.ifNoneMatch {
-            guard tag == "*", request.method == .put else {
-                throw StoreProblem(.badRequest, "If-None-Match is *, and belongs to PUT")
-            }
-            conditions.append(StoreCondition(key, .revision(.zero)))
-        }
-        guard let tag = request.ifMatch else { return conditions }
-        if tag != "*" {
-            guard let revision = LogIndex(tag: tag) else {
-                throw StoreProblem(
-                    .badRequest, "If-Match is * or one revision in quotation marks, as in ETag")
-            }
-            conditions.append(StoreCondition(key, .revision(revision)))
-        }
-        // A key that does not exist has no revision, so a delete of it cannot match.
-        if tag == "*" || request.method == .delete {
-            conditions.append(StoreCondition(key, .present))
-        }
-        return conditions
-    }
-}
-
-extension LogIndex {
-    /// Parses an entity tag, with or without its quotation marks; `nil` if it is no revision.
-    fileprivate init?(tag: String) {
-        let isQuoted = tag.count > 1 && tag.hasPrefix("\"") && tag.hasSuffix("\"")
-        self.init(revision: isQuoted ? tag.dropFirst().dropLast() : tag[...])
+            preconditions: Preconditions(reading: request),
+            withSpaces: spelling.contains("+")
+                ? try [UInt8](percentEncoded: String(spelling.map { $0 == "+" ? " " : $0 })) : nil)
     }
 }
 
@@ -156,31 +145,5 @@ extension StoreProblem {
     fileprivate static func method(_ request: Request, _ advice: String) -> StoreProblem {
         StoreProblem(
             .methodNotAllowed, "\(request.method.rawValue) is not possible here: \(advice)")
-    }
-}
-
-/// A request that is being answered.
-enum PendingRequest {
-    /// The command waits for its entry to be applied.
-    case change(StoreEdit.Style, ticket: UInt64, until: Instant)
-    /// The read waits until the leader allows it; `ticket` is `nil` if the leader was not asked
-    /// yet.
-    case read(StoreRead, ticket: UInt64?, until: Instant)
-    /// The client waits for a change.
-    case watch(StoreRead, until: Instant)
-    /// The listing is being made.
-    case listing
-
-    /// When the request has taken too long; `nil` while its listing is being made.
-    var until: Instant? {
-        switch self {
-        case .change(_, _, let until), .read(_, _, let until), .watch(_, let until): until
-        case .listing: nil
-        }
-    }
-
-    /// Whether it has to ask the leader again, after a wait or after an earlier listing.
-    var isUnasked: Bool {
-        if case .read(_, nil, _) = self { true } else { false }
     }
 }

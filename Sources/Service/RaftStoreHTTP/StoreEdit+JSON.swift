@@ -8,9 +8,12 @@ extension StoreEdit {
     ///
     /// - Throws: The first mistake in it.
     init(json bytes: [UInt8]) throws(StoreProblem) {
+        guard !bytes.prefix(4).contains(0) else {
+            throw .json("the content is in UTF-16 or UTF-32: send it in UTF-8")
+        }
         let value: JSONValue
         do throws(JSONProblem) {
-            value = try JSONParser.value(of: bytes)
+            value = try JSONParser.value(of: bytes.withMarkAsSpaces)
         } catch {
             throw .json("\(error.expected) is expected after \(error.offset) bytes")
         }
@@ -98,6 +101,13 @@ extension [String: JSONValue] {
         guard let value = self[name] else { return nil }
         guard case .string(let text) = value else { throw .json("\(name.quoted) is not a string") }
         return text
+    }
+}
+
+extension [UInt8] {
+    /// The text with spaces for its byte-order mark, which a parser may ignore (RFC 8259, §8.1).
+    fileprivate var withMarkAsSpaces: [UInt8] {
+        starts(with: "\u{FEFF}".utf8) ? Array("   ".utf8) + dropFirst(3) : self
     }
 }
 

@@ -7,6 +7,7 @@ internal import RaftStore
 /// An unknown name is rejected, because a misspelt condition must not be ignored.
 struct StoreQuery {
     private var values: [String: [UInt8]] = [:]
+    private var spellings: [String: Substring] = [:]
 
     /// Parses a query.
     ///
@@ -22,7 +23,8 @@ struct StoreQuery {
             guard names.contains(name) else {
                 throw StoreProblem(.badRequest, "there is no parameter \(name.quoted) here")
             }
-            let value = try [UInt8](percentEncoded: parts.count > 1 ? parts[1] : "")
+            spellings[name] = parts.count > 1 ? parts[1] : ""
+            let value = try [UInt8](percentEncoded: spelling(name))
             guard values.updateValue(value, forKey: name) == nil else {
                 throw StoreProblem(.badRequest, "the parameter \(name) is there twice")
             }
@@ -31,6 +33,9 @@ struct StoreQuery {
 
     /// The bytes of a parameter; `nil` if it is not there.
     func bytes(_ name: String) -> [UInt8]? { values[name] }
+
+    /// A parameter as it was sent; empty if it is not there.
+    func spelling(_ name: String) -> Substring { spellings[name] ?? "" }
 
     /// A flag: 1 is true; 0 is false, and so is a missing parameter.
     func flag(_ name: String) throws(StoreProblem) -> Bool {

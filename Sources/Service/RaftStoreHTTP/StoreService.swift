@@ -57,7 +57,7 @@ package struct StoreService: Sendable {
     /// Whether there is a new request, or one that can go on.
     private var hasNews: Bool {
         if !isListing, requests.values.contains(where: \.isUnasked) { return true }
-        return server.waitingNumbers.contains { requests[$0] == nil }
+        return server.waitingNumbers.contains { requests[$0]?.isRetry ?? true }
     }
 
     // MARK: Requests
@@ -70,16 +70,26 @@ package struct StoreService: Sendable {
         let readTicket = lastTicket + 1
         var (hasReads, bytes) = (takeQueuedReads(readTicket), 0)
         lastTicket = readTicket
-        for (number, request) in server.waiting where requests[number] == nil {
+        for (number, request) in server.waiting where requests[number]?.isRetry ?? true {
             guard bytes == 0 || bytes + request.content.count <= Self.bytesPerTurn else { break }
             bytes += request.content.count
+            if case .retry(let edit, let until)? = requests[number] {
+                inputs.append(propose(edit, for: number, until: until))
+                continue
+            }
+            if let refusal = Response(refusingContentOf: request) {
+                respond(refusal, to: number, at: now)
+                continue
+            }
             do throws(StoreProblem) {
                 switch try StoreDemand(request) {
                 case .read(let read):
                     requests[number] = .read(
                         read, ticket: readTicket, until: now + Self.patience)
                     hasReads = true
-                case .change(let edit): inputs.append(try propose(edit, for: number, at: now))
+                case .change(let edit):
+                    if let problem = self.request(for: edit).problem { throw problem }
+                    inputs.append(propose(edit, for: number, until: now + Self.patience))
                 }
             } catch {
                 respond(Response(error), to: number, at: now)
@@ -89,17 +99,17 @@ package struct StoreService: Sendable {
         return inputs + (hasReads ? [.read(ticket: readTicket)] : [])
     }
 
-    private mutating func propose(
-        _ edit: StoreEdit, for number: Int, at now: Instant
-    ) throws(StoreProblem) -> ServerInput {
-        // The request needs no identity, because a stream delivers nothing twice.
-        let request = StoreRequest(
-            term: term, conditions: edit.conditions, changes: edit.changes)
-        if let problem = request.problem { throw problem }
+    /// The request needs no identity, because a stream delivers nothing twice.
+    private func request(for edit: StoreEdit) -> StoreRequest {
+        StoreRequest(term: term, conditions: edit.conditions, changes: edit.changes)
+    }
+
+    private mutating func propose(_ edit: StoreEdit, for number: Int, until: Instant) -> ServerInput
+    {
         lastTicket += 1
         commands[lastTicket] = number
-        requests[number] = .change(edit.style, ticket: lastTicket, until: now + Self.patience)
-        return .command(request.encoded, ticket: lastTicket)
+        requests[number] = .change(edit, ticket: lastTicket, until: until)
+        return .command(request(for: edit).encoded, ticket: lastTicket)
     }
 
     /// Takes up the reads that have to ask the leader again; false if there is none.
@@ -128,13 +138,10 @@ package struct StoreService: Sendable {
         for answer in answers {
             switch answer.outcome {
             case .applied(_, let response):
-                let outcome = StoreOutcome(response)
-                endCommand(answer.ticket, at: now) { style in
-                    outcome.map { Response($0, to: style) } ?? Response(.unknown)
-                }
-            case .unknown: endCommand(answer.ticket, at: now) { _ in Response(.unknown) }
+                endCommand(answer.ticket, StoreOutcome(response), else: .unknown, at: now)
+            case .unknown: endCommand(answer.ticket, nil, else: .unknown, at: now)
             case .refused, .busy:
-                endCommand(answer.ticket, at: now) { _ in Response(.busy) }
+                endCommand(answer.ticket, nil, else: .busy, at: now)
                 for (number, _) in reads(of: answer.ticket) {
                     respond(Response(.fenced), to: number, at: now)
                 }
@@ -146,20 +153,26 @@ package struct StoreService: Sendable {
         }
         guard store.revision != seen else { return job }
         seen = store.revision
-        for (number, request) in requests {
+        for (number, request) in requests.inOrder {
             guard case .watch(let read, _) = request, read.isDue(in: store) else { continue }
             job = serve(read, to: number, from: store, at: now) ?? job
         }
         return job
     }
 
+    /// Answers a change with its outcome, or with the problem if it has none.
     private mutating func endCommand(
-        _ ticket: UInt64, at now: Instant, _ response: (StoreEdit.Style) -> Response
+        _ ticket: UInt64, _ outcome: StoreOutcome?, else problem: StoreProblem, at now: Instant
     ) {
         guard let number = commands.removeValue(forKey: ticket),
-            case .change(let style, ticket, _)? = requests[number]
+            case .change(let edit, ticket, let until)? = requests[number]
         else { return }
-        respond(response(style), to: number, at: now)
+        guard let outcome else { return respond(Response(problem), to: number, at: now) }
+        if let retry = edit.retry(after: outcome) {
+            requests[number] = .retry(retry, until: until)
+        } else {
+            respond(Response(outcome, to: edit.style), to: number, at: now)
+        }
     }
 
     /// The reads with this ticket, in the order of their connections.
@@ -181,9 +194,13 @@ package struct StoreService: Sendable {
         }
         switch read.subject {
         case .value(let key):
-            respond(Response(key, in: store, known: read.known), to: number, at: now)
+            respond(Response(key, in: store, for: read), to: number, at: now)
             return nil
         case .listing(let prefix, let withValues):
+            if let response = Response(insteadOfListingFor: read) {
+                respond(response, to: number, at: now)
+                return nil
+            }
             guard !isListing else {
                 requests[number] = .read(read, ticket: nil, until: now + Self.patience)
                 return nil
@@ -195,7 +212,8 @@ package struct StoreService: Sendable {
             (requests[number], isListing) = (.listing, true)
             return StoreListingJob(
                 connection: number, store: store,
-                question: .keys(withPrefix: prefix, hasValues: withValues))
+                question: .keys(withPrefix: prefix, hasValues: withValues),
+                withSpaces: read.withSpaces)
         }
     }
 
@@ -223,11 +241,12 @@ package struct StoreService: Sendable {
     /// Ends the requests that have taken too long.
     package mutating func advance(to now: Instant) {
         server.advance(to: now)
-        for (number, request) in requests {
-            guard let until = request.until, until <= now else { continue }
+        let late = requests.filter { $0.value.until.map { $0 <= now } ?? false }
+        for (number, request) in late.inOrder {
             switch request {
             case .change: respond(Response(.unknown), to: number, at: now)
-            case .read: respond(Response(.busy), to: number, at: now)
+            case .read: respond(Response(.stalled), to: number, at: now)
+            case .retry: respond(Response(.busy), to: number, at: now)
             case .watch(var read, _):
                 // "Nothing has changed" is a read like any other: there may be a new leader.
                 read.wait = .zero
@@ -249,7 +268,7 @@ package struct StoreService: Sendable {
             switch requests[number] {
             case .change: respond(Response(.unknown), to: number, at: now)
             case .read, .watch, .listing: respond(Response(.fenced), to: number, at: now)
-            case nil: respond(Response(.busy), to: number, at: now)
+            case .retry, nil: respond(Response(.busy), to: number, at: now)
             }
         }
     }

@@ -139,7 +139,7 @@ struct Connection: Sendable {
     private mutating func refuse(_ status: Status, at now: Instant) {
         send(
             limits.refusal(status, parser.method), for: parser.method == .head ? .head : .get,
-            keepsAlive: false)
+            of: parser.path, keepsAlive: false)
         (phase, since) = (.sending(closes: true, from: now), now)
     }
 
@@ -175,13 +175,16 @@ struct Connection: Sendable {
     mutating func respond(_ response: Response, at now: Instant) {
         guard let request else { return }
         let keepsAlive = request.keepsAlive && (!hasEnded || parser.hasBegun)
-        send(response, for: request.method, keepsAlive: keepsAlive)
+        send(response, for: request.method, of: request.path, keepsAlive: keepsAlive)
         (phase, since) = (.sending(closes: !keepsAlive, from: now), now)
     }
 
     /// Queues a response; a short body leaves with its head, in one packet.
-    private mutating func send(_ response: Response, for method: Request.Method, keepsAlive: Bool) {
-        output += response.head(for: method, of: limits.methods, keepsAlive: keepsAlive, date: date)
+    private mutating func send(
+        _ response: Response, for method: Request.Method, of path: String?, keepsAlive: Bool
+    ) {
+        let allowed = path.flatMap(limits.methodsOfPath) ?? limits.methods
+        output += response.head(for: method, of: allowed, keepsAlive: keepsAlive, date: date)
         guard method != .head, method != .options, response.status.hasContent else { return }
         if response.body.count < Self.longBody {
             output += response.body

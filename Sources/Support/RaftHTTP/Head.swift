@@ -16,12 +16,17 @@ struct Head {
             method, path: line.path, host: line.host ?? fields.host,
             keepsAlive: fields.keepsAlive ?? line.isHTTP11)
         request.query = line.query
-        request.ifMatch = fields.conditions["if-match"]
-        request.ifNoneMatch = fields.conditions["if-none-match"]
+        request.ifMatch = fields.values["if-match"]
+        request.ifNoneMatch = fields.values["if-none-match"]
+        request.contentRange = fields.values["content-range"]
+        request.contentEncoding = fields.values["content-encoding"]
         self.request = request
         framing = try fields.framing(limits)
         awaitsConsent = fields.expectsContinue && line.isHTTP11
     }
+
+    /// The path in the first line of a request; `nil` if that line is invalid.
+    static func path(in line: ArraySlice<UInt8>) -> String? { try? RequestLine(line).path }
 }
 
 /// "method SP request-target SP HTTP-version" (RFC 9112, §3).
@@ -105,8 +110,8 @@ private struct Fields {
 
     private(set) var host: String?
 
-    /// The values of the fields that make a request conditional.
-    private(set) var conditions: [String: String] = [:]
+    /// The values of the fields that a request passes on, by their names.
+    private(set) var values: [String: String] = [:]
 
     private(set) var expectsContinue = false
 
@@ -143,10 +148,9 @@ private struct Fields {
             }
         case "content-length": lengths.append(value)
         case "transfer-encoding": codings.append(value.lowercased())
-        case "if-match", "if-none-match":
-            guard conditions.updateValue(value, forKey: name) == nil else {
-                throw .badRequest
-            }
+        case "if-match", "if-none-match", "content-range", "content-encoding":
+            // Several lines of one field are one list (RFC 9110, §5.3).
+            values[name] = values[name].map { "\($0), \(value)" } ?? value
         case "expect": expectsContinue = value.lowercased() == "100-continue"
         default: return
         }

@@ -27,6 +27,9 @@ package struct Limits: Sendable {
         contentBytes > 0 ? Request.Method.allCases : [.get, .head, .options]
     }
 
+    /// The methods that a path allows, for `Allow`; `nil` for all that are answered.
+    package var methodsOfPath: @Sendable (String) -> [Request.Method]? = { _ in nil }
+
     /// The most connections at once; a new one replaces another.
     ///
     /// Many systems let a process have 1,024 open files.

@@ -26,6 +26,12 @@ package struct Request: Hashable, Sendable {
     /// The value of `If-None-Match`, `nil` if there is none.
     package var ifNoneMatch: String?
 
+    /// The value of `Content-Range`, `nil` if there is none.
+    package var contentRange: String?
+
+    /// The value of `Content-Encoding`, `nil` if there is none.
+    package var contentEncoding: String?
+
     package var content: [UInt8] = []
 
     /// The host in the request, in lower case and without its port, an IPv6 address in its

@@ -16,7 +16,7 @@ package struct RequestParser: Sendable {
 
     let limits: Limits
     private var buffer: [UInt8] = []
-    private var refusal: (status: Status, method: Request.Method?)?
+    private var refusal: (status: Status, method: Request.Method?, path: String?)?
 
     /// How far the buffer was searched for the end of the line that begins at `lineStart`.
     private var searched = 0
@@ -42,6 +42,12 @@ package struct RequestParser: Sendable {
         return Request.Method.allCases.first { start.starts(with: "\($0.rawValue) ".utf8) }
     }
 
+    /// The path of that request; `nil` if it is not known.
+    var path: String? {
+        if let refusal { return refusal.path }
+        return pending?.request.path ?? lines.first.flatMap { Head.path(in: buffer[$0]) }
+    }
+
     /// Whether enough of the next requests has arrived, while an earlier one is being answered.
     var isFull: Bool { buffer.count > limits.headBytes }
 
@@ -50,7 +56,7 @@ package struct RequestParser: Sendable {
 
     /// Drops everything, and reads nothing more.
     mutating func refuse(with status: Status) {
-        refusal = (status, method)
+        refusal = (status, method, path)
         (buffer, pending) = ([], nil)
     }
 

@@ -82,6 +82,7 @@ package struct Response: Hashable, Sendable {
         // Otherwise nginx would buffer the events.
         if type == .events { line("X-Accel-Buffering: no") }
         if status == .serviceUnavailable { line("Retry-After: 1") }
+        if status == .unsupportedMediaType { line("Accept-Encoding: identity") }
         line("")
         return head
     }

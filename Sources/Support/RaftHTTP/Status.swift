@@ -15,6 +15,8 @@ package enum Status: Int, Error {
     case preconditionFailed = 412
     case contentTooLarge = 413
     case uriTooLong = 414
+    /// The content is compressed.
+    case unsupportedMediaType = 415
     /// The request is for another server, whose name leads to this address.
     case misdirectedRequest = 421
     /// The head is too long, or has too many fields.
@@ -46,6 +48,7 @@ package enum Status: Int, Error {
         case .preconditionFailed: "Precondition Failed"
         case .contentTooLarge: "Content Too Large"
         case .uriTooLong: "URI Too Long"
+        case .unsupportedMediaType: "Unsupported Media Type"
         case .misdirectedRequest: "Misdirected Request"
         case .headerFieldsTooLarge: "Request Header Fields Too Large"
         case .notImplemented: "Not Implemented"

@@ -94,10 +94,11 @@ struct KeyTests {
     @Test("invalid conditional headers are refused and change nothing")
     func fields() {
         var desk = StoreDesk()
-        for field in ["If-Match: \"x\"", "If-Match: \"1\", \"2\"", "If-None-Match: \"1\""] {
-            #expect(desk.ask("PUT /store/a", field, content: "1")?.status == 400)
+        for value in ["x", "", "\"1", "\"1\" \"2\"", "*, \"1\"", "w/\"1\"", "1x"] {
+            for name in ["If-Match", "If-None-Match"] {
+                #expect(desk.ask("PUT /store/a", "\(name): \(value)", content: "1")?.status == 400)
+            }
         }
-        #expect(desk.ask("DELETE /store/a", "If-None-Match: *")?.status == 400)
         for field in ["If-Match: \"1\"", "If-None-Match: *"] {
             let content = #"{"do":[{"put":"a","value":"1"}]}"#
             #expect(desk.ask("POST /store", field, content: content)?.status == 400)

@@ -64,9 +64,11 @@ def can_be_typed(cluster):
     """Runs the blocks for a shell, one after the other."""
     type_in(cluster, example("", "cursor="))
     socket = wait(lambda: lines(cluster, "socket"), "the command runs")[-1]
-    read, write = example("HTTP", "curl").splitlines()
+    read, write, listing = example("HTTP", "curl").splitlines()
     check(type_in(cluster, read, RAFT_SOCKET=socket) == "42", "HTTP reads what raftctl wrote")
     type_in(cluster, write.replace("42", "43"), RAFT_SOCKET=socket)
+    type_in(cluster, "raftctl put 'my jobs/1' a")
+    check("my jobs/1" in type_in(cluster, listing, RAFT_SOCKET=socket), "HTTP lists keys with a space")
     back_up, restore = example("Back up", "raftctl export").splitlines()
     type_in(cluster, f"{back_up}\nraftctl delete cursor\n{restore}")
     check(type_in(cluster, "raftctl get cursor") == "43", "the backup has what HTTP wrote")

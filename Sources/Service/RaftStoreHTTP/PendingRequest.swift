@@ -1,0 +1,38 @@
+internal import Raft
+
+/// A request that is being answered.
+enum PendingRequest {
+    /// The command waits for its entry to be applied.
+    case change(StoreEdit, ticket: UInt64, until: Instant)
+    /// The change has had no effect yet, and is proposed again in the next turn.
+    case retry(StoreEdit, until: Instant)
+    /// The read waits until the leader allows it; `ticket` is `nil` if the leader was not asked
+    /// yet.
+    case read(StoreRead, ticket: UInt64?, until: Instant)
+    /// The client waits for a change.
+    case watch(StoreRead, until: Instant)
+    /// The listing is being made.
+    case listing
+
+    /// When the request has taken too long; `nil` while its listing is being made.
+    var until: Instant? {
+        switch self {
+        case .change(_, _, let until), .retry(_, let until), .read(_, _, let until),
+            .watch(_, let until):
+            until
+        case .listing: nil
+        }
+    }
+
+    /// Whether it has to ask the leader again, after a wait or after an earlier listing.
+    var isUnasked: Bool {
+        if case .read(_, nil, _) = self { true } else { false }
+    }
+
+    var isRetry: Bool { if case .retry = self { true } else { false } }
+}
+
+extension [Int: PendingRequest] {
+    /// The requests in the order of their connections, which is the same in every process.
+    var inOrder: [(key: Int, value: PendingRequest)] { sorted { $0.key < $1.key } }
+}
