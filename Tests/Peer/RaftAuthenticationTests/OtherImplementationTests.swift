@@ -17,12 +17,9 @@ struct OtherImplementationTests {
                   hmac.new(k, m, 'sha256').hexdigest())
         """
 
-    @Test("Python's hashlib and hmac give the same results on random bytes, if Python is installed")
+    @Test("Python's hashlib and hmac give the same results on random bytes", .needs("python3"))
     func python() throws {
-        guard let lines = try lines(ofPython: Self.script) else {
-            print("skipped: there is no python3 with hashlib on this machine")
-            return
-        }
+        let lines = try lines(ofPython: Self.script)
         #expect(lines.count == 331)
         for line in lines {
             let fields = line.split(separator: " ").map(String.init)

@@ -38,7 +38,9 @@ struct ListeningPlaceTests {
     private static let outer = try? SocketAddress.ownAddresses()
         .first { $0.family == .ipv4 && !$0.isLoopback && !$0.isLinkLocal }?.withPort(7)
 
-    @Test("the system's routes to the other peers count once each", .enabled(if: outer != nil))
+    @Test(
+        "the system's routes to the other peers count once each",
+        .enabled(if: outer != nil, "needs an IPv4 address that is not a loopback address"))
     func routes() throws {
         let peers = (1...3).map { #"{"id":\#($0),"address":"db\#($0):7"}"# }
         let json = #"{"cluster":"a","peers":[\#(peers.joined(separator: ","))]}"#

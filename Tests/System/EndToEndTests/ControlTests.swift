@@ -69,7 +69,7 @@ extension RealProcesses {
                      .returncode)
             """
 
-        @Test("metrics and history work over a path that drops long datagrams")
+        @Test("metrics and history work over a path that drops long datagrams", .needs("python3"))
         func narrowPath() throws {
             let cluster = try startedCluster(3)
             try cluster.waitForLeader()

@@ -6,7 +6,7 @@ import Testing
 /// Delays the end of a process: it is killed but not gone, as if it waited for a busy disk.
 ///
 /// A tracer stops the process at its exit (`PTRACE_SEIZE` with `PTRACE_O_TRACEEXIT`). The process
-/// ends only when the tracer does.
+/// ends only when the tracer does. It needs `python3`, and root, because it traces a stranger.
 final class EndHolder {
     private var tracer: ChildProcess?
 

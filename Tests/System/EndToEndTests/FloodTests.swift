@@ -8,7 +8,9 @@ import Testing
 extension RealProcesses {
     @Suite("Floods, and the sockets that they fill")
     struct FloodTests {
-        @Test("a peer has a socket for each other peer, and no other process can bind its address")
+        @Test(
+            "a peer has a socket for each other peer, and no other process can bind its address",
+            .needs("python3"))
         func sockets() throws {
             let cluster = try startedCluster(3)
             let leadership = try cluster.waitForLeader()

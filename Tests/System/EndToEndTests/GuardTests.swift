@@ -39,11 +39,8 @@ extension RealProcesses {
                 "setsid bash -c 'trap \"\" TERM; echo $$ >$0/child; while :; do sleep 1; done' $0"
                     + " & wait",
                 "(setsid bash -c 'echo $$ >$0/child; exec sleep 1000' $0 &) ; sleep 1000",
-                "chmod 777 $0; exec su nobody -s /bin/bash -c "
-                    + "'echo $$ >$0/child; sleep 1000; true' $0",
             ])
         func death(script: String) throws {
-            guard !script.contains("exec su") || ProcessID.isRoot else { return }
             let stage = try GuardStage("echo $$ >$0/command; " + script)
             try stage.order(stage.will)
             let processes = try stage.start(writing: "command", "child")
@@ -52,6 +49,13 @@ extension RealProcesses {
             try expectWill(stage, processes)
             expectGone(processes)
             try stage.waitForEnd()
+        }
+
+        @Test("when the daemon dies, descendants of another user end too", .needsRoot, .needs("su"))
+        func deathOfAnotherUser() throws {
+            try death(
+                script: "chmod 777 $0; exec su nobody -s /bin/bash -c "
+                    + "'echo $$ >$0/child; sleep 1000; true' $0")
         }
 
         @Test("a daemon that dies before it has read a report leaves nothing behind either")
@@ -177,7 +181,7 @@ extension RealProcesses {
             #expect(directory.read("result").contains("No such process"))
         }
 
-        @Test("`ps` shows the guard as raftd-guard")
+        @Test("`ps` shows the guard as raftd-guard", .needs("ps"))
         func name() throws {
             let stage = try GuardStage("sleep 1000")
             try stage.wait(for: "it to be ready") { $0.reports == [.ready] }

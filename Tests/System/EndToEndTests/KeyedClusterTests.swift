@@ -248,9 +248,10 @@ extension RealProcesses {
             #expect(good.output.contains("✓ key file \(path): signs with key "))
         }
 
-        @Test("other processes of the same user cannot read the memory of a peer that has keys")
+        @Test(
+            "other processes of the same user cannot read the memory of a peer that has keys",
+            .needsRoot, .needs("setpriv"))
         func memory() throws {
-            guard ProcessID.isRoot else { return }
             for (keys, owner) in [([], "65534"), ([TestKey.old], "0")] {
                 var plan = ClusterPlan(raftd, peers: 1)
                 plan.keys = keys

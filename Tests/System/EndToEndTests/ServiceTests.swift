@@ -175,10 +175,10 @@ extension RealProcesses {
             #expect(try stage.guardian() != guardian)
         }
 
-        @Test("No new command starts while a killed one is still exiting")
+        @Test(
+            "No new command starts while a killed one is still exiting", .needsRoot,
+            .needs("python3"))
         func slowEnd() throws {
-            // Only root can delay the end of a process that is not its own child.
-            guard ProcessID.isRoot else { return }
             let stage = try GuardedPeer("echo $$ >child; exec sleep 1000")
             let child = try stage.process("child")
             let holder = try EndHolder(child)
@@ -194,9 +194,10 @@ extension RealProcesses {
             #expect(stage.peer.logged("guardLost").count == 1)
         }
 
-        @Test("The owner of a child that is stuck in its exit stops waiting after a second")
+        @Test(
+            "The owner of a child that is stuck in its exit stops waiting after a second",
+            .needsRoot, .needs("python3"))
         func endlessChild() throws {
-            guard ProcessID.isRoot else { return }
             let child = try ChildProcess(Launch("sleep", ["1000"]))
             let holder = try EndHolder(child.id)
             let start = Instant.now

@@ -23,7 +23,8 @@ extension RealProcesses {
         }
 
         @Test(
-            "after kill -9 of the leader, the next run continues from the last acknowledged number")
+            "after kill -9 of the leader, the next run continues from the last acknowledged number",
+            .needs("curl"))
         func cursor() throws {
             let stage = try ServiceStage(peers: 3, command: Self.counter)
             let directory = stage.cluster.directory
@@ -54,9 +55,10 @@ extension RealProcesses {
             }
         }
 
-        @Test("another user's process may use the socket only if the command started it")
+        @Test(
+            "another user's process may use the socket only if the command started it", .needsRoot,
+            .needs("curl", "setpriv"))
         func strangers() throws {
-            guard ProcessID.isRoot else { return }
             let ask = "setpriv --reuid=65534 --clear-groups curl -s --unix-socket $RAFT_SOCKET"
             let script = """
                 \(ask) http://raft/store -o /dev/null -w '%{http_code}' >own

@@ -1,13 +1,13 @@
 import RaftPOSIX
 
-/// The lines that a Python script prints; `nil` if Python is missing or the script fails.
-func lines(ofPython script: String) throws -> [String]? {
+/// The lines that a Python script prints.
+func lines(ofPython script: String) throws -> [String] {
     var pipe = try Pipe()
     let reader = pipe.takeReader()
     var child = try python(script, writingTo: pipe.takeWriter())
     let output = try everything(from: reader)
-    // After a failure of the script itself, the caller finds lines missing.
-    guard try child.wait() != .status(127) else { return nil }
+    // If the script fails, the caller finds lines missing.
+    _ = try child.wait()
     return output.text.split(separator: "\n").map(String.init)
 }
 
@@ -15,9 +15,7 @@ func lines(ofPython script: String) throws -> [String]? {
 private func python(
     _ script: String, writingTo writer: consuming FileDescriptor
 ) throws -> ChildProcess {
-    let command = #"exec python3 -c "$0""#
-    return try ChildProcess(
-        Launch("sh", ["-c", command, script], standardOutput: writer.rawValue))
+    try ChildProcess(Launch("python3", ["-c", script], standardOutput: writer.rawValue))
 }
 
 private func everything(from reader: borrowing FileDescriptor) throws -> [UInt8] {

@@ -1,0 +1,32 @@
+import Glibc
+import Testing
+
+// Other test targets have a symbolic link to this file. `.ci/run` fails if any test is skipped.
+
+extension Trait where Self == ConditionTrait {
+    /// Skips a test if one of these programs is not in `PATH`.
+    ///
+    /// Name every program that a minimal Debian system lacks, such as `curl`, `python3` or `ps`.
+    static func needs(_ programs: String...) -> Self {
+        let missing = programs.filter { !isInstalled($0) }
+        return .enabled(if: missing.isEmpty, "needs \(missing.joined(separator: " and "))")
+    }
+
+    /// Skips a test unless root runs it.
+    static var needsRoot: Self { .enabled(if: geteuid() == 0, "needs root") }
+
+    /// Skips a test that takes long and proves little per second, unless `RAFT_LONG_TESTS` is set.
+    static var long: Self {
+        .enabled(if: variable("RAFT_LONG_TESTS") != "", "takes long; RAFT_LONG_TESTS=1 runs it")
+    }
+}
+
+private func isInstalled(_ program: String) -> Bool {
+    variable("PATH").split(separator: ":").contains { unsafe access("\($0)/\(program)", X_OK) == 0 }
+}
+
+/// The value of an environment variable; empty if it is not set.
+private func variable(_ name: String) -> String {
+    guard let value = unsafe getenv(name) else { return "" }
+    return unsafe String(cString: value)
+}
