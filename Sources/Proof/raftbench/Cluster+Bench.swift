@@ -38,7 +38,10 @@ extension Cluster {
 
     /// Brings back a peer that got this signal.
     func revive(_ id: NodeID, after signal: Signal) throws {
-        guard signal != .stop else { return self[id].send(.resume) }
+        guard signal != .stop else {
+            for guardian in self[id].guards { try? guardian.send(.resume) }
+            return self[id].send(.resume)
+        }
         _ = try waitForExit(of: id, upTo: .seconds(30))
         try self[id].start()
     }

@@ -34,9 +34,11 @@ extension Benchmark {
                 Measures from a signal to the leader until the command that it guards has
                 started elsewhere; the command itself exits at once.
                 """,
-            flags: [.rounds, .signal([.kill, .terminate]), .withGuard, .against],
-            examples: ["raftbench service --signal TERM"]),
-        leastPeers: 3, signals: [.kill, .terminate], measure: Failover.measure)
+            flags: [.rounds, .signal([.kill, .terminate, .stop]), .deaf, .withGuard, .against],
+            examples: [
+                "raftbench service --signal TERM", "raftbench service --signal STOP --with-guard",
+            ]),
+        leastPeers: 3, signals: [.kill, .terminate, .stop], measure: Failover.measure)
 }
 
 /// Repeatedly takes the leader down, and measures the time until another peer leads or runs the
