@@ -5,28 +5,39 @@
 # pid counts only while that process is the raftd with that data directory, so stale or reused pids
 # need no manual clean-up.
 set -euo pipefail
+given_locale=${LC_ALL:-}
 export LC_ALL=C
 
 top=$(cd -- "$(dirname -- "$(readlink -f -- "${BASH_SOURCE[0]}")")" && pwd)
 run=$top/.run
 me=$0
 page=''
+# The command that runs on the leader, and the directory in which it runs.
+service=()
+service_directory=$PWD
 
 usage() {
     cat <<EOF
-usage: $me [start] [N]    start a cluster of N peers, 3 to 5 (default 3)
-       $me status         who leads, as each peer sees it
-       $me kill ID        kill -9 a peer
-       $me restart ID     stop a peer if it runs, and start it
-       $me logs [-f] [ID] print the peers' logs; -f follows them until interrupted
-       $me stop           stop all peers
-       $me demo [--page] [N]    kill -9 the leader three times, and measure the time without one;
-                          --page shows it in a browser as well
-       $me install [--prefix DIR]    build a release, and install programs, manual pages,
-                          completions and systemd units (default /usr/local)
-       $me uninstall [--prefix DIR]  remove what install has put there
-       $me package [FILE]            make a Debian package or, if FILE ends in .tar.gz,
-                          an archive for machines without dpkg
+usage: $me [start] [N] [-- COMMAND...]
+           start a cluster of N peers, 3 to 5 (default 3), and run COMMAND on the leader only
+       $me status          who leads, as each peer sees it
+       $me kill ID         kill -9 a peer
+       $me restart ID      stop a peer if it runs, and start it
+       $me pid ID          print the process id of a peer
+       $me logs [-f] [ID]  print the logs, with COMMAND's output; -f follows them
+       $me stop            stop all peers
+       $me demo [--page] [N] [-- COMMAND...]
+           kill -9 the leader three times, and measure the time without one;
+           --page shows it in a browser as well
+       $me install [--prefix DIR]
+           build a release, and install programs, manual pages, completions and
+           systemd units (default /usr/local)
+       $me uninstall [--prefix DIR]
+           remove what install has put there
+       $me package [FILE]
+           make a Debian package or, if FILE ends in .tar.gz, an archive
+
+For kill, restart and pid, ID is the id of a peer or the word "leader".
 EOF
 }
 
@@ -145,14 +156,30 @@ recall() {
     if is_built "$top/.build/release"; then bin=$top/.build/release; fi
 }
 
+# Records the service, so that a peer that is restarted runs the same one.
+save_service() { printf '%s\0' "$service_directory" "${service[@]}" >"$run/service"; }
+
+recall_service() {
+    [[ -r $run/service ]] || return 0
+    mapfile -d '' -t service <"$run/service"
+    service_directory=${service[0]}
+    service=("${service[@]:1}")
+}
+
 need_cluster() {
     recall || refuse 1 "no cluster is running; $me starts one"
 }
 
+# Sets `peer` to the id of a peer of the running cluster; `$1` is an id or the word "leader".
 need_peer() {
-    local id
-    for id in "${ids[@]}"; do
-        if [[ $id == "$1" ]]; then return; fi
+    need_cluster
+    if [[ $1 == leader ]]; then
+        learn_leader || refuse 1 "there is no leader; $me status says why"
+        peer=$leader
+        return
+    fi
+    for peer in "${ids[@]}"; do
+        if [[ $peer == "$1" ]]; then return; fi
     done
     misused "there is no peer $1; this cluster has ${ids[*]}"
 }
@@ -197,12 +224,15 @@ running() {
 }
 
 # Starts peers and waits until they listen; exits if one fails to start. Each peer gets its own
-# session, so that the terminal's input and signals reach only this script.
+# session, so that the terminal's input and signals reach only this script. The service finds
+# raftctl in its PATH.
 launch() {
     local id
     local -A child=()
     for id in "$@"; do
-        setsid "$bin/raftd" --config "$config" --id "$id" --data-dir "$data/$id" \
+        setsid env --chdir="$service_directory" LC_ALL="$given_locale" PATH="$bin:$PATH" \
+            "$bin/raftd" --config "$config" --id "$id" --data-dir "$data/$id" \
+            ${service[0]+--} "${service[@]}" \
             >>"$run/$id.log" 2>&1 </dev/null 9>&- &
         child[$id]=$!
         disown $!
@@ -286,14 +316,14 @@ await_end() {
     done
 }
 
-# Asks these peers to stop, and kills those that do not within five seconds.
+# Asks these peers to stop, and kills those that do not within 15 s: a service may take 10 s.
 end() {
     local id pid
     for id in "$@"; do
         if pid=$(pid_of "$id"); then kill -TERM "$pid" 2>/dev/null || true; fi
     done
     for id in "$@"; do
-        if ! await_end "$id" 500 && pid=$(pid_of "$id"); then
+        if ! await_end "$id" 1500 && pid=$(pid_of "$id"); then
             kill -KILL "$pid" 2>/dev/null || true
             await_end "$id" 100 || true
         fi
@@ -325,6 +355,23 @@ await_agreement() {
     local patience=250
     until [[ $(agreeing) == "$size" ]]; do
         ((patience-- > 0)) || refuse 1 "not all peers follow peer $leader after 5 s; see $me logs"
+        sleep 0.02
+    done
+}
+
+# Waits until the leader has started the service, if there is one; exits if it cannot be started.
+await_service() {
+    ((${#service[@]} > 0)) || return 0
+    local patience=250 report
+    while true; do
+        report=$(ctl state --json || true)
+        case $report in
+        *'"state":"cannot-start"'*)
+            refuse 69 "$(sed -n 's/.*\(cannot start .*\); retrying.*/\1/p;T;q' "$run/$leader.log")"
+            ;;
+        *'"state":"running"'* | *'"state":"backing-off"'*) return ;;
+        esac
+        ((patience-- > 0)) || refuse 1 "peer $leader does not start the service; see $me logs"
         sleep 0.02
     done
 }
@@ -363,11 +410,13 @@ start_all() {
     trap 'exit 141' PIPE
     rm -f "$run"/*.log "$run"/*.pid
     printf '%s\n' "$size" >"$run/size"
+    save_service
     launch "${ids[@]}"
     if ! ctl --timeout 10000 wait >/dev/null || ! learn_leader; then
         refuse 1 "no leader after 10 s; the logs are in $(typed "$run")"
     fi
     await_agreement
+    await_service
 }
 
 start() {
@@ -382,12 +431,11 @@ start() {
     cat <<EOF
 
 ${bold}Next:$plain
-  $me kill $leader        kill -9 the leader, then see who leads:
-  $me status
-  $me restart $leader     bring it back
-  $me logs          what the peers logged
-  $me stop
   $ask state
+  $me kill leader
+  $me restart $leader
+  $me logs
+  $me stop
 EOF
 }
 
@@ -410,25 +458,37 @@ stop() {
     say "Stopped ${#alive[@]} peers."
 }
 
+print_pid() {
+    need_peer "$1"
+    pid_of "$peer" || refuse 1 "peer $peer is not running; $me restart $peer starts it"
+}
+
 kill_peer() {
-    need_cluster
     need_peer "$1"
     lock "$me kill"
     local pid
-    pid=$(pid_of "$1") || refuse 1 "peer $1 is not running; $me restart $1 starts it"
+    pid=$(print_pid "$peer")
     kill -KILL "$pid"
-    await_end "$1" 500 || refuse 1 "process $pid does not end"
-    say "Killed peer $1 (process $pid)."
+    await_end "$peer" 500 || refuse 1 "process $pid does not end"
+    say "Killed peer $peer (process $pid)."
 }
 
 restart() {
-    need_cluster
     need_peer "$1"
     build
     lock "$me restart"
-    end "$1"
-    launch "$1"
-    say "Peer $1 runs (process $(pid_of "$1"))."
+    recall_service
+    end "$peer"
+    launch "$peer"
+    say "Peer $peer runs (process $(pid_of "$peer"))."
+}
+
+# Prints logs in the order of time. A line of the service has no time, so it follows the line
+# before it.
+merge() {
+    awk 'FNR == 1 { time = "" }
+        /^[0-9][0-9][0-9][0-9]-[0-9-]+T[0-9:.]+Z / { time = $1 }
+        { print time "\t" $0 }' "$@" | sort -s -t $'\t' -k 1,1 | cut -f 2-
 }
 
 logs() {
@@ -449,7 +509,7 @@ logs() {
     if [[ -n $follow ]]; then
         exec tail -q -n +1 -F "${files[@]}" 2>/dev/null
     fi
-    sort -m -s -k 1,1 "${files[@]}"
+    merge "${files[@]}"
 }
 
 # Kills the leader at a random moment between two heartbeats, and waits for the next leader; sets
@@ -466,6 +526,8 @@ fail_over() {
     span=$((($(microseconds) - begun) / 1000))
     learn_leader || refuse 1 "the new leader is gone again"
     say "   after $green$span ms$plain the others agree: peer $leader leads term $term"
+    await_service
+    if ((${#service[@]} > 0)); then say "   peer $leader has started the service"; fi
     launch "$old"
     await_agreement
     say "   peer $old is back and follows peer $leader"
@@ -512,29 +574,41 @@ demo() {
     if [[ -n $2 ]]; then await_viewer "stop"; fi
 }
 
-take_size() {
-    (($# <= 1)) || misused "$command takes one number"
-    [[ ${1:-3} =~ ^[3-5]$ ]] || misused "N is from 3 to 5, not $1"
+# Takes [N] [-- COMMAND...], and sets `wanted` and `service`.
+take_cluster() {
+    wanted=3
+    if (($# > 0)) && [[ $1 != -- ]]; then
+        [[ $1 =~ ^[3-5]$ ]] || misused "N is from 3 to 5, not $1"
+        wanted=$1
+        shift
+    fi
+    (($# > 0)) || return 0
+    [[ $1 == -- ]] || misused "$command takes one number; write -- before a command"
+    [[ -n ${2:-} ]] || misused "a command must follow --"
+    service=("${@:2}")
 }
 
 take_id() {
-    if (($# != 1)) || [[ ! $1 =~ ^[0-9]+$ ]]; then misused "$command takes the id of a peer"; fi
+    if (($# != 1)) || [[ ! $1 =~ ^([0-9]+|leader)$ ]]; then
+        misused "$command takes the id of a peer, or the word \"leader\""
+    fi
 }
 
 take_nothing() { (($# == 0)) || misused "$command takes no argument, but got \"$1\""; }
 
 command=${1:-start}
-if [[ $command =~ ^-?[0-9]+$ ]]; then command=start; else shift $(($# > 0)); fi
+if [[ $command =~ ^(-?[0-9]+|--)$ ]]; then command=start; else shift $(($# > 0)); fi
 case $command in
-start) take_size "$@" && start "${1:-3}" ;;
+start) take_cluster "$@" && start "$wanted" ;;
 demo)
     shows=''
     if [[ ${1:-} == --page ]]; then shows=yes && shift; fi
-    take_size "$@" && demo "${1:-3}" "$shows"
+    take_cluster "$@" && demo "$wanted" "$shows"
     ;;
 status) take_nothing "$@" && status ;;
 stop) take_nothing "$@" && stop ;;
 kill) take_id "$@" && kill_peer "$1" ;;
+pid) take_id "$@" && print_pid "$1" ;;
 restart) take_id "$@" && restart "$1" ;;
 logs) logs "$@" ;;
 install | uninstall | package) RAFT_COMMAND=$me exec "$top/.packaging/install.sh" "$command" "$@" ;;
