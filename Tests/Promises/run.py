@@ -219,19 +219,33 @@ def answers_its_datagrams(programs, name):
             includes(now["reply"], before["reply"], before["rpc"])
 
 
-def compiles_its_program(programs, name):
+def output_of(source, programs, *flags):
     """Compiles and runs a program that uses the library from outside this package."""
-    source, modules = f"{HERE}/{name}/program.swift", f"{programs}/Modules"
-    if not (os.path.exists(source) and os.path.exists(modules)):
-        return
     with tempfile.TemporaryDirectory() as directory:
         # The object files of sources that were moved or removed stay there.
         sources = {name for _, _, names in os.walk(f"{HERE}/../../Sources/Raft") for name in names}
         objects = [f"{programs}/Raft.build/{one}" for one in os.listdir(f"{programs}/Raft.build")
                    if one.endswith(".o") and one.removesuffix(".o") in sources]
-        subprocess.run(["swiftc", "-parse-as-library", "-I", modules, source, *objects, "-o", f"{directory}/program"], check=True)
-        done = subprocess.run([f"{directory}/program"], capture_output=True, text=True, check=True)
-        check(done.stdout == "3 of 3 peers follow one leader in 1 term, and all have hello\n", done.stdout)
+        subprocess.run(["swiftc", *flags, "-I", f"{programs}/Modules", source, *objects, "-o", f"{directory}/program"], check=True)
+        return subprocess.run([f"{directory}/program"], capture_output=True, text=True, check=True, timeout=60).stdout
+
+
+def compiles_its_program(programs, name):
+    source = f"{HERE}/{name}/program.swift"
+    if os.path.exists(source) and os.path.exists(f"{programs}/Modules"):
+        output = output_of(source, programs, "-parse-as-library")
+        check(output == "3 of 3 peers follow one leader in 1 term, and all have hello\n", output)
+
+
+def compiles_the_example(programs):
+    """The example in the library's documentation prints what the page says."""
+    with open(f"{HERE}/../../Sources/Raft/Raft.docc/Raft.md", encoding="utf-8") as file:
+        example, promised = re.search(r"```swift\n(import Raft\n.*?)```\s+It prints `(.*?)`", file.read(), re.S).groups()
+    with tempfile.TemporaryDirectory() as directory:
+        with open(f"{directory}/main.swift", "w", encoding="utf-8") as file:
+            file.write(example)
+        output = output_of(file.name, programs, "-swift-version", "6", "-warnings-as-errors")
+    check(output == promised + "\n", output)
 
 
 def fill_store(stage):
@@ -274,6 +288,9 @@ def main():
         for test in (reads_its_data, keeps_its_store, understands_its_commands, answers_its_datagrams, compiles_its_program):
             test(os.path.abspath(sys.argv[1]), name)
             print(f"{name}: {test.__name__.replace('_', ' ')}")
+    if os.path.exists(f"{sys.argv[1]}/Modules"):
+        compiles_the_example(os.path.abspath(sys.argv[1]))
+        print("Raft.md: its example compiles and runs")
     return 0
 
 
