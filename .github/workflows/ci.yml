@@ -1,9 +1,10 @@
-# Runs on each push what a change has to pass.
+# Runs on each push, and before each release, what a change has to pass.
 name: CI
 
 on:
   push:
     branches: ["**"]
+  workflow_call:
 
 permissions:
   contents: read
@@ -14,8 +15,9 @@ jobs:
     timeout-minutes: 120
     container:
       image: swift:6.3-bookworm
-      # The tests make machines of namespaces, each with a systemd.
-      options: --privileged
+      # The tests make machines of namespaces, each with a systemd. Without --init, nothing reaps the orphans that
+      # they kill.
+      options: --privileged --init
     steps:
       - uses: actions/checkout@v4
         with:

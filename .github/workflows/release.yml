@@ -1,5 +1,5 @@
 # Makes a release of each tag such as v0.2.0: a Debian package and an archive of the programs for x86-64 and for arm64,
-# with the script that makes them on any machine.
+# with the script that makes them on any machine. Nothing is built unless the tagged commit passes CI.
 name: Release
 
 on:
@@ -10,16 +10,24 @@ permissions:
   contents: read
 
 jobs:
+  test:
+    uses: ./.github/workflows/ci.yml
+
   build:
+    needs: test
     strategy:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     # The programs need the glibc of the machine that they were built on, or a newer one.
-    container: swift:6.3-bookworm
+    container:
+      image: swift:6.3-bookworm
+      options: --init
     steps:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$PWD"
+      - name: Test on this architecture too
+        run: swift test
       - run: ./run-cluster.sh package
       - name: Check that the tag is the version of the programs
         run: test -e "raft_${GITHUB_REF_NAME#v}_$(dpkg --print-architecture).deb"
