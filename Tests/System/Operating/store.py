@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the examples of the manual's page "Remember things" on three real peers, and brings the store back
+"""Runs the examples of the manual's page "The store" on three real peers, and brings the store back
 after a majority of the disks is lost.
 
 usage: store.py RAFTD RAFTCTL

@@ -1,0 +1,112 @@
+#!/usr/bin/env python3
+"""Pastes the commands of the README's section "Try it" into a shell, and tests run-cluster.sh with a service.
+
+usage: readme.py RAFTD RAFTCTL
+
+The test runs a copy of the script with free ports, beside programs that are already built.
+"""
+
+import os
+import re
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+TOP = Path(__file__).resolve().parents[3]
+sys.path.insert(0, str(TOP / "Tests/System/Kit"))
+
+from cluster import check, free_ports, wait  # noqa: E402, RUF100
+
+
+class Clone:
+    """A directory that looks like a clone in which run-cluster.sh has built the programs."""
+
+    def __init__(self, directory, programs):
+        self.directory = Path(directory)
+        for name in ("Sources", ".build/debug", ".run"):
+            (self.directory / name).mkdir(parents=True)
+        for name in ("Package.swift", ".run/built"):
+            (self.directory / name).touch()
+        for program in programs:
+            shutil.copy(program, self.directory / ".build/debug")
+        shutil.copy(TOP / "run-cluster.sh", self.directory)
+        ports = iter(free_ports(3, socket.SOCK_DGRAM))
+        configuration = re.sub(r":700\d", lambda _: f":{next(ports)}", (TOP / "cluster.json").read_text())
+        (self.directory / "cluster.json").write_text(configuration)
+
+    def paste(self, commands, status=0):
+        """Runs lines until one fails, checks the exit status, and returns the output."""
+        done = subprocess.run(
+            ["bash", "-ec", commands], cwd=self.directory, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT, text=True, timeout=120, check=False, env=os.environ | {"LC_ALL": "C.UTF-8"})
+        check(done.returncode == status, f"{commands}\nexits with {done.returncode}:\n{done.stdout}")
+        return done.stdout
+
+
+def shapes(output):
+    """The lines of an output, without what differs between runs: numbers, spacing, leases, votes, causes."""
+    output = re.sub(r"(?<=elected because ).*", "", output)
+    output = re.sub(r"\bfor [\d.]+ m?s\b", "for a while", output)
+    output = re.sub(r"(?<= )(held|-)(?= |$)", "0", re.sub(r"\d+", "0", output), flags=re.MULTILINE)
+    return {" ".join(line.split()) for line in output.splitlines()}
+
+
+def the_readme_shows_what_its_commands_print(clone):
+    section = (TOP / "README.md").read_text().split("\n## Try it\n")[1].split("\n## ")[0]
+    blocks = re.findall(r"^```(\w*)\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)
+    printed = clone.paste("".join(text for language, text in blocks if language == "sh"))
+    shown = "".join(text for language, text in blocks if not language)
+    check("connection refused" in shown and "running for" in shown, f"the README shows a kill and a service:\n{shown}")
+    missing = shapes(shown) - shapes(printed)
+    check(not missing, f"{missing} is not in:\n{printed}")
+
+
+def a_restarted_peer_runs_the_same_service_in_the_same_directory(clone):
+    (clone.directory / "a folder").mkdir()
+    clone.paste("""cd "a folder"; ../run-cluster.sh 3 -- sh -c \
+        'echo "$RAFT_TERM [$1] [$2] $LC_ALL $(raftctl get a --default none)" | tee -a starts; exec sleep 1d' sh 'a b' ''
+        cd ..; for id in 1 2 3; do ./run-cluster.sh restart $id; done""")
+    term = clone.paste(".build/debug/raftctl --timeout 10s wait --json").split('"term":')[1].strip("}\n")
+    line = f"{term} [a b] [] C.UTF-8 none\n"
+    wait(lambda: line in clone.paste("./run-cluster.sh logs"), f"the log has {line}", pause=0.1)
+    check(line in (clone.directory / "a folder/starts").read_text(), "the service runs where it was started")
+    clone.paste("./run-cluster.sh stop")
+
+
+def a_service_that_cannot_start_leaves_no_cluster(clone):
+    output = clone.paste("./run-cluster.sh -- no-such-program", status=69)
+    check(output.startswith("run-cluster.sh: cannot start no-such-program: "), output)
+    check(clone.paste("./run-cluster.sh stop") == "No cluster is running.\n", "the peers are stopped")
+
+
+def wrong_usage_starts_nothing(clone):
+    for words, reason in (("--", "a command must follow --"), ("3 sleep 1", "write -- before a command"),
+                          ("6 -- true", "N is from 3 to 5"), ("pid", "takes the id of a peer")):
+        output = clone.paste(f"./run-cluster.sh {words}", status=64)
+        check(reason in output.splitlines()[0], output)
+
+
+def the_demo_shows_the_service_move(clone):
+    output = clone.paste("./run-cluster.sh demo -- sleep 1d")
+    moves = re.findall(r"agree: peer (\d) leads term \d+\n +peer \1 has started the service\n", output)
+    check(len(moves) == 3, output)
+
+
+def main():
+    for test in (the_readme_shows_what_its_commands_print, a_restarted_peer_runs_the_same_service_in_the_same_directory,
+                 a_service_that_cannot_start_leaves_no_cluster, wrong_usage_starts_nothing,
+                 the_demo_shows_the_service_move):
+        with tempfile.TemporaryDirectory() as directory:
+            clone = Clone(directory, sys.argv[1:3])
+            try:
+                test(clone)
+            finally:
+                clone.paste("./run-cluster.sh stop")
+        print(test.__name__.replace("_", " "))
+
+
+if __name__ == "__main__":
+    main()
