@@ -50,7 +50,8 @@ extension Flag {
     static let cleanup = Flag(
         "--cleanup", .required("COMMAND"),
         "run in a shell after each end of the command, and before this peer first listens; for "
-            + "example, to remove an address", mayBeEmpty: true)
+            + "example, to remove an address. If it fails, it is repeated until it succeeds",
+        mayBeEmpty: true)
     static let checkCommand = Flag(
         "--check-command", .required("COMMAND"),
         "run in a shell to check whether the command works. If the status is not 0, the check has "

@@ -26,16 +26,16 @@ extension Guard {
         min(run.leaseUntil, exitLimit ?? .distantFuture) - GuardPlan.margin
     }
 
-    /// Runs the clean-up that a lost guard did not finish.
+    /// Runs the clean-up that a lost guard did not finish, or repeats one that has failed.
     ///
     /// No lease limits it, because this peer may no longer lead.
-    mutating func begin(
-        cleaningUpAfter term: Term?, at now: Instant, _ actions: inout [GuardAction]
+    mutating func cleanUp(
+        after term: Term, isRepeat: Bool, at now: Instant, _ actions: inout [GuardAction]
     ) {
-        guard let term else { return }
+        guard !isBusy else { return }
         let limit = now + GuardPlan.longestCleanup
         let end = CommandEnd(nil, because: .ordered)
-        phase = .cleaning(Run(term: term, leaseUntil: limit), end, limit: limit)
+        phase = .cleaning(Run(term: term, leaseUntil: limit, isRepeat: isRepeat), end, limit: limit)
         actions.append(.spawn(.cleanup, term))
     }
 
@@ -122,7 +122,7 @@ extension Guard {
     ) {
         var run = run
         run.isCleanedUp = true
-        actions.append(.report(.cleanupFailed(.tookTooLong)))
+        noteCleanup(of: run, failure: .tookTooLong, &actions)
         kill(run, because: end.reason, at: now, &actions)
     }
 

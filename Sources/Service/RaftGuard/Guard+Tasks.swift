@@ -25,7 +25,7 @@ extension Guard {
             let failure = TaskFailure.couldNotStart(errno: errno)
             note(checks.finish(failure, at: now), checks, of: run, at: now, &actions)
         case (.cleanup, .cleaning(let run, let end, _)):
-            actions.append(.report(.cleanupFailed(.couldNotStart(errno: errno))))
+            noteCleanup(of: run, failure: .couldNotStart(errno: errno), &actions)
             finish(run, end, &actions)
         case (.command, _), (.check, _), (.cleanup, _): break
         }
@@ -40,7 +40,7 @@ extension Guard {
         case (.check, .running(let run, var checks?)):
             note(checks.finish(TaskFailure(end), at: now), checks, of: run, at: now, &actions)
         case (.cleanup, .cleaning(let run, let commandEnd, _)):
-            if let failure = TaskFailure(end) { actions.append(.report(.cleanupFailed(failure))) }
+            noteCleanup(of: run, failure: TaskFailure(end), &actions)
             finish(run, commandEnd, &actions)
         case (.check, _), (.cleanup, _): break
         }
@@ -92,10 +92,19 @@ extension Guard {
         actions += [.report(.cleaning(run.term)), .spawn(.cleanup, run.term)]
     }
 
+    /// Notes the outcome of a clean-up; `failure` is `nil` if it has succeeded.
+    mutating func noteCleanup(of run: Run, failure: TaskFailure?, _ actions: inout [GuardAction]) {
+        uncleanedTerm = failure == nil ? nil : run.term
+        if let failure { actions.append(.report(.cleanupFailed(failure))) }
+    }
+
     private mutating func finish(
         _ run: Run, _ end: CommandEnd, _ actions: inout [GuardAction]
     ) {
         phase = .idle
+        guard !run.isRepeat else {
+            return actions.append(.report(.repeated(hasSucceeded: uncleanedTerm == nil)))
+        }
         // Before this guard is ready, it cleans up after a lost one: the report that it is ready
         // also says that the lost guard's command has ended.
         if isReady { actions.append(.report(.ended(run.term, end))) }

@@ -12,6 +12,10 @@ package struct Guard: Hashable, Sendable {
     private var will = Will()
     /// Whether the guard has reported that it is ready.
     private(set) var isReady = false
+    /// The term of the last command, if the clean-up after it has failed.
+    var uncleanedTerm: Term?
+    /// Whether the guard has repeated the clean-up without an order.
+    private var hasMadeLastAttempt = false
 
     /// The state of the command.
     enum Phase: Hashable {
@@ -44,6 +48,8 @@ package struct Guard: Hashable, Sendable {
         var stopped: UInt32?
         /// Whether the clean-up has already used up its time.
         var isCleanedUp = false
+        /// Whether only the clean-up runs, because it has failed before.
+        var isRepeat = false
     }
 
     /// The state of the daemon.
@@ -62,6 +68,17 @@ package struct Guard: Hashable, Sendable {
     /// Whether a command runs, or a part of it, or its clean-up.
     package var isBusy: Bool { phase != .idle }
 
+    /// Whether a repeat of the clean-up runs, or a part of it.
+    package var isRepeating: Bool {
+        switch phase {
+        case .cleaning(let run, _, _), .killing(let run, _, _, _): run.isRepeat
+        case .idle, .starting, .running, .terminating: false
+        }
+    }
+
+    /// Whether another peer may start its command; it does not have to wait for a repeat.
+    private var hasCommandEnded: Bool { !isBusy || isRepeating }
+
     /// When the guard next needs ``GuardInput/clockAdvanced``; `nil` if nothing is under way.
     package var deadline: Instant? {
         [phaseDeadline, daemonDeadline].compactMap { $0 }.min()
@@ -71,7 +88,8 @@ package struct Guard: Hashable, Sendable {
     package mutating func handle(_ input: GuardInput, at now: Instant) -> [GuardAction] {
         var actions: [GuardAction] = []
         switch input {
-        case .begun(let term): begin(cleaningUpAfter: term, at: now, &actions)
+        case .begun(let term):
+            if let term { cleanUp(after: term, isRepeat: false, at: now, &actions) }
         case .clockAdvanced: break
         case .order(let order): obey(order, at: now, &actions)
         case .daemonDied: loseDaemon(at: now, &actions)
@@ -87,8 +105,18 @@ package struct Guard: Hashable, Sendable {
         }
         advance(at: now, &actions)
         reportReadiness(&actions)
+        makeLastAttempt(at: now, &actions)
         carryOutWill(at: now, &actions)
         return actions
+    }
+
+    /// Repeats a failed clean-up once in the time that is left, because no daemon will order it.
+    private mutating func makeLastAttempt(at now: Instant, _ actions: inout [GuardAction]) {
+        guard let uncleanedTerm, !isBusy, !hasMadeLastAttempt, let exitLimit,
+            now + GuardPlan.cleanupTime < exitLimit
+        else { return }
+        hasMadeLastAttempt = true
+        cleanUp(after: uncleanedTerm, isRepeat: true, at: now, &actions)
     }
 
     /// Reports that the guard can start a command, as soon as nothing is left of a lost guard's
@@ -107,6 +135,7 @@ package struct Guard: Hashable, Sendable {
         case .start(let term, let until): start(term, until, at: now, &actions)
         case .extend(let until): extend(until)
         case .stop(let limit): stop(by: limit, at: now, &actions)
+        case .cleanUp(let term): cleanUp(after: term, isRepeat: true, at: now, &actions)
         case .will(let will): self.will = will
         case .quit:
             daemon = .gone(since: now)
@@ -142,7 +171,7 @@ package struct Guard: Hashable, Sendable {
     ///
     /// The will opens when nothing is left of the command, or when that takes too long.
     private mutating func carryOutWill(at now: Instant, _ actions: inout [GuardAction]) {
-        if case .gone(let since) = daemon, !isBusy || now >= since + plan.patienceForEnd {
+        if case .gone(let since) = daemon, hasCommandEnded || now >= since + plan.patienceForEnd {
             daemon = .told(
                 since: since, opened: now, upTo: .microseconds(-1), isDone: false)
         }
@@ -151,7 +180,9 @@ package struct Guard: Hashable, Sendable {
         if !wasDone {
             let due = will.due(after: last, upTo: span)
             for message in due {
-                guard let bytes = message.datagram(at: now, hasEnded: !isBusy) else { continue }
+                guard let bytes = message.datagram(at: now, hasEnded: hasCommandEnded) else {
+                    continue
+                }
                 actions.append(.send(bytes, to: message.address))
             }
             let isDone = will.nextDelay(after: span) == nil

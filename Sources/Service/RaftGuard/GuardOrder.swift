@@ -21,6 +21,12 @@ package enum GuardOrder: Hashable, Sendable {
     /// Of two such orders, the earlier instant counts.
     case stop(by: Instant)
 
+    /// Repeat the clean-up after the command of this term; zero if no command has run.
+    ///
+    /// The guard obeys only while nothing runs. It answers with
+    /// ``GuardReport/repeated(hasSucceeded:)``.
+    case cleanUp(after: Term)
+
     /// Send this when the daemon is dead, in place of the previous will; an empty will revokes that
     /// one.
     case will(Will)
@@ -37,6 +43,7 @@ extension GuardOrder: GuardLine {
         case .start(let term, let until): "start \(term) \(until.microseconds)"
         case .extend(let until): "extend \(until.microseconds)"
         case .stop(let limit): "stop \(limit.microseconds)"
+        case .cleanUp(let term): "clean-up \(term)"
         case .will(let will): (["will"] + will.words).joined(separator: " ")
         case .quit: "quit"
         }
@@ -56,6 +63,7 @@ extension GuardOrder: GuardLine {
             return .start(Term(term), leaseUntil: until)
         case "extend": return words.instant().map { .extend(until: $0) }
         case "stop": return words.instant().map { .stop(by: $0) }
+        case "clean-up": return words.number().map { .cleanUp(after: Term($0)) }
         case "will": return Will(&words).map { .will($0) }
         case "quit": return .quit
         case _: return nil

@@ -36,6 +36,9 @@ package enum GuardReport: Hashable, Sendable {
 
     /// The clean-up has failed or took too long.
     case cleanupFailed(TaskFailure)
+
+    /// A repeat of the clean-up has ended, and nothing is left of it.
+    case repeated(hasSucceeded: Bool)
 }
 
 extension GuardReport: GuardLine {
@@ -57,6 +60,7 @@ extension GuardReport: GuardLine {
         case .checked(.failing(let count, let failure, let output)):
             "failing \(count) \(word(failure)) \(word(output))"
         case .cleanupFailed(let failure): "cleanup-failed \(word(failure))"
+        case .repeated(let hasSucceeded): hasSucceeded ? "repeat-succeeded" : "repeat-failed"
         }
     }
 
@@ -71,6 +75,8 @@ extension GuardReport: GuardLine {
         switch words.next() {
         case "ready": return .ready
         case "passing": return .checked(.passing)
+        case "repeat-succeeded": return .repeated(hasSucceeded: true)
+        case "repeat-failed": return .repeated(hasSucceeded: false)
         case "lingers":
             guard let term = words.number(), let reason = words.text() else { return nil }
             return .lingers(Term(term), because: reason)

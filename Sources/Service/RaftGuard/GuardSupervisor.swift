@@ -137,7 +137,9 @@ package struct GuardSupervisor: Hashable, Sendable {
         switch report {
         case .ready: (problem, uncleanedTerm) = (nil, nil)
         case .ended, .cannotStart: uncleanedTerm = nil
-        case .started, .cleaning, .cannotEnd, .lingers, .stopped, .checked, .cleanupFailed: break
+        case .started, .cleaning, .cannotEnd, .lingers, .stopped, .checked, .cleanupFailed,
+            .repeated:
+            break
         }
     }
 
@@ -155,6 +157,7 @@ package struct GuardSupervisor: Hashable, Sendable {
             guard watchdog.isIdle else { return [] }
             uncleanedTerm = plan.hasCleanup ? term : nil
         }
+        if case .cleanUp = order, !watchdog.isIdle { return [] }
         watch { $0.note(order, at: now) }
         return [.tell(order)]
     }

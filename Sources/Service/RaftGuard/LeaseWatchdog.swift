@@ -75,14 +75,18 @@ struct LeaseWatchdog: Hashable, Sendable {
         case (.stop(let limit), .active(let lease, let stopBy, let startBy)):
             phase = .active(
                 leaseUntil: lease, stopBy: min(limit, stopBy ?? limit), startBy: startBy)
-        case (.start, _), (.extend, _), (.stop, _), (.will, _), (.quit, _): break
+        case (.cleanUp, .idle):
+            // A repeat has no lease, so only its own time limits it.
+            let limit = now + GuardPlan.longestCleanup + Self.patience
+            phase = .cleaning(leaseUntil: limit + Self.margin, limit: limit)
+        case (.start, _), (.extend, _), (.stop, _), (.cleanUp, _), (.will, _), (.quit, _): break
         }
     }
 
     /// Notes a report of the guard.
     mutating func note(_ report: GuardReport, at now: Instant) {
         switch (report, phase) {
-        case (.ended, _), (.cannotStart, _), (.ready, _): phase = .idle
+        case (.ended, _), (.cannotStart, _), (.ready, _), (.repeated, _): phase = .idle
         case (.started, .active(let lease, let stopBy, _)):
             phase = .active(leaseUntil: lease, stopBy: stopBy, startBy: nil)
         case (.cleaning, .active(let lease, _, _)), (.cleaning, .overdue(_, let lease, _)):

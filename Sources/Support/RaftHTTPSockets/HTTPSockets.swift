@@ -21,7 +21,7 @@ package struct HTTPSockets: ~Copyable {
     /// The numbers in the ready set of the listener, and of the descriptors of ``wake(on:)``.
     private static let (listenerNumber, otherNumber) = (0, Int.max)
 
-    private let listener: CInt
+    private var listener: CInt
     private let ready: ReadySet
     private let (readBytes, acceptances): (Int, Int)
     private var connections: [Int: Connection] = [:]
@@ -39,6 +39,12 @@ package struct HTTPSockets: ~Copyable {
         try ready.add(listener, as: Self.listenerNumber)
         self.ready = ready
         (self.listener, self.readBytes, self.acceptances) = (listener, readBytes, acceptances)
+    }
+
+    /// Accepts from another listener, after the caller has closed the last one.
+    package mutating func replaceListener(with other: CInt) throws(SystemError) {
+        try ready.add(other, as: Self.listenerNumber)
+        (listener, deadline) = (other, nil)
     }
 
     /// Makes ``descriptor`` readable whenever this one is.

@@ -88,7 +88,7 @@ struct CommandEndTests {
                 == ["./svc exited with status 143 (SIGTERM sent: lease not renewed)"])
     }
 
-    @Test("a command that is repeatedly stopped by lease expiry backs off")
+    @Test("lost leases cause the shortest pause, and leave the pause after a crash as it is")
     func endedByLeaseAgain() {
         var rig = Rig.running()
         for _ in 1...4 {
@@ -97,9 +97,48 @@ struct CommandEndTests {
             rig.take(.guardReport(.started(Term(5), process: 900)))
         }
         let words = "./svc exited with status 143 (SIGTERM sent: lease not renewed)"
-        let pauses = [100, 200, 400].map { "\(words); restarting in \($0) ms" }
+        let pauses = [100, 100, 100].map { "\(words); restarting in \($0) ms" }
         #expect(rig.messages(of: "commandEnded") == [words] + pauses)
         #expect(rig.state()?.command?.exits == 0)
+        #expect(rig.state()?.command?.failures == nil)
+        rig.take(.commandEnded(3, .itself))
+        #expect(rig.state()?.command?.nextTry == .milliseconds(100))
+    }
+
+    @Test(
+        "a command keeps failing until a run lasts twice as long as the last, and at least 5 s",
+        arguments: [(1, 5), (4, 8)])
+    func keepsFailing(length: Int, probation: Int) {
+        var rig = Rig.running()
+        for failures: UInt64? in [nil, 2] {
+            rig.leadOn(for: .seconds(length))
+            rig.take(.commandEnded(3, .itself))
+            rig.leadOn(for: .milliseconds(200))
+            rig.take(.guardReport(.started(Term(5), process: 900)))
+            #expect(rig.state()?.command?.failures == failures)
+        }
+        rig.leadOn(for: .seconds(probation) - .milliseconds(500))
+        #expect(rig.state()?.command?.failures == 2)
+        rig.leadOn(for: .seconds(1))
+        #expect(rig.state()?.command?.failures == nil)
+        rig.take(.commandEnded(143, .lease))
+        #expect(rig.state()?.command?.failures == nil, "the next run has a clean record")
+    }
+
+    @Test("a leader without a socket stops its command and hands over, but not again at once")
+    func withoutSocket() {
+        var rig = Rig.running()
+        rig.take(.socketFailed("mkdir /a: Read-only file system"))
+        #expect(rig.state()?.command?.state == .stopping)
+        rig.take(.commandEnded())
+        #expect(rig.messages(of: "transferStarted").count == 1)
+        // No other peer takes over.
+        rig.leadOn(for: .seconds(2))
+        rig.take(.guardReport(.started(Term(5), process: 900)))
+        #expect(rig.state()?.command?.state == .running)
+        #expect(rig.state()?.command?.reason == "it has no socket: mkdir /a: Read-only file system")
+        rig.take(.socketRestored)
+        #expect(rig.state()?.command?.reason == nil)
     }
 
     @Test("a failure to start is logged once and shown with its reason")

@@ -1,4 +1,5 @@
 import Raft
+import RaftGuard
 import RaftServer
 import RaftSafetyChecker
 import Testing
@@ -11,6 +12,23 @@ struct SwarmTests {
     func keepsPromises(peers: Int) {
         let cluster = Simulation(peers: peers, seed: 1, seconds: 2).run()
         #expect(cluster.violations == [], "\(cluster.settings.mix)")
+    }
+
+    @Test(
+        "repeats a failed clean-up until it succeeds, and never beside the command",
+        arguments: UInt64(0)..<4)
+    func failedCleanups(seed: UInt64) {
+        var simulation = Simulation(peers: 3, seed: seed, seconds: 6)
+        simulation.settings = Settings(peers: 3, seed: seed)
+        simulation.settings.hasGuards = true
+        let policies = CommandSettings.ExitPolicy.allCases
+        simulation.settings.command = CommandSettings(
+            name: "command", exitPolicy: policies[Int(seed) % policies.count],
+            plan: GuardPlan(hasCleanup: true, grace: .milliseconds(200)))
+        for kind in [FaultKind.commandEnd, .partition, .guardCrash, .guardPause, .signal, .crash] {
+            simulation.settings.require(kind)
+        }
+        #expect(simulation.run().violations == [])
     }
 
     @Test("has the same history under the same seed")

@@ -42,10 +42,10 @@ struct StoreDoorTests {
             #expect(path.hasPrefix("\(directory.path)/"))
             let (leader, term) = (Self.leader(), Self.leader().node.durable.term)
 
-            #expect(door.open(for: Self.start(term)) == nil)
+            #expect(door.open(for: Self.start(term), at: .now) == [])
             let client = try StoreSocketTests.ask("GET /store/a", at: "\(path)/\(term)")
             // The command starts again in the same leadership.
-            #expect(door.open(for: Self.start(term)) == nil)
+            #expect(door.open(for: Self.start(term), at: .now) == [])
             var inputs: [ServerInput] = []
             let end = Instant.now + Self.patience
             while inputs.isEmpty, Instant.now < end { inputs = door.receive { _ in true } }
@@ -54,7 +54,7 @@ struct StoreDoorTests {
             #expect(try StoreSocketTests.status(client) == "HTTP/1.1 404 Not Found")
             #expect(door.descriptor != nil)
 
-            #expect(door.open(for: Self.start(Term(99))) == nil)
+            #expect(door.open(for: Self.start(Term(99)), at: .now) == [])
             #expect(throws: SystemError.self) {
                 _ = try FileDescriptor(connectedTo: "\(path)/\(term)")
             }
@@ -67,26 +67,53 @@ struct StoreDoorTests {
         }
     }
 
-    @Test("If the socket of a leadership cannot be opened, that is logged, and the old one closes")
-    func failure() async {
+    @Test(
+        "A removed socket is made again, with its directory; if that fails, the server is told once"
+    )
+    func removed() async {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
             _ = unsafe setenv("RUNTIME_DIRECTORY", directory.path, 1)
             var door = StoreDoor(
                 for: GuardOptions(command: ["true"]), lock: STDERR_FILENO, in: "/no/such")
             let path = try #require(door.announced(in: Environment())["RAFT_SOCKET"])
-            #expect(door.problems == [] && door.open(for: Self.start(Term(1))) == nil)
+            func look(at second: Int) -> [ServerInput] {
+                door.open(for: [], at: .zero + .seconds(second))
+            }
+            #expect(door.problems == [] && door.open(for: Self.start(Term(1)), at: .zero) == [])
+            #expect(look(at: 1) == [])
+            _ = unsafe unlink("\(path)/1")
+            #expect(look(at: 2) == [.socketRestored])
             SocketDirectory(existing: path).remove()
-            #expect(door.open(for: Self.start(Term(2)))?.event == "socketFailed")
-            #expect(door.descriptor == nil)
+            _ = unsafe symlink(directory.path, path)
+            #expect(look(at: 3) == [.socketFailed("mkdir \(path): File exists")])
+            #expect(look(at: 4) == [])
+            _ = unsafe unlink(path)
+            #expect(look(at: 5) == [.socketRestored])
+            let client = try StoreSocketTests.ask("GET /store/a", at: "\(path)/1")
+            var inputs: [ServerInput] = []
+            let end = Instant.now + Self.patience
+            while inputs.isEmpty, Instant.now < end { inputs = door.receive { _ in true } }
+            #expect(inputs.count == 1)
+            _ = consume client
+            door.close()
         }
+    }
+
+    @Test("The command learns which RAFT_CONFIG was passed on, and keeps its own runtime directory")
+    func environment() {
+        let door = StoreDoor(for: GuardOptions(), lock: STDERR_FILENO, in: "/no/such")
+        let given = ["RAFT_CONFIG": "/a.json", "RUNTIME_DIRECTORY": "/run/app:/run/raft/a"]
+        #expect(door.announced(in: Environment(given))["RAFT_SOCKET_CONFIG"] == "/a.json")
+        #expect(door.announced(in: Environment(given))["RUNTIME_DIRECTORY"] == "/run/app")
+        #expect(door.announced(in: Environment())["RAFT_SOCKET_CONFIG"] == "")
     }
 
     @Test("Without a command there is no socket, and an inherited RAFT_SOCKET is removed")
     func withoutCommand() {
         var door = StoreDoor(for: GuardOptions(), lock: STDERR_FILENO, in: "/no/such")
         #expect(door.announced(in: Environment(["RAFT_SOCKET": "/a"]))["RAFT_SOCKET"] == nil)
-        #expect(door.open(for: Self.start(Term(1))) == nil)
+        #expect(door.open(for: Self.start(Term(1)), at: .now) == [])
         #expect(door.descriptor == nil && door.problems.isEmpty)
     }
 

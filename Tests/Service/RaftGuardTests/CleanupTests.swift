@@ -37,6 +37,46 @@ struct CleanupTests {
                 == [.report(.cleanupFailed(.couldNotStart(errno: 12))), ended])
     }
 
+    /// A guard whose clean-up has failed, and that has a will.
+    private func afterFailure() -> GuardStory {
+        var story = afterEnd()
+        story.ordered(.will(.example()))
+        story.happens(.taskEnded(.cleanup, .status(2)))
+        return story
+    }
+
+    @Test("a repeat has its full time, and no command starts until nothing is left of it")
+    func repeated() {
+        var story = afterFailure()
+        #expect(story.ordered(.cleanUp(after: Term(7))) == [.spawn(.cleanup, Term(7))])
+        story.passes(to: 9_991)
+        #expect(story.killedOutright == [0, 9_990])
+        #expect(story.ordered(.start(Term(8), leaseUntil: instant(20_000))) == [])
+        #expect(story.happens(.descendantsGone) == [.report(.repeated(hasSucceeded: false))])
+        story.ordered(.cleanUp(after: Term(7)))
+        #expect(
+            story.happens(.taskEnded(.cleanup, .status(0)))
+                == [.report(.repeated(hasSucceeded: true))])
+        #expect(!story.happens(.daemonDied).contains(.spawn(.cleanup, Term(7))))
+    }
+
+    @Test("an order to repeat the clean-up has no effect while the command runs")
+    func notBesideCommand() {
+        var story = GuardStory(GuardPlan(hasCleanup: true))
+        story.runs(until: 1_000)
+        #expect(story.ordered(.cleanUp(after: Term(6))) == [])
+    }
+
+    @Test("the guard of a dead daemon repeats a failed clean-up once, and the will does not wait")
+    func lastAttempt() {
+        var story = afterFailure()
+        #expect(story.happens(.daemonDied).first == .spawn(.cleanup, Term(7)))
+        story.passes(to: 500)
+        #expect(story.sent == ["0: free to 2", "5: free to 2", "40: free to 3"])
+        #expect(story.time(of: .exit) == nil)
+        #expect(story.happens(.taskEnded(.cleanup, .status(2))).last == .exit)
+    }
+
     @Test("a replacement guard cleans up at once and starts nothing until that is done")
     func afterLostGuard() {
         var story = GuardStory(GuardPlan(hasCleanup: true), cleaningUpAfter: Term(6))

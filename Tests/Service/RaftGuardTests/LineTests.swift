@@ -18,7 +18,7 @@ struct LineTests {
     static let orders: [GuardOrder] = [
         .start(Term(7), leaseUntil: Instant(microseconds: 12)),
         .extend(until: Instant(microseconds: 1 << 53)), .stop(by: .zero), .will(will),
-        .will(Will()), .quit,
+        .will(Will()), .quit, .cleanUp(after: Term(7)),
     ]
 
     static let reports: [GuardReport] =
@@ -35,6 +35,7 @@ struct LineTests {
             .checked(.failing(inARow: 2, .couldNotStart(errno: 11))),
             .cleanupFailed(.ended(.signal(9))), .cleanupFailed(.tookTooLong),
             .cleanupFailed(.couldNotStart(errno: 12)),
+            .repeated(hasSucceeded: true), .repeated(hasSucceeded: false),
         ]
         + CommandEnd.Reason.allCases.map {
             .ended(Term(1), CommandEnd(.status(127), because: $0))

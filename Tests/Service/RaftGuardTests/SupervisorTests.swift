@@ -123,6 +123,15 @@ struct SupervisorTests {
         #expect(supervisor.handle(.order(start), at: instant(6)) == [.tell(start)])
     }
 
+    @Test("a guard that hangs during a repeat of the clean-up gets no command, and is replaced")
+    func standsStillInRepeat() {
+        var supervisor = supervisor(.cleanUp(after: Term(6)), hasCleanup: true)
+        #expect(supervisor.handle(.order(start), at: instant(2)) == [])
+        #expect(supervisor.deadline == instant(10_101))
+        #expect(supervisor.handle(.clockAdvanced, at: instant(10_101)) == [.killCommand])
+        #expect(supervisor.handle(.clockAdvanced, at: instant(10_601)) == [.killGuard, .clear])
+    }
+
     @Test("a hung guard is replaced like a lost one")
     func standsStill() {
         var supervisor = supervisor(start)

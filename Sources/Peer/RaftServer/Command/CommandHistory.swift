@@ -8,6 +8,10 @@ struct CommandHistory: Hashable, Sendable {
     /// How often the command has ended by itself.
     private(set) var exits: UInt64 = 0
 
+    /// How many runs in a row have failed, and how long a run must last to end that series.
+    private var failures: UInt64 = 0
+    private var probation = Duration.zero
+
     /// The last exit status, as a shell reports it.
     private(set) var lastStatus: UInt32?
 
@@ -25,7 +29,8 @@ struct CommandHistory: Hashable, Sendable {
     /// Why the last start failed; each reason is logged once.
     private var loggedFailure: StartFailure?
 
-    private static let pauses = Duration.milliseconds(100)...Duration.seconds(10)
+    /// The pauses before the command restarts, or its clean-up is repeated: the first and the longest.
+    static let pauses = Duration.milliseconds(100)...Duration.seconds(10)
 
     /// How long no leader hands over to this peer after a resignation, as a multiple of the pause
     /// before a restart: from 10 s to 1,000 s.
@@ -33,6 +38,10 @@ struct CommandHistory: Hashable, Sendable {
 
     /// After a run of this length, the next pause is the shortest again.
     private static let healthyAfter = Duration.seconds(60)
+
+    /// A command no longer counts as failing once it has run for twice as long as the last time,
+    /// within these limits.
+    private static let probations = Duration.seconds(5)...healthyAfter
 
     /// The peer's reaction if its command has ended by itself, or cannot be started.
     enum Consequence: Hashable, Sendable {
@@ -52,8 +61,11 @@ struct CommandHistory: Hashable, Sendable {
         _ run: CommandRun, _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy,
         _ turn: inout Turn
     ) -> Consequence? {
-        if turn.now - run.ordered >= Self.healthyAfter { nextPause = Self.pauses.lowerBound }
+        let length = turn.now - run.ordered
+        if length >= Self.healthyAfter { (nextPause, failures) = (Self.pauses.lowerBound, 0) }
+        let exitsBefore = exits
         let next = run.isStopping ? nil : consequence(of: end, in: run.term, policy, at: turn.now)
+        count(runOf: length, hasFailed: exits > exitsBefore)
         lateTerm = end.reason == .lease ? run.term : nil
         lastStatus = end.exit?.statusOfShell
         advice =
@@ -63,6 +75,21 @@ struct CommandHistory: Hashable, Sendable {
         return next
     }
 
+    private mutating func count(runOf length: Duration, hasFailed: Bool) {
+        if hasFailed {
+            failures += 1
+            probation = min(max(length * 2, Self.probations.lowerBound), Self.probations.upperBound)
+        } else if length >= probation {
+            failures = 0
+        }
+    }
+
+    /// How often in a row the command has failed; `nil` unless it keeps failing, although its
+    /// present run has lasted this long.
+    func failures(despiteRunOf length: Duration) -> UInt64? {
+        failures > 1 && length < probation ? failures : nil
+    }
+
     private mutating func consequence(
         of end: CommandEnd, in term: Term, _ policy: CommandSettings.ExitPolicy, at now: Instant
     ) -> Consequence? {
@@ -70,8 +97,11 @@ struct CommandHistory: Hashable, Sendable {
         case .itself, .check:
             exits += 1
             return pause(policy, status: end.statusOfDaemon, at: now)
-        case .lease: return lateTerm == term ? pause(.restart, status: 0, at: now) : nil
-        case .ordered: return nil
+        case .lease where lateTerm == term:
+            // The network is to blame and not the command, so the pause does not grow.
+            pauseEnd = now + Self.pauses.lowerBound
+            return .restart(after: Self.pauses.lowerBound)
+        case .lease, .ordered: return nil
         }
     }
 

@@ -23,7 +23,8 @@ extension LeaderCommand {
             survivor = "process \(process) cannot be ended: \(reason)"
             turn.note(.commandCannotEnd(settings.name, process, reason))
         case .checked(let result): check(result, &turn)
-        case .cleanupFailed(let failure): turn.note(.cleanupFailed(failure))
+        case .cleanupFailed(let failure): failCleanup(LogRecord.text(failure), &turn)
+        case .repeated(let hasSucceeded): endRepeat(hasSucceeded: hasSucceeded, &turn)
         }
         return nil
     }
@@ -33,6 +34,7 @@ extension LeaderCommand {
     /// If there is a clean-up, the command has ended when the next guard is ready.
     mutating func loseGuard(_ turn: inout Turn) -> CommandHistory.Consequence? {
         guarding = .awaited
+        failedCleanup?.end(at: turn.now)
         turn.note(.guardLost(running: run == nil ? nil : settings.name))
         guard settings.plan.hasCleanup else { return finishLost(&turn) }
         let limit = turn.now + settings.plan.longestEnd
@@ -44,7 +46,14 @@ extension LeaderCommand {
     /// Notes that no guard can be started, for this reason, so there is no clean-up to wait for.
     mutating func failGuard(_ reason: String, _ turn: inout Turn) -> CommandHistory.Consequence? {
         guarding = .impossible(.unguarded(reason))
+        if settings.plan.hasCleanup, run != nil { failCleanup("has no guard to start it", &turn) }
         return finishLost(&turn)
+    }
+
+    /// Notes why the command has no socket for the store; `nil` if it has one again.
+    mutating func noteSocket(problem: String?, _ turn: inout Turn) {
+        socketProblem = problem
+        turn.note(problem.map { .socketFailed($0) } ?? .socketRestored)
     }
 
     /// Ends the run of a lost guard, if any; the command is not to blame, so it starts again.
@@ -62,6 +71,8 @@ extension LeaderCommand {
         case .stopping: break
         }
         self.run?.process = process
+        // The machine is the leader's again, and the end of this run has its own clean-up.
+        failedCleanup = nil
         turn.note(.commandStarted(settings.name, process, run.term))
     }
 

@@ -16,6 +16,14 @@ struct LeaderCommand: Hashable, Sendable {
     private var lookedAt: Instant
     /// The part of an earlier run that could not be ended, in words, until another run has started.
     var survivor: String?
+    /// The clean-up that has to be repeated, until it succeeds or another run has started.
+    var failedCleanup: FailedCleanup?
+    /// How the peer exits; `nil` while it runs on.
+    var departure: Departure?
+    /// Why the command has no socket for the store; `nil` if it has one.
+    var socketProblem: String?
+    /// When this peer may next hand over because of that.
+    private var nextSocketResignation = Instant.zero
 
     /// The command starts only if it may run for at least this long without a renewal.
     private static let leastRun = Duration.milliseconds(40)
@@ -23,6 +31,10 @@ struct LeaderCommand: Hashable, Sendable {
     /// The guard is told of a longer lease only if it is longer by this span: without other peers,
     /// the lease is longer at every instant.
     private static let leastExtension = Duration.milliseconds(10)
+
+    /// How often a peer without a socket hands over: if no peer has one, the command must not move
+    /// all the time.
+    private static let socketResignation = Duration.seconds(600)
 
     enum Phase: Hashable {
         case idle
@@ -32,6 +44,9 @@ struct LeaderCommand: Hashable, Sendable {
     }
 
     enum Guarding: Hashable { case awaited, ready, impossible(StartFailure) }
+
+    /// A hurried peer does not wait for a repeat of the clean-up.
+    enum Departure: Hashable { case orderly, hurried }
 
     init(_ settings: CommandSettings, at now: Instant) {
         self.settings = settings
@@ -45,8 +60,9 @@ struct LeaderCommand: Hashable, Sendable {
         set { if let newValue { phase = .ordered(newValue) } }
     }
 
-    /// Whether nothing can end the command, so that no other one starts and nobody waits for it.
-    var isStuck: Bool { run?.isStuck == true }
+    /// Whether nothing can end the command or its clean-up, so that no other one starts and nobody
+    /// waits for it.
+    var isStuck: Bool { run?.isStuck == true || failedCleanup?.isStuck == true }
 
     /// Whether the command must end before the leadership is handed over.
     var isAwaited: Bool { run?.isStuck == false }
@@ -61,10 +77,11 @@ struct LeaderCommand: Hashable, Sendable {
     /// When the command may start or must have ended, if nothing else wakes the server before.
     func deadline(of node: RaftNode) -> Instant? {
         if let run { return run.limit }
+        let cleanup = canRepeatCleanup ? failedCleanup?.deadline : nil
         guard guarding != .awaited, let start = earliestStart(of: node), start > lookedAt else {
-            return nil
+            return cleanup
         }
-        return start
+        return start.orEarlier(cleanup)
     }
 
     /// When the pause is over and every earlier lease has expired, if this peer leads.
@@ -84,7 +101,11 @@ extension LeaderCommand {
         _ node: RaftNode, isWanted: Bool, _ turn: inout Turn
     ) -> CommandHistory.Consequence? {
         lookedAt = turn.now
-        guard let run else { return isWanted ? start(node, &turn) : nil }
+        guard let run else {
+            let consequence = isWanted ? start(node, &turn) : nil
+            repeatCleanup(before: isWanted && node.isLeader ? node.durable.term : nil, &turn)
+            return consequence
+        }
         if !node.isLeader || node.durable.term != run.term {
             if !run.isStopping { stop(by: run.leaseUntil, &turn) }
         } else if let lease = node.lease(at: turn.now), !run.isStuck,
@@ -109,6 +130,9 @@ extension LeaderCommand {
         case .awaited: return nil
         case .impossible(let failure): return fail(failure, &turn)
         case .ready:
+            guard failedCleanup?.hasTried(on: .leading(node.durable.term)) != false else {
+                return nil
+            }
             let run = CommandRun(in: node.durable.term, at: turn.now, leaseUntil: turn.now + lease)
             enter(.ordered(run), at: turn.now)
             turn.output.actions.guardOrders.append(.start(run.term, leaseUntil: run.leaseUntil))
@@ -128,8 +152,21 @@ extension LeaderCommand {
         turn.output.actions.guardOrders.append(.stop(by: limit))
     }
 
+    /// Stops the command if it has no socket, and returns how long this peer resigns for that.
+    mutating func resignWithoutSocket(_ turn: inout Turn) -> CommandHistory.Consequence? {
+        guard socketProblem != nil, run != nil, turn.now >= nextSocketResignation else {
+            return nil
+        }
+        nextSocketResignation = turn.now + Self.socketResignation
+        stop(&turn)
+        return .resign(for: Self.socketResignation)
+    }
+
     mutating func giveUpWaiting(_ turn: inout Turn) {
         if let limit = run?.limit, turn.now >= limit { giveUp(&turn) }
+        if failedCleanup?.giveUpWaiting(at: turn.now) == true {
+            turn.note(.commandLingers("the clean-up", ""))
+        }
     }
 
     mutating func giveUp(because reason: String = "", _ turn: inout Turn) {
@@ -147,11 +184,14 @@ extension LeaderCommand {
         var report = CommandReport(
             state: .idle, since: now - since, exits: history.exits,
             lastStatus: history.lastStatus.map { UInt64($0) }, reason: survivor)
+        report.cleanup = failedCleanup?.problem
         switch phase {
         case .idle: break
         case .ordered(let run):
             (report.state, report.process) = (run.state, run.process.map { UInt64($0) })
-            report.reason = run.trouble ?? survivor
+            report.reason =
+                run.trouble ?? survivor ?? socketProblem.map { "it has no socket: \($0)" }
+            report.failures = history.failures(despiteRunOf: now - run.ordered)
         case .backingOff:
             (report.state, report.nextTry) = (.backingOff, nextTry)
             report.reason = survivor ?? history.advice

@@ -100,6 +100,9 @@ extension RaftServer {
         text.gauge(
             "raft_command_stopped", "Whether a signal has stopped the guarded command (SIGSTOP).",
             command?.run?.stopped == nil ? "0" : "1")
+        text.gauge(
+            "raft_cleanup_failed", "Whether the clean-up has failed, and is being repeated.",
+            report.cleanup == nil ? "0" : "1")
     }
 }
 

@@ -78,9 +78,7 @@ extension LogRecord {
         }
     }
 
-    static func cleanupFailed(_ failure: TaskFailure) -> LogRecord { cleanupFailed(text(failure)) }
-
-    fileprivate static func text(_ failure: TaskFailure) -> String {
+    static func text(_ failure: TaskFailure) -> String {
         switch failure {
         case .ended(let end): "\(end)"
         case .tookTooLong: "took too long"
@@ -91,6 +89,10 @@ extension LogRecord {
 
     static func cleanupFailed(_ problem: String) -> LogRecord {
         LogRecord(.error, "cleanupFailed", [], "the clean-up \(problem)")
+    }
+
+    static var cleanupSucceeded: LogRecord {
+        LogRecord(.info, "cleanupSucceeded", [], "the clean-up was repeated, and has succeeded")
     }
 
     static func guardFailed(_ reason: String) -> LogRecord {
@@ -117,9 +119,15 @@ extension CheckResult {
 
 extension LogRecord {
     /// The guarded command cannot reach the store.
-    package static func socketFailed(_ reason: String) -> LogRecord {
+    static func socketFailed(_ reason: String) -> LogRecord {
         LogRecord(
             .error, "socketFailed", [.detail(reason)],
-            "the command cannot use the store in this term: \(reason)")
+            "the command cannot use the store: \(reason)")
+    }
+
+    static var socketRestored: LogRecord {
+        LogRecord(
+            .warning, "socketRestored", [],
+            "made the store's socket again, because it was gone; keep cleaning jobs away from it")
     }
 }

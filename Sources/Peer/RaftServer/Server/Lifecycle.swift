@@ -18,7 +18,7 @@ enum Lifecycle: Hashable, Sendable {
         /// The command ends first, while this peer still leads.
         case command
         case successor
-        /// The last change of leader is being reported.
+        /// The last change of leader is being reported, and a failed clean-up gets its last attempt.
         case hook
         /// The server has stopped, but its last actions may still wait for the disk.
         case nothing
@@ -54,7 +54,10 @@ extension RaftServer {
         if let command = settings.command, let problem = startup.commandProblem {
             turn.note(.commandMissing(command.name, problem))
         }
-        turn.note(startup.cleanupProblem.map { .cleanupFailed($0) })
+        if let problem = startup.cleanupProblem {
+            if command == nil { turn.note(.cleanupFailed(problem)) }
+            command?.failCleanup(problem, &turn)
+        }
         turn.note(trust.announcement)
         if node.isDoubtingMembers, let doubt = settings.memory.doubt(about: node.membership) {
             turn.note(.otherMembers(settings.memory.members, node, doubt))
@@ -81,7 +84,9 @@ extension RaftServer {
         switch lifecycle {
         case .running, .transferring, .givingWay, .resigning: leave(status: 0, &turn)
         case .stopping(.command, _): command?.stop(by: turn.now, &turn)
-        case .stopping(.hook, _): notifier.giveUp(at: turn.now)
+        case .stopping(.hook, _):
+            notifier.giveUp(at: turn.now)
+            command?.departure = .hurried
         case .stopping(.successor, _), .stopping(.nothing, _): break
         }
     }
@@ -91,6 +96,7 @@ extension RaftServer {
         lifecycle = .stopping(.command, status: status)
         turn.output.actions.notifications.append(.stopping)
         step(.electionCooldown(for: Self.longestShutdown), &turn)
+        command?.departure = .orderly
         command?.stop(&turn)
     }
 
@@ -102,6 +108,11 @@ extension RaftServer {
         guard !hasStuckCommand else {
             if canHandOver(at: turn.now) { resign(&turn) }
             return
+        }
+        if command?.socketProblem != nil, canHandOver(at: turn.now),
+            let resignation = command?.resignWithoutSocket(&turn)
+        {
+            return accept(resignation, &turn)
         }
         guard let succession = preferredSuccession(at: turn.now) else { return }
         turn.note(.givesWay(succession))
@@ -143,7 +154,7 @@ extension RaftServer {
             if let action = notifier.advance(at: turn.now) {
                 turn.output.actions.hook.append(action)
             }
-            guard notifier.isDone else { return }
+            guard notifier.isDone, command?.delaysExit != true else { return }
             turn.note(.stopped)
             lifecycle = .stopping(.nothing, status: status)
             turn.output.actions.exitStatus = status

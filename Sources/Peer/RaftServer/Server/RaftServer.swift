@@ -140,6 +140,8 @@ package struct RaftServer: Hashable, Sendable {
         case .guardFailed(let reason):
             turn.note(.guardFailed(reason))
             accept(command?.failGuard(reason, &turn), &turn)
+        case .socketFailed(let reason): command?.noteSocket(problem: reason, &turn)
+        case .socketRestored: command?.noteSocket(problem: nil, &turn)
         case .hookEnded: notifier.end()
         case .hookFailed(let reason):
             notifier.end()

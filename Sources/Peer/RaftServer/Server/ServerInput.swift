@@ -44,6 +44,10 @@ package enum ServerInput: Hashable, Sendable {
     /// Another guard could not be started, for this reason; the next attempt follows.
     case guardFailed(String)
 
+    /// The command's socket for the store cannot be made, for this reason, or was made again.
+    case socketFailed(String)
+    case socketRestored
+
     /// The command for changes of leader has ended, successfully or not.
     case hookEnded
 

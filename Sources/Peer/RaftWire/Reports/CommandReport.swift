@@ -41,6 +41,12 @@ package struct CommandReport: Hashable, Sendable {
     /// Why the command cannot be started or ended, in a few dozen bytes.
     package var reason: String?
 
+    /// How many runs before this one have failed in a row, if the command keeps failing.
+    package var failures: UInt64?
+
+    /// How the clean-up has failed, such as `took too long`, as long as the peer repeats it.
+    package var cleanup: String?
+
     package init(
         state: State, process: UInt64? = nil, since: Duration, exits: UInt64 = 0,
         lastStatus: UInt64? = nil, nextTry: Duration? = nil, reason: String? = nil
@@ -63,6 +69,8 @@ extension CommandReport: WireObject {
             lastStatus: try fields.numberIfPresent("lastStatus"),
             nextTry: try fields.millisecondsIfPresent("nextTry"),
             reason: try fields.textIfPresent("reason"))
+        failures = try fields.numberIfPresent("failures")
+        cleanup = try fields.textIfPresent("cleanup")
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -73,5 +81,7 @@ extension CommandReport: WireObject {
         try fields.writeIfPresent(lastStatus, "lastStatus")
         try fields.writeIfPresent(nextTry, "nextTry")
         fields.writeIfPresent(reason, "reason")
+        try fields.writeIfPresent(failures, "failures")
+        fields.writeIfPresent(cleanup, "cleanup")
     }
 }

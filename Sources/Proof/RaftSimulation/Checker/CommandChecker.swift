@@ -20,6 +20,9 @@ struct CommandChecker: Sendable {
     /// The peers that have asked their command to stop, and those on which a clean-up is due.
     private var stopped: Set<Int> = [], uncleaned: Set<Int> = []
 
+    /// The peers on which no clean-up has succeeded since their command last started.
+    var dirty: Set<Int> = []
+
     private let hasCleanup: Bool
 
     /// The peers whose clean-up is late, because no guard could be started for it.
@@ -56,7 +59,7 @@ struct CommandChecker: Sendable {
         case .stop:
             stopped.insert(index)
             return []
-        case .will, .quit: return []
+        case .cleanUp, .will, .quit: return []
         }
         // An order that the disk delayed past the end of its lease promises nothing.
         guard until > now else { return [] }
@@ -91,7 +94,10 @@ struct CommandChecker: Sendable {
         if uncleaned.contains(index) {
             broken.append("its command starts before anybody has cleaned up after the last one")
         }
-        if hasCleanup { uncleaned.insert(index) }
+        if hasCleanup {
+            uncleaned.insert(index)
+            dirty.insert(index)
+        }
         lateCleanups.remove(index)
         if let token, term < token.term || term == token.term && index != token.peer {
             let other = NodeID(at: token.peer)

@@ -104,7 +104,8 @@ extension SimulationChecker {
         case .timeoutNow:
             broken += commands.noteTransfer(index)
             if peers[index].isCleaningUp, !peers[index].server.hasStuckCommand,
-                !commands.lateCleanups.contains(index)
+                !commands.lateCleanups.contains(index),
+                peers[index].guardian?.subject.isRepeating != true
             {
                 broken.append("it hands over while its clean-up runs")
             }

@@ -154,7 +154,8 @@ extension SimulatedCluster {
         peers[index].supervisor = GuardSupervisor(guardPlan, at: clock(index))
         peers[index].guardEvents = EventQueue()
         startGuard(of: index)
-        take(.started(Startup(at: network.addresses[index])), at: index)
+        let problem = cleanUpAtStart(of: index)
+        take(.started(Startup(at: network.addresses[index], cleanupProblem: problem)), at: index)
         if peers[index].isRunning { lookAtClock(index) }
     }
 
@@ -164,12 +165,12 @@ extension SimulatedCluster {
     /// Reports a violation if the peer does not exit in time.
     ///
     /// A transfer takes at most an election timeout. A stalled guard is replaced half a second
-    /// after its deadline, which includes the clean-up. An unkillable command gets its grace period
+    /// after its deadline, which includes the clean-up and its last attempt. An unkillable command gets its grace period
     /// plus one second.
     ///
     /// The peer is excused if its count of hindrances has grown beyond `hindrances`.
     mutating func expectExit(of index: Int, after span: Int64, _ hindrances: Int) {
-        let cleanup = guardPlan.hasCleanup ? GuardPlan.longestCleanup.microseconds : 0
+        let cleanup = guardPlan.hasCleanup ? 2 * guardPlan.longestEnd.microseconds : 0
         let patience = settings.longestTimeout * 2 + cleanup + 3_000_000
         plan(inLifeOf: index, after: span + patience) { cluster in
             guard cluster.peers[index].hindrances == hindrances, cluster.peers[index].isRunning

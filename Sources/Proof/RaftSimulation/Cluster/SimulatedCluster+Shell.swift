@@ -14,10 +14,29 @@ extension SimulatedCluster {
 
     mutating func startCleanup(at index: Int) -> GuardInput {
         checker.commands.noteCleanup(of: index)
-        let fault = randomFault(if: suffers(.commandEnd) && chance.processes.oneIn(8))
+        if let command = peers[index].command, command.peerLife == peers[index].guardian?.peerLife {
+            report(["its clean-up starts beside its command"], by: index)
+        }
+        // A clean-up that has failed once is likely to fail again.
+        let odds = peers[index].guardian?.subject.isRepeating == true ? 2 : 8
+        let fault = randomFault(if: suffers(.commandEnd) && chance.processes.oneIn(odds))
         let span = chance.processes.longTailed(
             from: fault == .slowness ? 20_000 : 500, doublings: 7)
         return start(.cleanup, fault, at: index, taking: span)
+    }
+
+    /// Runs the clean-up before a process listens, and returns how it has failed, if it has.
+    mutating func cleanUpAtStart(of index: Int) -> String? {
+        guard guardPlan.hasCleanup, suffers(.commandEnd), chance.processes.oneIn(4) else {
+            checker.commands.dirty.remove(index)
+            return nil
+        }
+        return "exited with status 1"
+    }
+
+    /// The peers that run no command, but still have what the last one left behind.
+    var dirtyPeers: [Int] {
+        peers.indices.filter { checker.commands.dirty.contains($0) && peers[$0].command == nil }
     }
 
     private mutating func start(
@@ -60,6 +79,7 @@ extension SimulatedCluster {
     private mutating func endShell(_ index: Int, _ run: Int) {
         guard let shell = peers[index].guardian?.shell, shell.run == run else { return }
         peers[index].guardian?.shell = nil
+        if shell.task == .cleanup, shell.end == .status(0) { checker.commands.dirty.remove(index) }
         write(.taskEnded(shell.task, shell.end), toGuardOf: index)
         tellIfAllGone(index)
     }

@@ -230,7 +230,8 @@ extension ServerInput {
         case .signal(.hangUp), .configurationRead, .configurationRefused, .keysRead, .keysRefused:
             true
         case .started, .datagram, .refused, .undelivered, .tick, .signal, .event, .guardReport,
-            .guardGone, .guardFailed, .hookEnded, .hookFailed, .resolved, .lookupFailed,
+            .guardGone, .guardFailed, .socketFailed, .socketRestored, .hookEnded, .hookFailed,
+            .resolved, .lookupFailed,
             .command, .read, .listed, .diskFull:
             false
         }

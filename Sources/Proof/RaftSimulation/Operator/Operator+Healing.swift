@@ -62,6 +62,16 @@ extension Operator {
             }
             return mayVote ? cluster.agreedLeader : nil
         }
+        awaitCleanups()
+    }
+
+    /// Checks that every failed clean-up succeeds, after one attempt that hangs and the longest pause.
+    private mutating func awaitCleanups() {
+        let limit = now + 25_000_000
+        while isSound, case let dirty = cluster.dirtyPeers, !dirty.isEmpty {
+            guard now < limit else { return cluster.report("\(list(dirty)) never clean up") }
+            cluster.advance()
+        }
     }
 
     /// Waits for a stable leader with a lease, and returns how long it took to come.

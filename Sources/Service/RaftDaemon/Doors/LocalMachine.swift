@@ -110,8 +110,8 @@ struct LocalMachine: Machine, ~Copyable {
 
     mutating func perform(_ actions: ServerActions) -> [ServerInput] {
         // The socket must exist before the command starts.
-        if let record = storeDoor.open(for: actions.guardOrders) { log.write(record) }
-        var inputs = guardDoor.give(actions.guardOrders, sparing: hook.process)
+        var inputs = storeDoor.open(for: actions.guardOrders, at: now)
+        inputs += guardDoor.give(actions.guardOrders, sparing: hook.process)
         inputs += send(actions.datagrams)
         inputs += actions.jobs.compactMap { jobs.start($0) }
         for action in actions.hook {

@@ -33,7 +33,7 @@ struct GuardTasks {
     /// Starts a process; returns whether that worked.
     mutating func spawn(_ task: GuardTask, in term: Term) -> GuardInput {
         guard var launch = launch(task) else { return .spawnFailed(task, errno: 0) }
-        launch.environment["RAFT_TERM"] = "\(term)"
+        launch.environment["RAFT_TERM"] = term == .zero ? nil : "\(term)"
         // In the guard's own environment, this is the directory of the sockets. A clean-up gets no
         // socket, because it may run longer than the socket exists.
         let directory = task == .cleanup ? nil : launch.environment["RAFT_SOCKET"]
@@ -185,7 +185,7 @@ extension GuardTasks {
             checkOutput?.read()
             return .checked(.failing(inARow: count, failure, output: checkOutput?.text ?? ""))
         case .ready, .started, .cleaning, .ended, .cannotEnd, .stopped, .checked(.passing),
-            .cleanupFailed:
+            .cleanupFailed, .repeated:
             return report
         }
     }

@@ -15,6 +15,17 @@ struct StoreDoor {
 
     private var socket: StoreSocket?
 
+    /// The leadership that needs a socket, and when to look next whether its path still exists.
+    private var wanted: (term: Term, nextLook: Instant)?
+
+    /// Whether the last attempt to make the socket has failed.
+    private var hasFailed = false
+
+    /// How often to look for the socket, because cleaning jobs remove old files from `/tmp`.
+    ///
+    /// The loop does not wake up for this: a leader acts in every heartbeat anyway.
+    private static let lookInterval = Duration.milliseconds(200)
+
     /// Chooses the directory of the sockets, if there is a command.
     ///
     /// The data directory is the last resort. Its path may be too long for the address of a socket,
@@ -43,6 +54,12 @@ struct StoreDoor {
     func announced(in environment: Environment) -> Environment {
         var environment = environment
         environment["RAFT_SOCKET"] = directory?.path
+        // With this, `raftctl` notices that the command has named another cluster.
+        environment["RAFT_SOCKET_CONFIG"] = environment["RAFT_CONFIG"] ?? ""
+        // A service with a `RuntimeDirectory=` of its own does not expect the unit's beside it.
+        let own = environment["RUNTIME_DIRECTORY"]?.split(separator: ":")
+            .filter { !$0.hasPrefix("/run/raft/") }
+        if let own, !own.isEmpty { environment["RUNTIME_DIRECTORY"] = own.joined(separator: ":") }
         return environment
     }
 
@@ -52,20 +69,30 @@ struct StoreDoor {
     /// When to call ``receive(from:)``, if nothing comes in before.
     var deadline: Instant? { socket?.deadline }
 
-    /// Opens the socket of a leadership if its command is about to start.
+    /// Opens the socket of a leadership if its command is about to start, or if it has vanished.
     ///
-    /// - Returns: A record for the log if this fails.
-    mutating func open(for orders: [GuardOrder]) -> LogRecord? {
-        guard let directory else { return nil }
-        for case .start(let term, _) in orders where socket?.term != term {
-            closeSocket()
-            do throws(SystemError) {
-                socket = try StoreSocket(at: "\(directory.path)/\(term)", in: term)
-            } catch {
-                return .socketFailed("\(error)")
-            }
+    /// - Returns: The news for the server.
+    mutating func open(for orders: [GuardOrder], at now: Instant) -> [ServerInput] {
+        for case .start(let term, _) in orders {
+            if wanted?.term != term { closeSocket() }
+            wanted = (term, now)
         }
-        return nil
+        guard let directory, let (term, nextLook) = wanted, now >= nextLook else { return [] }
+        wanted = (term, now + Self.lookInterval)
+        let path = "\(directory.path)/\(term)"
+        let isRestored =
+            hasFailed || !directory.isIntact || socket != nil && !WholeFile.exists(path)
+        guard socket == nil || isRestored else { return [] }
+        do throws(SystemError) {
+            try directory.restore()
+            try socket?.listenAgain()
+            if socket == nil { socket = try StoreSocket(at: path, in: term) }
+            hasFailed = false
+            return isRestored ? [.socketRestored] : []
+        } catch {
+            defer { hasFailed = true }
+            return hasFailed ? [] : [.socketFailed("\(error)")]
+        }
     }
 
     /// Reads the requests of the clients that are admitted, as inputs for the server.
@@ -77,14 +104,17 @@ struct StoreDoor {
 
     /// Answers clients, and closes the socket if the leadership is over.
     mutating func serve(_ answers: [ClientAnswer], by server: RaftServer) {
-        guard let socket else { return }
+        guard let term = wanted?.term else { return }
         if let store = server.machine as? Store {
-            try? socket.take(answers, from: store, at: .now)
+            try? socket?.take(answers, from: store, at: .now)
         }
-        if !server.node.isLeader || server.node.durable.term != socket.term { closeSocket() }
+        if !server.node.isLeader || server.node.durable.term != term { closeSocket() }
     }
 
-    private mutating func closeSocket() { socket.take()?.end(at: .now) }
+    private mutating func closeSocket() {
+        socket.take()?.end(at: .now)
+        wanted = nil
+    }
 
     /// Closes the socket, and removes the directory.
     mutating func close() {

@@ -10,7 +10,7 @@ internal import RaftStoreHTTP
 final class StoreSocket {
     var term: Term { service.term }
 
-    private let listener: LocalListener
+    private var listener: LocalListener
     private var sockets: HTTPSockets
     private var service: StoreService
 
@@ -42,6 +42,12 @@ final class StoreSocket {
         sockets = try HTTPSockets(
             listener: listener.descriptor, readBytes: 1 << 15, acceptances: 16)
         service = StoreService(in: term)
+    }
+
+    /// Listens at the path again after it was removed; the clients stay connected.
+    func listenAgain() throws(SystemError) {
+        try listener.listenAgain()
+        try sockets.replaceListener(with: listener.descriptor)
     }
 
     /// The descriptor to wait on: readable when a client has sent something, or a listing is done.

@@ -19,7 +19,8 @@ package struct SocketDirectory: Hashable, Sendable {
         for parent in parents {
             let path = "\(parent)/\(name)"
             let length = path.systemBytes.count + 1 + Self.longestName
-            guard length <= LocalListener.longestPath, Self.make(path) else { continue }
+            guard length <= LocalListener.longestPath, (try? Self(existing: path).make()) != nil
+            else { continue }
             self.init(existing: path)
             removeSockets()
             return
@@ -27,16 +28,29 @@ package struct SocketDirectory: Hashable, Sendable {
         return nil
     }
 
-    /// Creates the directory; false if that is impossible, or if it is another user's.
-    private static func make(_ path: String) -> Bool {
-        let path = path.systemString
-        guard unsafe mkdir(path, 0o711) == 0 || errno == EEXIST else { return false }
+    /// Whether the directory exists, and is this user's.
+    ///
+    /// Another user may have created it in `/tmp`, or a link in its place.
+    package var isIntact: Bool {
         var status = stat()
-        // Another user may have created this directory in /tmp, or a link in its place.
-        guard unsafe lstat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR,
-            status.st_uid == geteuid()
-        else { return false }
-        return unsafe chmod(path, 0o711) == 0
+        return unsafe lstat(path.systemString, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
+            && status.st_uid == geteuid()
+    }
+
+    /// Creates the directory, unless it is intact.
+    private func make() throws(SystemError) {
+        guard unsafe mkdir(path.systemString, 0o711) == 0 || errno == EEXIST && isIntact,
+            unsafe chmod(path.systemString, 0o711) == 0
+        else { throw SystemError(call: "mkdir", subject: path) }
+    }
+
+    /// Creates the directory again if it was removed, and its parent as well.
+    package func restore() throws(SystemError) {
+        guard !isIntact else { return }
+        let parent = SocketDirectory(
+            existing: String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)]))
+        if !WholeFile.exists(parent.path) { try parent.make() }
+        try make()
     }
 
     private func removeSockets() {
@@ -45,6 +59,7 @@ package struct SocketDirectory: Hashable, Sendable {
 
     /// Removes the directory and the sockets in it.
     package func remove() {
+        guard isIntact else { return }
         removeSockets()
         _ = unsafe rmdir(path.systemString)
     }

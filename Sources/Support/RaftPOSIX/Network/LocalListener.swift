@@ -6,7 +6,7 @@ import Glibc
 /// The path is removed with its owner. Every user who can reach the path may connect:
 /// ``LocalClient`` tells which user it is.
 package struct LocalListener: ~Copyable, Sendable {
-    private let owner: FileDescriptor
+    private var owner: FileDescriptor
 
     package let path: String
 
@@ -20,9 +20,16 @@ package struct LocalListener: ~Copyable, Sendable {
     ///
     /// - Throws: ``SystemError``, if the path is too long or the directory cannot be written to.
     package init(at path: String) throws(SystemError) {
-        _ = unsafe unlink(path.systemString)
-        owner = try FileDescriptor("listen", path) { unsafe csystem_listen_at(path.systemString) }
+        owner = try Self.listen(at: path)
         self.path = path
+    }
+
+    /// Listens at the path again, with another ``descriptor``.
+    package mutating func listenAgain() throws(SystemError) { owner = try Self.listen(at: path) }
+
+    private static func listen(at path: String) throws(SystemError) -> FileDescriptor {
+        _ = unsafe unlink(path.systemString)
+        return try FileDescriptor("listen", path) { unsafe csystem_listen_at(path.systemString) }
     }
 
     deinit { _ = unsafe unlink(path.systemString) }
