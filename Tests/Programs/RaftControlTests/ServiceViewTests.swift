@@ -1,5 +1,6 @@
 import Raft
 import RaftClient
+import RaftCommandLine
 import RaftWire
 import Testing
 
@@ -38,6 +39,31 @@ struct ServiceViewTests {
             let end = try #require(view.table(Paint(isOn: true)).last)
             #expect(end == Paint(isOn: true)(view.verdict, words.isEmpty ? .good : .bad))
         }
+    }
+
+    @Test("a service that keeps failing is not healthy while it runs again")
+    func keepsFailing() throws {
+        var command = CommandReport(state: .running, since: .seconds(2), exits: 9, lastStatus: 1)
+        command.failures = 4
+        let view = try changedView { $0[0].command = command }
+        let words = "keeps failing: status 1, 4 times in a row"
+        #expect(view.table(Paint(isOn: false))[1].hasSuffix("  \(words)"))
+        #expect(view.verdict.hasPrefix("peer 1 leads term 4, but its service \(words); "))
+        #expect(!view.isHealthy && view.json.contains(#""failures":4"#))
+    }
+
+    @Test("a failed clean-up is in the table, the verdict and the JSON, and fails the check")
+    func failedCleanup() throws {
+        var command = CommandReport(state: .idle, since: .zero)
+        command.cleanup = "took too long"
+        let view = try changedView { $0[1].command = command }
+        #expect(view.table(Paint(isOn: false))[2].hasSuffix("  idle; the clean-up took too long"))
+        #expect(
+            view.verdict.hasSuffix("; the clean-up has failed on peer 2, and is being repeated"))
+        #expect(view.json.contains(#""cleanup":"took too long""#))
+        var checklist = Checklist()
+        checklist.add(view.peers[1], roundTrip: nil, unknown: nil)
+        #expect(!checklist.isGood)
     }
 
     @Test("followers that could not start the service are named, and the cluster is healthy")

@@ -70,6 +70,14 @@ struct SocketStoreTests {
         try with(answer) { store in #expect(throws: StoreProblem.self) { try body(store) } }.0
     }
 
+    @Test("A socket whose directory this process cannot see has its own message")
+    func hidden() {
+        let store = SocketStore(path: "/no/such/7", patience: .zero)
+        let problem = #expect(throws: StoreProblem.self) { try store.ask(.value(key, unless: nil)) }
+        #expect(problem?.kind == .fenced)
+        #expect(problem?.message.hasPrefix("/no/such/, the directory of RAFT_SOCKET,") == true)
+    }
+
     @Test("A value comes with its revision, and only if it has changed since the known one")
     func value() throws {
         let (answers, requests) = try with(

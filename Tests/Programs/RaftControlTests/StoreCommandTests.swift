@@ -239,6 +239,15 @@ struct StoreCommandTests {
             }
             let context = try CommandContext(arguments, Paper().console)
             #expect(try context.store(in: Environment(socket)) is SocketStore)
+            func usesSocket(named: String, passed: String) -> Bool {
+                var environment = Environment(socket)
+                environment["RAFT_CONFIG"] = named
+                environment["RAFT_SOCKET_CONFIG"] = passed
+                return (try? context.store(in: environment)) is SocketStore
+            }
+            #expect(usesSocket(named: "/a.json", passed: "/a.json"))
+            #expect(!usesSocket(named: "/b.json", passed: "/a.json"))
+            #expect(!usesSocket(named: "/b.json", passed: ""))
         }
     }
 

@@ -1,4 +1,5 @@
 import Raft
+import RaftClient
 import RaftWire
 import Testing
 
@@ -54,6 +55,30 @@ struct WebHealthTests {
             let number = desk.ask("/health")
             desk.service.answer(here: heard([peer, nil, nil]), at: instant(0))
             #expect(desk.status(number) == status)
+        }
+    }
+
+    @Test("/ready is 200 only if this machine's peer may vote and has every committed entry")
+    func ready() throws {
+        func answer(_ change: (inout StateReport) -> Void) throws -> String {
+            var desk = try WebDesk()
+            var (own, other) = (follower(1, of: 2), leader(2))
+            other.commitIndex = LogIndex(7)
+            own.lastLog = LogPosition(term: Term(4), index: LogIndex(7))
+            change(&own)
+            let number = desk.ask("/ready")
+            let view = heard([own, other, follower(3, of: 2)])
+                .view(of: desk.configuration, at: .zero)
+            _ = desk.service.answer(view: view, at: .zero)
+            return "\(desk.status(number) ?? 0) \(desk.body(number).dropLast())"
+        }
+        func refusal(_ reason: String) -> String { #"503 {"ready":false,"reason":"\#(reason)"}"# }
+        #expect(try answer { _ in } == #"200 {"ready":true}"#)
+        #expect(try answer { $0.mayVote = false } == refusal("it may not vote yet"))
+        #expect(try answer { $0.leader = nil } == refusal("it does not follow an agreed leader"))
+        for (term, index): (UInt64, UInt64) in [(4, 6), (3, 9)] {
+            let last = LogPosition(term: Term(term), index: LogIndex(index))
+            #expect(try answer { $0.lastLog = last } == refusal("it lacks entries of the log"))
         }
     }
 

@@ -65,6 +65,10 @@ extension Checklist {
             guard !report.isDiskHung else {
                 return add(.bad, "\(name) answers, but a write to its disk hangs: see dmesg there")
             }
+            if let problem = report.command?.cleanup {
+                return add(
+                    .bad, "\(name) answers, but its clean-up \(problem.printable): see its log")
+            }
             let span = roundTrip.map { " in \($0.milliseconds) ms" } ?? ""
             add(.good, "\(name) answers\(span): \(report.role.rawValue) in term \(report.term)")
         case .unreachable(let reason): add(.bad, "\(name): \(unknown ?? reason)")

@@ -9,7 +9,7 @@ extension Flag {
         "--listen", .required("HOST:PORT"), "where to listen (default 127.0.0.1:7080)")
     fileprivate static let here = Flag(
         "--here", .optional("ID"),
-        "the peer that /leader and /health are about (default: this machine's)")
+        "the peer that /leader, /health and /ready are about (default: this machine's)")
     fileprivate static let host = Flag(
         "--host", .required("NAME"),
         "another name that clients may use; repeat the flag for more names")
@@ -26,6 +26,7 @@ extension Command {
                   /         a page that shows the cluster live
                   /leader   200 if this machine's peer leads and holds the lease, else 503
                   /health   200 if this machine's peer answers and knows a leader, else 503
+                  /ready    200 if this machine's peer also votes and has the log, else 503
                   /metrics  the metrics of all peers, for Prometheus
                   /state    what raftctl state --json prints
                   /events   the same whenever it changes, as Server-Sent Events

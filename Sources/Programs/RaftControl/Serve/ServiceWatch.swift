@@ -49,6 +49,12 @@ struct ServiceWatch {
         {
             return failure.headline
         }
+        if let failures = command.failures, command.keepsFailing != nil {
+            return Headline(
+                text:
+                    "\(service) keeps failing on \(machine)\(command.statusInWords), \(failures) times",
+                tone: .bad)
+        }
         switch command.state {
         case .running, .failingCheck:
             let isWell = command.state == .running
@@ -58,7 +64,7 @@ struct ServiceWatch {
                 tone: isWell ? view.headlineTone : .warning, since: now - command.since,
                 advice: [command.reason?.printable].compactMap(\.self))
         case .backingOff:
-            let status = command.lastStatus.map { ": status \($0)" } ?? ""
+            let status = command.statusInWords
             let headline = Headline(
                 text: command.exits > 1
                     ? "\(service) keeps failing on \(machine)\(status), \(command.exits) times"
@@ -123,6 +129,8 @@ struct ServiceWatch {
 }
 
 extension CommandReport {
+    fileprivate var statusInWords: String { lastStatus.map { ": status \($0)" } ?? "" }
+
     /// Whether to keep showing the last failure, because a crash-looping command also runs briefly.
     fileprivate var isStillFailing: Bool {
         switch state {

@@ -78,6 +78,9 @@ struct WebServer: ~Copyable {
     private mutating func beginQuestions(at now: Instant) {
         let needs = service.needs
         for kind in needs where questions.isNeeded(kind, at: now) { begin(kind, at: now) }
+        if service.server.waiting.contains(where: { $0.request.path == "/ready" }) {
+            findPeersHere(at: now)
+        }
         if service.server.streams == 0 { questions.endWatching() }
     }
 

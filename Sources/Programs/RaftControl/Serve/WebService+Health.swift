@@ -34,6 +34,21 @@ extension WebService {
         respond(Response(.ok, .json, text), to: "/health", at: now)
     }
 
+    /// Answers `/ready`: whether a rollout may stop the next peer, because this one counts again.
+    mutating func answerReady(_ view: ClusterView, at now: Instant) {
+        let obstacles = peersHere.map { view.obstacleToReadiness(of: view.peers[$0]) }
+        let isReady = obstacles.contains(nil)
+        let text = JSONWriter.line { json in
+            json.write(isReady, "ready")
+            if !isReady {
+                json.write(obstacles.compactMap(\.self).first ?? Self.noPeerHere, "reason")
+            }
+        }
+        respond(Response(isReady ? .ok : .serviceUnavailable, .json, text), to: "/ready", at: now)
+    }
+
+    private static let noPeerHere = "no peer has an address of this machine"
+
     /// Whether further answers of this machine's peers cannot change the response.
     func isKnown(here query: PeerQuery, at now: Instant) -> Bool {
         leaderHere(query, at: now) != nil
@@ -66,8 +81,23 @@ extension WebService {
             json.write(leadsHere, "leadsHere")
             guard report == nil else { return }
             json.write(
-                peersHere.isEmpty ? "no peer has an address of this machine" : "it does not answer",
+                peersHere.isEmpty ? Self.noPeerHere : "it does not answer",
                 "reason")
         }
+    }
+}
+
+extension ClusterView {
+    /// Why a peer cannot stand in for another one yet; `nil` if it votes and has the log.
+    fileprivate func obstacleToReadiness(of peer: PeerView) -> String? {
+        guard let own = peer.report else { return "it does not answer" }
+        guard own.mayVote != false else { return "it may not vote yet" }
+        guard let leadership = agreement.leadership, own.leadership == leadership,
+            let leader = report(of: leadership.leader)
+        else { return "it does not follow an agreed leader" }
+        // A follower learns of a commit later than it gets the entry. If its last entry is from
+        // this leader, the entries before it are the leader's too (§5.3).
+        let matching = own.lastLog.term == leader.term ? own.lastLog.index : own.commitIndex
+        return matching >= leader.commitIndex ? nil : "it lacks entries of the log"
     }
 }

@@ -44,7 +44,7 @@ struct WebService {
         guard hosts.contains(request.host) else { return nil }
         return switch request.path {
         case "/leader", "/health": .here
-        case "/state": .state
+        case "/state", "/ready": .state
         case "/metrics": .metrics
         default: nil
         }
@@ -107,6 +107,7 @@ extension WebService {
     /// - Returns: Whether the peers' histories might have changed; new log entries do not count.
     mutating func answer(view: ClusterView, asked: [Instant?] = [], at now: Instant) -> Bool {
         respond(Response(.ok, .json, view.json), to: "/state", at: now)
+        answerReady(view, at: now)
         defer {
             newcomers = []
             confirmed = asked

@@ -90,6 +90,8 @@ extension CommandReport {
         json.write(lastStatus, "lastStatus")
         json.write(milliseconds: nextTry, "nextTry")
         json.write(reason, "reason")
+        if let failures { json.write(failures, "failures") }
+        if let cleanup { json.write(cleanup, "cleanup") }
     }
 }
 

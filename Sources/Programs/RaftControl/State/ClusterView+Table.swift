@@ -98,11 +98,18 @@ extension CommandReport {
     /// The reason why the command does not do its work, or does not end; `nil` if there is none.
     var trouble: String? {
         switch state {
-        case .idle, .starting, .running, .stopping: reason?.printable
+        case .idle, .starting, .running, .stopping: reason?.printable ?? keepsFailing
         case .backingOff: "\(ends)\(reason.map { ", \($0.printable)" } ?? "")\(next)"
         case .cannotStart: "cannot start: \((reason ?? "unknown reason").printable)\(next)"
         case .failingCheck: "fails its check" + (reason.map { ": \($0.printable)" } ?? "")
         }
+    }
+
+    /// The words for a command that runs again, but has not yet outlived its last runs.
+    var keepsFailing: String? {
+        guard let failures, state == .starting || state == .running else { return nil }
+        return
+            "keeps failing: \(lastStatus.map { "status \($0), " } ?? "")\(failures) times in a row"
     }
 
     private var text: String {
@@ -110,7 +117,13 @@ extension CommandReport {
     }
 
     fileprivate var cell: Table.Cell {
-        switch state {
+        guard let cleanup else { return cellOfRun }
+        return .init("\(cellOfRun.text); the clean-up \(cleanup.printable)", .bad)
+    }
+
+    private var cellOfRun: Table.Cell {
+        if reason == nil, let keepsFailing { return .init(keepsFailing, .bad) }
+        return switch state {
         case .idle: .init(text, reason == nil ? .faint : .bad)
         case .starting, .stopping: .init(text, reason == nil ? .doubtful : .bad)
         case .running:

@@ -37,7 +37,8 @@ extension ClusterView {
     /// Problems that exist although there is a leader.
     var warnings: [String] {
         differentFiles
-            + [withoutVote, withoutRoom, hung, drained, withoutService].compactMap(\.self)
+            + [withoutVote, withoutRoom, hung, drained, withoutService, uncleaned].compactMap(
+                \.self)
     }
 
     /// The ids of the peers whose reports satisfy a condition.
@@ -104,7 +105,7 @@ extension ClusterView {
         guard let leader = agreement.leadership?.leader,
             let command = report(of: leader)?.command, let trouble = command.trouble
         else { return nil }
-        return command.state == .failingCheck
+        return command.state == .failingCheck || trouble == command.keepsFailing
             ? ", but its service \(trouble)" : ", but its service does not run: \(trouble)"
     }
 
@@ -112,6 +113,13 @@ extension ClusterView {
     private var withoutService: String? {
         let ids = ids { $0.command?.state == .cannotStart && $0.id != agreement.leadership?.leader }
         return ids.isEmpty ? nil : "\(ids.asPeers) could not start the service"
+    }
+
+    /// A warning about machines that may still have what the service left there.
+    private var uncleaned: String? {
+        let ids = ids { $0.command?.cleanup != nil }
+        return ids.isEmpty
+            ? nil : "the clean-up has failed on \(ids.asPeers), and is being repeated"
     }
 
     /// The number of peers that the cluster can lose and still have a majority and a willing leader.

@@ -1,3 +1,4 @@
+internal import RaftCommandLine
 internal import RaftHTTP
 internal import RaftJSON
 internal import RaftPOSIX
@@ -83,7 +84,24 @@ struct SocketStore: StoreAccess {
         }
     }
 
+    /// Waits for the socket's directory, because `raftd` makes it again if it was removed.
+    private func awaitDirectory() throws {
+        guard let slash = path.lastIndex(of: "/") else { return }
+        let (directory, limit) = (String(path[...slash]), Instant.now + min(patience, .seconds(1)))
+        while !WholeFile.exists(directory) {
+            guard .now < limit else {
+                throw StoreProblem(
+                    .fenced,
+                    "\(directory.printable), the directory of RAFT_SOCKET, does not exist here: raftd "
+                        + "has ended, or a chroot or a container hides it; nothing was read or changed"
+                )
+            }
+            Poll.pause(for: pause)
+        }
+    }
+
     private func connect() throws -> FileDescriptor {
+        try awaitDirectory()
         do throws(SystemError) {
             let connection = try FileDescriptor(connectedTo: path)
             try connection.makeBlocking()

@@ -34,7 +34,9 @@ extension CommandContext {
         guard !arguments.has(.term) || !arguments.has(.unfenced) else {
             throw arguments.mistake("--term and --unfenced exclude each other")
         }
-        let isElsewhere = [Flag.configuration, .term, .unfenced].contains { arguments.has($0) }
+        let isElsewhere =
+            [Flag.configuration, .term, .unfenced].contains { arguments.has($0) }
+            || environment.namesOtherConfiguration
         if let path = environment["RAFT_SOCKET"], !path.isEmpty, !isElsewhere {
             return SocketStore(path: path, patience: patience)
         }
@@ -91,6 +93,16 @@ extension CommandContext {
     /// The key in the first operand.
     func storeKey() throws -> StoreKey {
         try StoreKey(checking: arguments.operands[0].systemBytes)
+    }
+}
+
+extension Environment {
+    /// Whether `RAFT_CONFIG` differs from what `raftd` has passed on together with its socket.
+    fileprivate var namesOtherConfiguration: Bool {
+        guard let named = self["RAFT_CONFIG"], let passed = self["RAFT_SOCKET_CONFIG"] else {
+            return false
+        }
+        return !named.isEmpty && named != passed
     }
 }
 
