@@ -45,6 +45,17 @@ groups:
         labels: { severity: page }
         annotations:
           summary: The command of peer {{ $labels.peer }}, which leads, does not run ({{ $labels.state }}).
+      - alert: RaftCommandKeepsFailing
+        expr: max by (cluster, exported_cluster, peer) (increase(raft_command_exits_total[5m])) > 4
+        labels: { severity: page }
+        annotations:
+          summary: The command of peer {{ $labels.peer }} has failed more than four times in 5 min.
+      - alert: RaftCleanupFails
+        expr: max by (cluster, exported_cluster, peer) (raft_cleanup_failed) == 1
+        for: 30s
+        labels: { severity: page }
+        annotations:
+          summary: The clean-up of peer {{ $labels.peer }} fails, so its machine may still act as the leader.
       - alert: RaftConfigurationsDiffer
         expr: max by (cluster, exported_cluster, peer) (raft_other_configurations) > 0
         for: 10m

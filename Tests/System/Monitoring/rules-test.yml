@@ -126,6 +126,16 @@ tests:
       - { eval_time: 19m, alertname: RaftChangesFail, exp_alerts: [] }
       - { eval_time: 19m, alertname: RaftPeerDown, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "2"}, exp_annotations: {summary: Peer 2 has not answered for 2 min.} } ] }
       - { eval_time: 19m, alertname: RaftDiskFull, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "1"}, exp_annotations: {summary: The disk of peer 1 is full.} } ] }
+  - name: a command that crashes between scrapes, and a clean-up that fails
+    interval: 1m
+    input_series:
+      - { series: 'raft_command_exits_total{cluster="a",peer="1"}', values: 0+5x10 }
+      - { series: 'raft_command_exits_total{cluster="a",peer="2"}', values: 7x5 8x5 }
+      - { series: 'raft_cleanup_failed{cluster="a",peer="1"}', values: 0x10 }
+      - { series: 'raft_cleanup_failed{cluster="a",peer="2"}', values: 0 1x9 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: RaftCommandKeepsFailing, exp_alerts: [ { exp_labels: {severity: page, cluster: a, peer: "1"}, exp_annotations: {summary: The command of peer 1 has failed more than four times in 5 min.} } ] }
+      - { eval_time: 9m, alertname: RaftCleanupFails, exp_alerts: [ { exp_labels: {severity: page, cluster: a, peer: "2"}, exp_annotations: {summary: "The clean-up of peer 2 fails, so its machine may still act as the leader."} } ] }
   - name: a target label "cluster" does not mix two clusters up
     interval: 1m
     input_series:
