@@ -23,8 +23,8 @@ known_units() {
     local unit path own
     own=$(realpath -m -- "$prefix/lib/systemd/system")
     {
-        systemctl list-units --plain --no-legend --full 'raftd@*' 'raftctl-serve@*'
-        find /etc/systemd/system -path '*.wants/*' \( -name 'raftd@*' -o -name 'raftctl-serve@*' \) -printf '%f\n'
+        systemctl list-units --plain --no-legend --full 'raftd@*' 'raftctl-serve[@.]*'
+        find /etc/systemd/system -path '*.wants/*' \( -name 'raftd@*' -o -name 'raftctl-serve[@.]*' \) -printf '%f\n'
     } | awk '{ print $1 }' | sort -u | while read -r unit; do
         path=$(systemctl show --value --property=FragmentPath "$unit")
         if [[ $(realpath -m -- "$path") == "$own"/* ]]; then printf '%s\n' "$unit"; fi

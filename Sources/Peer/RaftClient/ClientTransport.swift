@@ -89,14 +89,15 @@ extension ClientTransport {
     /// The most datagrams to read from one socket before checking the time again.
     private static let datagramsPerTurn = 256
 
+    var descriptors: [CInt] { sockets.map { $0.socket.descriptor } + peerAddresses.descriptors }
+
     /// Waits for events, and returns them in their order; empty at the deadline.
     mutating func receive(
         until deadline: Instant?, or descriptors: [CInt] = [], hangUpOf output: CInt? = nil
     ) throws(SystemError) -> [PeerQuery.Event] {
         if events.isEmpty {
-            let own = sockets.map { $0.socket.descriptor } + peerAddresses.descriptors
             _ = try Poll.wait(
-                for: own + descriptors, hangUpOf: output, until: deadline)
+                for: self.descriptors + descriptors, hangUpOf: output, until: deadline)
             deliverWhatCanBe()
             for owner in sockets { try empty(owner) }
         }

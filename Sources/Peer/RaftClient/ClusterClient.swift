@@ -25,6 +25,9 @@ package final class ClusterClient {
         transport = try ClientTransport(configuration, keys)
     }
 
+    /// The descriptors that are readable when `advance` has something to take.
+    package var descriptors: [CInt] { transport.descriptors }
+
     /// Starts a query to all peers.
     package func query(_ query: Query, _ policy: RetryPolicy = .once) -> PeerQuery {
         // The number is random, so that only a program that sees the request can forge a reply.

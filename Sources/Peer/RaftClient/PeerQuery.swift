@@ -85,7 +85,7 @@ package struct PeerQuery: Sendable {
     }
 
     /// When to call ``requests(at:)`` next, if nothing comes in before.
-    var deadline: Instant? { targets.compactMap(\.next).min() }
+    package var deadline: Instant? { targets.compactMap(\.next).min() }
 
     /// Whether every peer has sent all pages, or cannot.
     package var isFinished: Bool { targets.allSatisfy { $0.next == nil } }

@@ -49,7 +49,9 @@ struct RunOptions {
             + [path, options.directory, options.keyFile].compactMap(\.self).compactMap { path in
                 path.pathMistake.map { "\(path.printable): \($0)" }
             }
-        doubts = [configuration.unsignedAdvice(keyFile: options.keyFile)].compactMap(\.self)
+        doubts =
+            [configuration.unsignedAdvice(keyFile: options.keyFile)].compactMap(\.self)
+            + arguments.conflicts().map { "\($0); the last one counts" }
         options.warnings = objections + doubts
         self.options = options
     }

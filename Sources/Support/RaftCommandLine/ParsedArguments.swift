@@ -95,6 +95,16 @@ extension ParsedArguments {
     /// All values of the flag, in their order.
     package func values(_ flag: Flag) -> [String] { values[flag.name] ?? [] }
 
+    /// A sentence for each flag that was given with different values, unless it takes several.
+    package func conflicts(except repeatable: [Flag] = []) -> [String] {
+        flagNames.compactMap { name in
+            guard let given = values[name], Set(given).count > 1,
+                !repeatable.contains(where: { $0.name == name })
+            else { return nil }
+            return "\(name) has several values: \(given.map(\.printable).listed(with: "and"))"
+        }
+    }
+
     /// The value of the flag as a whole number; anything else is an error.
     package func number(_ flag: Flag, in range: ClosedRange<UInt64>) throws(UsageError) -> UInt64? {
         guard let text = value(flag), !text.isEmpty else { return nil }

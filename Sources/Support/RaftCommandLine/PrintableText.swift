@@ -85,4 +85,13 @@ package struct Checklist: Hashable, Sendable {
         lines.append("\(mark.rawValue) \(text.printable)")
         if mark == .bad { isGood = false }
     }
+
+    /// Adds the last line of another list and all that are not good, with a name before each text.
+    package mutating func add(summaryOf other: Checklist, _ name: String) {
+        let notable = other.lines.dropLast().filter { !$0.hasPrefix(Mark.good.rawValue) }
+        lines += (notable + other.lines.suffix(1)).map {
+            "\($0.prefix(2))\(name): \($0.dropFirst(2))"
+        }
+        isGood = isGood && other.isGood
+    }
 }

@@ -15,7 +15,9 @@ package struct HTTPServer: Sendable {
 
     // Kept up to date with each change, so that idle connections cost a turn next to nothing.
     private var deadlines: [Int: Instant] = [:]
-    private var streamingNumbers: [Int] = []
+
+    /// The connections that get events, in order.
+    package private(set) var streamingNumbers: [Int] = []
 
     /// The connections whose requests wait for a response, in order.
     package private(set) var waitingNumbers: [Int] = []

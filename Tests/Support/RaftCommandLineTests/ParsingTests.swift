@@ -79,6 +79,9 @@ struct ParsingTests {
         #expect(arguments.value(Example.file) == "a")
         #expect(try arguments.number(Example.count, in: 0...9) == 3)
         #expect(arguments.values(Example.here) == [])
+        #expect(
+            arguments.conflicts(except: [Example.count]) == ["--file has several values: b and a"])
+        #expect(try parse("paint --file a --file=a").conflicts() == [])
     }
 
     @Test(

@@ -95,12 +95,12 @@ def is_installed():
     call("rm", "-f", "/var/lib/man-db/auto-update")
     call("dpkg", "-i", "/test/raft.deb")
     files = files_of_package()
-    check(len(files) == 19, f"files: {files}")
+    check(len(files) == 20, f"files: {files}")
     for program in ("raftd", "raftctl", "raftsim"):
         call(program, "--version")
         manual = [path for path in files if f"/{program}." in path and "/man/" in path]
         check(len(manual) == 1, f"manual pages of {program}: {manual}")
-    call("systemd-analyze", "verify", "raftd@test.service", "raftctl-serve@test.service")
+    call("systemd-analyze", "verify", "raftd@test.service", "raftctl-serve@test.service", "raftctl-serve.service")
 
 
 def starts():
@@ -326,6 +326,9 @@ def serves():
     call("systemctl", "start", "raftctl-serve@test")
     check(get("/health") == 200, "/health")
     call("systemctl", "stop", "raftctl-serve@test")
+    call("systemctl", "start", "raftctl-serve")
+    check(get("/metrics") == 200 and get("/health") == 404, "one server has all clusters")
+    call("systemctl", "stop", "raftctl-serve")
     write(SOCKET, "[Socket]\nListenStream=127.0.0.1:7080\n")
     call("systemctl", "daemon-reload")
     call("systemctl", "start", "raftctl-serve@test.socket")

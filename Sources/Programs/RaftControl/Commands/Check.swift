@@ -14,10 +14,19 @@ extension Command {
                 Checks whether the configuration is valid, whether all names can be looked up,
                 whether all peers answer and agree, and whether the round trips from this machine
                 fit the timing; prints a line for each. Exits with 0 if everything is in order.
+
+                With --all, it also looks for clusters with the same name or port, and for priorities that
+                pile the services on one machine if another fails.
                 """,
-            excluding: [.json], examples: ["raftctl check --timeout 2000"])
+            flags: [.all], excluding: [.json], examples: ["raftctl check --timeout 2000"])
     ) { context in
-        let client = try context.connect()
+        let checklist = try Command.checklist(context.connect(), context)
+        try context.console.write(lines: checklist.lines)
+        return checklist.isGood ? .done : .no
+    }
+
+    /// Checks one cluster; the last line is the verdict.
+    static func checklist(_ client: ClusterClient, _ context: CommandContext) throws -> Checklist {
         var checklist = Checklist()
         checklist.add(
             client.configuration, at: context.configurationPath,
@@ -36,8 +45,7 @@ extension Command {
             roundTrips: query.targets.compactMap(\.roundTrip), client.configuration.timing, in: view
         )
         checklist.add(view.isHealthy ? .good : .bad, view.verdict)
-        try context.console.write(lines: checklist.lines)
-        return checklist.isGood ? .done : .no
+        return checklist
     }
 }
 

@@ -16,9 +16,15 @@ extension Command {
                 Without --timeout, this waits as long as the peer's command takes to end. Exits with
                 1 if the peer refuses, or still leads. This needs the key file. If the cluster has no
                 keys, run it on the peer's own machine.
+
+                With --all, it exits with 0 only if this machine then leads nothing, and each cluster
+                keeps its majority without it.
                 """,
-            operands: [.init("ID", isOptional: true)],
-            examples: ["raftctl drain && apt-get upgrade", "raftctl drain 2 --timeout 5000"])
+            flags: [.all], operands: [.init("ID", isOptional: true)],
+            examples: [
+                "raftctl drain && apt-get upgrade", "raftctl drain --all && reboot",
+                "raftctl drain 2 --timeout 5000",
+            ])
     ) { context in
         let client = try context.connect()
         let id = try context.peer(client)
@@ -39,7 +45,8 @@ extension Command {
             explanation: """
                 Takes back raftctl drain, for this machine's peer or for peer ID.
                 """,
-            operands: [.init("ID", isOptional: true)], examples: ["raftctl undrain 2"])
+            flags: [.all], operands: [.init("ID", isOptional: true)],
+            examples: ["raftctl undrain 2"])
     ) { context in
         let client = try context.connect()
         let id = try context.peer(client)

@@ -5,7 +5,7 @@ internal import RaftConfiguration
 internal import RaftWire
 
 extension Flag {
-    fileprivate static let here = Flag(
+    static let metricsHere = Flag(
         "--here", .optional("ID"), "only the metrics of this machine's peer, or of peer ID")
 }
 
@@ -23,7 +23,7 @@ extension Command {
                 several times. Replace the old file even if the exit status is 1, as the example
                 does. Otherwise the metrics of a dead peer stay as they were.
                 """,
-            flags: [.here], excluding: [.json],
+            flags: [.metricsHere, .all], excluding: [.json],
             examples: [
                 "cd /var/lib/node_exporter && raftctl metrics --here >raft.new; "
                     + "mv raft.new raft.prom"
@@ -31,9 +31,9 @@ extension Command {
     ) { context in
         let client = try context.connect()
         var asked = Array(client.configuration.peers.indices)
-        if context.arguments.has(.here) {
+        if context.arguments.has(.metricsHere) {
             let ids = try context.peersHere(
-                client, named: context.id(.here, client), by: "--here ID")
+                client, named: context.id(.metricsHere, client), by: "--here ID")
             asked = ids.compactMap(client.index)
         }
         let targets = try client.replies(

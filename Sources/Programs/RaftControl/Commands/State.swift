@@ -16,16 +16,26 @@ extension Command {
                 Exits with 0 if a majority of the configured peers, and the leader itself, name the
                 same leader in the same term. raftctl check also checks whether the service runs and
                 whether all peers have the same cluster.json.
+
+                With --all, it shows a row for each service and a column for each machine, and exits
+                with 0 only if it would for each cluster.
                 """,
+            flags: [.all],
             examples: ["raftctl state", "raftctl state --json --config /etc/raft/cluster.json"])
     ) { context in
-        let client = try context.connect()
-        // A lease query delays a successor, so send it only for programs, which may rely on the
-        // lease.
-        var view = try client.view(
-            asking: context.isJSON ? .lease : .state, until: context.deadline)
-        view.patience = context.timeout
+        let view = try context.state()
         try context.write(json: view.json, lines: view.table(context.console.paint))
         return view.agreement.leadership == nil ? .no : .done
+    }
+}
+
+extension CommandContext {
+    /// How each peer sees the cluster.
+    func state() throws -> ClusterView {
+        // A lease query delays a successor, so send it only for programs, which may rely on the
+        // lease.
+        var view = try connect().view(asking: isJSON ? .lease : .state, until: deadline)
+        view.patience = timeout
+        return view
     }
 }

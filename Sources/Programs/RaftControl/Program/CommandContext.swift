@@ -9,15 +9,15 @@ internal import RaftConfiguration
 /// The arguments of a command, and the console for its results.
 struct CommandContext {
     let arguments: ParsedArguments
-    let console: Console
+    var console: Console
 
-    let configurationPath: String
+    var configurationPath: String
 
     /// How long to wait for the peers.
-    let timeout: Duration
+    private(set) var timeout: Duration
 
     /// When to stop waiting for the peers.
-    let deadline: Instant
+    private(set) var deadline: Instant
 
     init(_ arguments: ParsedArguments, _ console: Console) throws(UsageError) {
         self.arguments = arguments
@@ -28,6 +28,13 @@ struct CommandContext {
                 .timeout, in: .milliseconds(1) ... .seconds(86_400), unit: .milliseconds)
             ?? .milliseconds(500)
         deadline = .now + timeout
+    }
+
+    /// The same context with another default for `--timeout`.
+    func waitingByDefault(_ span: Duration) -> CommandContext {
+        var context = self
+        if !arguments.has(.timeout) { (context.timeout, context.deadline) = (span, .now + span) }
+        return context
     }
 
     /// Whether to print JSON for programs instead of text for people.

@@ -49,7 +49,22 @@ package enum Raftctl {
         case .run(let arguments):
             guard let command = commands.first(where: { $0.syntax.name == arguments.command })
             else { preconditionFailure("every command of the syntax is a command") }
-            return try command.run(CommandContext(arguments, console))
+            try checkRepeatedFlags(arguments)
+            let context = try CommandContext(arguments, console)
+            guard arguments.has(.all) else { return try command.run(context) }
+            return try Services(in: arguments.value(.configuration)).run(context)
+        }
+    }
+
+    /// Refuses a flag with two values if there is `--all`, and otherwise warns: scripts may rely on
+    /// the last value.
+    private static func checkRepeatedFlags(_ arguments: ParsedArguments) throws(UsageError) {
+        // With --json, programs read the standard error of these commands.
+        let isQuiet =
+            arguments.has(.json) && storeCommands.contains { $0.syntax.name == arguments.command }
+        for conflict in arguments.conflicts(except: [.host]) where !isQuiet {
+            guard !arguments.has(.all) else { throw arguments.mistake(conflict) }
+            StandardStream.error.write("raftctl: warning: \(conflict); the last one counts\n")
         }
     }
 

@@ -61,7 +61,7 @@ extension ClusterView {
         }
     }
 
-    private func changingReports(_ change: (inout StateReport) -> Void) -> ClusterView {
+    func changingReports(_ change: (inout StateReport) -> Void) -> ClusterView {
         var view = self
         for index in peers.indices {
             guard var report = peers[index].report else { continue }

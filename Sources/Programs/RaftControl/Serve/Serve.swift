@@ -10,7 +10,7 @@ extension Flag {
     fileprivate static let here = Flag(
         "--here", .optional("ID"),
         "the peer that /leader, /health and /ready are about (default: this machine's)")
-    fileprivate static let host = Flag(
+    static let host = Flag(
         "--host", .required("NAME"),
         "another name that clients may use; repeat the flag for more names")
 }
@@ -34,6 +34,9 @@ extension Command {
                 This machine's peer has one of its addresses, or the ID that --here gives. The server asks
                 the peers once for all clients, and not at all if there are none.
 
+                With --all, / lists the services, and /metrics and /state cover all of them. A cluster has
+                /leader/NAME, /health/NAME and /ready/NAME, and all paths above below /cluster/NAME/.
+
                 Clients may use an address or one of these names: localhost, the host of --listen, this
                 machine's own name, those in cluster.json and those given with --host. Any other name
                 gets status 421, which keeps other web sites from reading this through a visitor's
@@ -42,22 +45,58 @@ extension Command {
                 A systemd service may have Type=notify. With a .socket unit, the server uses the socket of that
                 unit and ignores --listen.
                 """,
-            flags: [.listen, .here, .host],
+            flags: [.listen, .here, .host, .all],
             examples: [
                 "raftctl serve", "raftctl serve --listen '[::]:7080' --here 2",
                 "raftctl serve --host raft.example.com",
             ])
     ) { context in
         let client = try context.connect()
-        let hosts = try hosts(context, client.configuration)
+        let hosts = try hosts(context, [client.configuration])
+        try findPeerHere(client, context)
+        let listener = try listener(context)
+        let address = listener.localAddress
+        var server = try WebServer(client, listener, hosts: hosts, timeout: context.timeout)
+        return try run(&server, at: address, context)
+    }
+
+    /// Serves all clusters that can be asked; the start page names the others.
+    static func serveAll(_ services: Services, _ context: CommandContext) throws -> ExitStatus {
+        let hosts = try hosts(context, services.all.map(\.configuration))
+        var (sites, served, problems) = ([ClusterSite](), [Services.Service](), [String]())
+        for service in services.all {
+            var own = context
+            own.configurationPath = service.path
+            do {
+                let client = try own.connect()
+                try findPeerHere(client, own)
+                sites.append(
+                    ClusterSite(client, named: service.name, hosts: hosts, timeout: own.timeout))
+                served.append(service)
+            } catch {
+                problems.append("\(service.name): \("\(error)".printable)")
+            }
+        }
+        _ = services.finish(reporting: problems)
+        guard !sites.isEmpty else { return .badConfiguration }
+        let listener = try listener(context)
+        let address = listener.localAddress
+        let page = StartPage(served, problems: services.problems + problems)
+        var server = try WebServer(sites, startPage: page, listener, hosts: hosts)
+        return try run(&server, at: address, context)
+    }
+
+    private static func findPeerHere(_ client: ClusterClient, _ context: CommandContext) throws {
         if let id = try context.id(.here, client) {
             client.expectHere(id)
         } else {
             try client.resolveNames(until: context.deadline)
         }
-        let listener = try listener(context)
-        let address = listener.localAddress
-        var server = try WebServer(client, listener, hosts: hosts, timeout: context.timeout)
+    }
+
+    private static func run(
+        _ server: inout WebServer, at address: SocketAddress, _ context: CommandContext
+    ) throws -> ExitStatus {
         let url = "http://\(address)/"
         try context.write(json: JSONWriter.line { $0.write(url, "url") }, lines: ["serving \(url)"])
         let signals = try SignalPipe([.terminate, .interrupt])
@@ -86,7 +125,7 @@ extension Command {
 
     /// The names under which the server answers.
     private static func hosts(
-        _ context: CommandContext, _ configuration: ClusterConfiguration
+        _ context: CommandContext, _ configurations: [ClusterConfiguration]
     ) throws(UsageError) -> HostNames {
         let given = context.arguments.values(.host)
         for name in given where (try? PeerAddress(listeningOn: "\(name):0")) == nil {
@@ -94,7 +133,7 @@ extension Command {
                 .host, "one name without a port (give it once for each name)", name)
         }
         let listen = try address(context).host
-        let peers = configuration.peers.map(\.address.host)
+        let peers = configurations.flatMap(\.peers).map(\.address.host)
         return HostNames(
             given + peers + [listen, "localhost"] + [ThisProcess.hostName].compactMap(\.self))
     }

@@ -89,7 +89,7 @@ extension WebService {
 
 extension ClusterView {
     /// Why a peer cannot stand in for another one yet; `nil` if it votes and has the log.
-    fileprivate func obstacleToReadiness(of peer: PeerView) -> String? {
+    func obstacleToReadiness(of peer: PeerView) -> String? {
         guard let own = peer.report else { return "it does not answer" }
         guard own.mayVote != false else { return "it may not vote yet" }
         guard let leadership = agreement.leadership, own.leadership == leadership,

@@ -12,7 +12,11 @@ struct WebService {
     var peersHere: [Int] = []
 
     let configuration: ClusterConfiguration
+    /// The cluster's name in paths; `nil` if the server has only this cluster.
+    private let name: String?
     private let hosts: HostNames
+    /// The connections that have asked for this cluster's events, some of which may have ended.
+    private var streams: [Int] = []
     private let page: Response
     private var lastView: ClusterView?
     private var lastVerdict: String?
@@ -25,7 +29,8 @@ struct WebService {
     /// Clients that watch and have not yet got the state.
     private var newcomers: [Int] = []
 
-    init(_ configuration: ClusterConfiguration, hosts: HostNames) {
+    init(_ configuration: ClusterConfiguration, named name: String? = nil, hosts: HostNames) {
+        self.name = name
         self.configuration = configuration
         self.hosts = hosts
         watch = ServiceWatch(Machines(configuration))
@@ -33,16 +38,34 @@ struct WebService {
             .ok, .html, Page.live.html, policy: Page.live.policy + "; frame-ancestors 'none'")
     }
 
+    /// The clients that watch this cluster.
+    var watchers: [Int] { server.streamingNumbers.filter(streams.contains) }
+
+    /// The path of a request, as a server for only this cluster has it; `nil` if it is about another.
+    func ownPath(of request: Request) -> String? {
+        guard let name else { return request.path }
+        let home = "/cluster/\(name)"
+        if request.path.hasPrefix("\(home)/") { return String(request.path.dropFirst(home.count)) }
+        return ["/leader", "/health", "/ready"].first { request.path == "\($0)/\(name)" }
+    }
+
+    /// The requests about this cluster that wait for a response.
+    var waiting: [(number: Int, path: String)] {
+        server.waiting.compactMap { number, request in
+            guard hosts.contains(request.host), let path = ownPath(of: request) else { return nil }
+            return (number, path)
+        }
+    }
+
     /// The queries that are needed for the clients that wait or watch.
     var needs: [Questions.Kind] {
-        var needs = server.waiting.compactMap { need(for: $0.request) }
-        if server.streams > 0 { needs.append(.state) }
+        var needs = waiting.compactMap { need(for: $0.path) }
+        if !watchers.isEmpty { needs.append(.state) }
         return Questions.Kind.allCases.filter(needs.contains)
     }
 
-    private func need(for request: Request) -> Questions.Kind? {
-        guard hosts.contains(request.host) else { return nil }
-        return switch request.path {
+    private func need(for path: String) -> Questions.Kind? {
+        switch path {
         case "/leader", "/health": .here
         case "/state", "/ready": .state
         case "/metrics": .metrics
@@ -59,8 +82,8 @@ struct WebService {
             respond(.misdirected(host), to: number, at: now)
         }
         var hasNewWatcher = false
-        for (number, request) in server.waiting where need(for: request) == nil {
-            switch request.path {
+        for (number, path) in waiting where need(for: path) == nil {
+            switch path {
             case "/": respond(page, to: number, at: now)
             case "*": respond(Response(.ok), to: number, at: now)
             case "/events": if beginWatching(number, at: now) { hasNewWatcher = true }
@@ -78,8 +101,9 @@ struct WebService {
     /// - Returns: Whether the client began to watch.
     private mutating func beginWatching(_ number: Int, at now: Instant) -> Bool {
         guard server.beginStream(to: number, at: now) else { return false }
+        streams = watchers + [number]
         // Without watching clients, the peers were not queried, so nothing is known of that time.
-        if server.streams == 1 { watch = ServiceWatch(watch.machines) }
+        if watchers.count == 1 { watch = ServiceWatch(watch.machines) }
         newcomers.append(number)
         publish("settings", configuration.settings, to: [number], at: now)
         return true
@@ -91,8 +115,8 @@ struct WebService {
 
     /// Answers all requests for a path.
     mutating func respond(_ response: Response, to path: String, at now: Instant) {
-        for (number, request) in server.waiting where request.path == path {
-            respond(response, to: number, at: now)
+        for request in waiting where request.path == path {
+            respond(response, to: request.number, at: now)
         }
     }
 }
@@ -112,7 +136,7 @@ extension WebService {
             newcomers = []
             confirmed = asked
         }
-        guard server.streams > 0 else { return false }
+        guard !watchers.isEmpty else { return false }
         publishHeadline(of: view, at: now)
         guard view.withoutSpans != lastView else {
             publish(view, to: newcomers, at: now)
@@ -122,14 +146,14 @@ extension WebService {
         let isRemembered = view.withoutSpans.withoutLog != lastView?.withoutLog
         publishAnswers(confirmed, at: now)
         (lastView, lastVerdict, timersSentAt) = (view.withoutSpans, view.toldVerdict, now)
-        publish(view, to: server.numbers, at: now)
+        publish(view, to: watchers, at: now)
         return isRemembered
     }
 
     /// Sends the headline to new clients, and to all if it has changed.
     private mutating func publishHeadline(of view: ClusterView, at now: Instant) {
         let headline = watch.headline(for: view, at: now).steady(after: lastHeadline)
-        let receivers = headline == lastHeadline ? newcomers : server.numbers
+        let receivers = headline == lastHeadline ? newcomers : watchers
         publish("headline", headline.json(at: now), to: receivers, at: now)
         lastHeadline = headline
     }
@@ -146,8 +170,7 @@ extension WebService {
         _ name: String, _ data: String, to numbers: [Int]? = nil, at now: Instant
     ) {
         let event = ServerSentEvent.event(name, data: data)
-        guard let numbers else { return server.publish(event, at: now) }
-        for number in numbers { server.publish(event, to: number, at: now) }
+        for number in numbers ?? watchers { server.publish(event, to: number, at: now) }
     }
 
     /// Sends the election timers once per heartbeat, and the verdict if its text has changed.

@@ -74,7 +74,7 @@ extension PeerView {
 
 extension StateReport {
     /// The role, and whether the peer may not vote, has a bad disk or is drained.
-    fileprivate var roleCell: Table.Cell {
+    var roleCell: Table.Cell {
         if mayVote == false { return .init("\(role.rawValue), no vote yet", .doubtful) }
         if isDiskHung { return .init("\(role.rawValue), disk hung", .bad) }
         if isDiskFull { return .init("\(role.rawValue), disk full", .bad) }

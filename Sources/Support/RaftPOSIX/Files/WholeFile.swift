@@ -51,6 +51,21 @@ package enum WholeFile {
         }
     }
 
+    /// The names in a directory, except for those that begin with a dot, in any order.
+    package static func names(in directory: String) throws(SystemError) -> [String] {
+        _ = try FileDescriptor("open", directory) {
+            unsafe open(directory.systemString, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        }
+        return directoryEntries(directory)
+    }
+
+    /// The path without symbolic links; the path itself if it leads nowhere.
+    package static func resolved(_ path: String) -> String {
+        guard let found = unsafe realpath(path.systemString, nil) else { return path }
+        defer { unsafe free(found) }
+        return unsafe String(systemString: found)
+    }
+
     /// Whether there is something at this path that this process can see.
     package static func exists(_ path: String) -> Bool {
         unsafe access(path.systemString, F_OK) == 0

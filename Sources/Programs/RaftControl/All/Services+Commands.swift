@@ -1,0 +1,145 @@
+internal import RaftCommandLine
+internal import RaftPOSIX
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+internal import RaftWire
+
+// The commands with `--all`.
+extension Services {
+    /// Runs the command that the arguments name, which is one of those with the flag.
+    func run(_ context: CommandContext) throws -> ExitStatus {
+        switch context.arguments.command {
+        case "state": try state(context)
+        case "check": try check(context)
+        case "drain": try steer(context) { try $0.drain($1, $2) }
+        case "undrain": try steer(context) { try $0.undrain($1, $2) }
+        case "metrics": try metrics(context)
+        case "serve": try Command.serveAll(self, context)
+        default: preconditionFailure("every command with --all has a case")
+        }
+    }
+
+    private func state(_ context: CommandContext) throws -> ExitStatus {
+        let outcomes = try each(context) { try $0.state() }
+        let overview = Overview(
+            rows: outcomes.compactMap { outcome in
+                outcome.value.map { Overview.Row(service: outcome.service, view: $0) }
+            })
+        try context.write(json: overview.json, lines: overview.table(context.console.paint))
+        return finish(
+            isGood: overview.rows.allSatisfy { $0.view.agreement.leadership != nil },
+            reporting: outcomes.compactMap(\.problem))
+    }
+
+    /// Prints what is wrong with each cluster, or else its verdict; then how they fit together.
+    private func check(_ context: CommandContext) throws -> ExitStatus {
+        let outcomes = try each(context) { context in
+            let client = try context.connect()
+            let checklist = try Command.checklist(client, context)
+            return (checklist, client.configuration.peers.indices.map(client.address))
+        }
+        var checklist = Checklist()
+        for problem in problems + outcomes.compactMap(\.problem) { checklist.add(.bad, problem) }
+        for outcome in outcomes {
+            if let own = outcome.value?.0 { checklist.add(summaryOf: own, outcome.service.name) }
+        }
+        let placement = Placement(
+            outcomes.map { Placement.Cluster($0.service, resolved: $0.value?.1 ?? []) })
+        for (mark, text) in placement.findings { checklist.add(mark, text) }
+        try context.console.write(lines: checklist.lines)
+        return checklist.isGood ? .done : .no
+    }
+
+    private func metrics(_ context: CommandContext) throws -> ExitStatus {
+        let outcomes = try each(context) { context in
+            let isSkipped =
+                try context.arguments.value(.metricsHere) == ""
+                && context.ownPeers(context.connect()).isEmpty
+            if !isSkipped { _ = try Command.metrics.run(context) }
+        }
+        var exposition = Exposition()
+        for outcome in outcomes { exposition.add(outcome.text) }
+        try context.console.write(exposition.text)
+        let none = exposition.text.isEmpty ? [Self.noPeerHere] : []
+        return finish(reporting: outcomes.compactMap(\.problem) + none)
+    }
+
+    private static let noPeerHere = "no peer of any cluster has an address of this machine"
+
+    /// Changes this machine's peers in every cluster that has one.
+    private func steer(
+        _ context: CommandContext,
+        _ change: @escaping @Sendable (CommandContext, [NodeID], ClusterClient) throws -> String
+    ) throws -> ExitStatus {
+        // Many hand-overs at once take longer than one.
+        let outcomes = try each(context.waitingByDefault(.seconds(2))) { context -> String? in
+            let client = try context.connect()
+            let ids = try context.ownPeers(client)
+            return ids.isEmpty ? nil : try change(context, ids, client)
+        }
+        for outcome in outcomes {
+            guard case .success(let done) = outcome.result else { continue }
+            try context.console.write("\(outcome.service.name): \(done ?? "no peer is here")\n")
+        }
+        let isElsewhere = outcomes.allSatisfy { $0.value == .some(nil) }
+        return finish(
+            reporting: outcomes.compactMap(\.problem) + (isElsewhere ? [Self.noPeerHere] : []))
+    }
+}
+
+extension CommandContext {
+    /// The peer that the command line names, otherwise this machine's; empty if it has none.
+    fileprivate func ownPeers(_ client: ClusterClient) throws -> [NodeID] {
+        if let word = arguments.operands.first {
+            return try peersHere(client, named: id(word, client), by: "")
+        }
+        try client.resolveNames(until: deadline - timeout / 2)
+        let peers = client.configuration.peers
+        let here = try client.peersHere()
+        // A name without an address might be this machine's.
+        if here.isEmpty, let problem = peers.indices.compactMap(client.lookupProblem).first {
+            throw CommandError("cannot tell whether a peer is here: \(problem)")
+        }
+        return here.map { peers[$0].id }
+    }
+
+    /// Drains these peers, and waits until the cluster can do without them.
+    fileprivate func drain(_ ids: [NodeID], _ client: ClusterClient) throws -> String {
+        guard ids.count < client.configuration.peers.count else {
+            throw CommandError("all its peers are on this machine, so nothing was drained")
+        }
+        for id in ids where try demand(.drain, of: id, client).leader == id {
+            _ = try successor(of: id, client) { !ids.contains($0.leader) }
+        }
+        let (found, view) = try client.leader(until: .now + timeout) {
+            $1.obstacle(toLosing: ids) == nil
+        }
+        let drained = ids.sentence("is", "are", "drained") ?? ""
+        guard let found else {
+            throw CommandError("\(drained), but \(view.obstacle(toLosing: ids) ?? view.verdict)")
+        }
+        return "\(drained); \(found)"
+    }
+
+    fileprivate func undrain(_ ids: [NodeID], _ client: ClusterClient) throws -> String {
+        for id in ids { _ = try demand(.undrain, of: id, client) }
+        return "\(ids.asPeers) may lead"
+    }
+}
+
+extension ClusterView {
+    /// Why the cluster cannot do without these peers; `nil` if it can.
+    func obstacle(toLosing ids: [NodeID]) -> String? {
+        guard let leader = agreement.leadership?.leader else { return "there is \(verdict)" }
+        guard !ids.contains(leader) else { return "this machine still leads; see raftctl state" }
+        let others = peers.filter { !ids.contains($0.id) }.map { peer in
+            let hasBadDisk = peer.report.map { $0.isDiskFull || $0.isDiskHung } ?? false
+            let obstacle = hasBadDisk ? "its disk takes no writes" : obstacleToReadiness(of: peer)
+            return obstacle.map { " (peer \(peer.id): \($0))" }
+        }
+        guard others.count(where: { $0 == nil }) < quorum else { return nil }
+        return "the cluster has no majority without this machine"
+            + others.compactMap(\.self).joined()
+    }
+}

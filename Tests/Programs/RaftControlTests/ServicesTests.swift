@@ -1,0 +1,149 @@
+import Foundation
+import RaftCommandLine
+import RaftHTTP
+import RaftPOSIX
+import Raft
+import RaftClient
+import RaftConfiguration
+import RaftWire
+import Testing
+
+@testable import RaftControl
+
+@Suite("Several services")
+struct ServicesTests {
+    /// Runs a test with a directory that has these files.
+    private func with<Value>(_ files: [String: String], _ body: (String) throws -> Value) throws
+        -> Value
+    {
+        let path = "\(NSTemporaryDirectory())raft-services-\(UUID())"
+        try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(atPath: path) }
+        for (name, text) in files { try WholeFile.write(text, to: "\(path)/\(name)") }
+        return try body(path)
+    }
+
+    /// A cluster on the machines db1 to db3, with a digit for each priority.
+    private func file(_ name: String, port: Int, _ priorities: String = "111") -> String {
+        let peers = priorities.enumerated().map {
+            #"{"id":\#($0 + 1),"address":"db\#($0 + 1):\#(port)","priority":\#($1)}"#
+        }
+        return #"{"cluster":"\#(name)","peers":[\#(peers.joined(separator: ","))]}"#
+    }
+
+    private func findings(_ files: [String]) throws -> [String] {
+        let named = Dictionary(uniqueKeysWithValues: files.enumerated().map { ("\($0).json", $1) })
+        return try with(named) { path in
+            Placement(try Services(in: path).all.map { Placement.Cluster($0) }).findings.map {
+                "\($0.mark.rawValue) \($0.text.replacing("\(path)/", with: "").prefix { $0 != ";" })"
+            }
+        }
+    }
+
+    private func findings(priorities: String...) throws -> [String] {
+        try findings(priorities.enumerated().map { file("s\($0)", port: 7_001 + $0, $1) })
+    }
+
+    @Test("a bad file is named and hides no other, and a link is not another cluster")
+    func files() throws {
+        try with(["a.json": "{", "b.json": file("mail", port: 1), "key": "x"]) { path in
+            try FileManager.default.createSymbolicLink(
+                atPath: "\(path)/cluster.json", withDestinationPath: "b.json")
+            let services = try Services(in: path)
+            #expect(services.all.map(\.name) == ["mail"])
+            #expect(services.problems.map { $0.hasPrefix("\(path)/a.json: ") } == [true])
+        }
+    }
+
+    @Test("a directory without a cluster is an error, and so is a file in its place")
+    func noCluster() throws {
+        try with(["key": "x"]) { path in
+            for given in [path, "\(path)/key", "\(path)/missing"] {
+                let error = #expect(throws: CommandError.self) { try Services(in: given) }
+                #expect(error?.status == .badConfiguration)
+            }
+        }
+    }
+
+    @Test("with --all, a flag with two values is an error")
+    func twice() {
+        let error = #expect(throws: UsageError.self) {
+            try Raftctl.status(of: ["state", "--all", "--config", "/a", "--config", "/b"])
+        }
+        #expect(error?.description == "--config has several values: /a and /b")
+    }
+
+    @Test("two clusters with one name or one port are found")
+    func clashes() throws {
+        let files = [
+            file("a", port: 1, "100"), file("a", port: 2, "010"), file("b", port: 2, "001"),
+        ]
+        #expect(
+            try findings(files) == [
+                "✗ 0.json and 1.json both have the name a", "✗ 1.json and 2.json both use db1:2",
+            ])
+    }
+
+    @Test("priorities that pile services on one machine are found, unless no order can avoid that")
+    func piles() throws {
+        let fine = ["✓ names, ports and priorities fit together"]
+        #expect(try findings(priorities: "321", "132", "213", "312", "231") == fine)
+        #expect(try findings(priorities: "210", "210", "120") == fine)
+        #expect(
+            try findings(priorities: "211", "121", "112", "211", "121").first
+                == "✗ if db1 fails, the priorities let 4 of 5 services pile up on db2 (s0, s1, s3, s4)"
+        )
+        #expect(
+            try findings(priorities: "111", "111", "111")
+                == ["! without priorities, all services may run on one machine"])
+    }
+
+    @Test("the table has a column for each machine, and a verdict only for trouble that it hides")
+    func table() throws {
+        let service = try with(["a.json": file("mail", port: 1)]) { try Services(in: $0).all[0] }
+        func lines(_ third: StateReport?) -> [String] {
+            var (first, second) = (follower(1, of: 2), leader(2))
+            (first.isDrained, first.command) = (true, CommandReport(state: .idle, since: .zero))
+            second.command = CommandReport(state: .running, since: .zero)
+            var view = heard([first, second, third]).view(of: service.configuration, at: .zero)
+            view.configuration = nil
+            return Overview(rows: [.init(service: service, view: view)]).table(Paint(isOn: false))
+        }
+        #expect(
+            lines(follower(3, of: 2))
+                == ["SERVICE  db1      db2      db3", "mail     drained  running  follower"])
+        #expect(lines(nil)[1] == "mail     drained  running  unreachable")
+        #expect(lines(nil).last?.hasPrefix("mail: peer 2 leads term 4; 2 of 3 peers agree") == true)
+    }
+
+    @Test("a machine can go only if it does not lead, and the others are a majority that votes")
+    func losing() throws {
+        let configuration = try cluster(of: 3)
+        func obstacle(_ third: StateReport?, without id: UInt64 = 1) -> String? {
+            heard([follower(1, of: 2), leader(2), third]).view(of: configuration, at: .zero)
+                .obstacle(toLosing: [NodeID(id)])
+        }
+        var third = follower(3, of: 2)
+        #expect(obstacle(third) == nil)
+        #expect(obstacle(third, without: 2) == "this machine still leads; see raftctl state")
+        let words = "the cluster has no majority without this machine"
+        #expect(obstacle(nil) == "\(words) (peer 3: it does not answer)")
+        third.mayVote = false
+        #expect(obstacle(third) == "\(words) (peer 3: it may not vote yet)")
+    }
+
+    @Test(
+        "a server for several clusters sends a client only the events of the cluster that it watches"
+    )
+    func events() throws {
+        var desk = try WebDesk()
+        let hosts = HostNames(["a"])
+        desk.service = WebService(desk.configuration, named: "mail", hosts: hosts)
+        let (mail, beat) = (desk.ask("/cluster/mail/events"), desk.ask("/cluster/beat/events"))
+        _ = desk.service.answerAtOnce(at: .zero)
+        desk.service.server.beginStream(to: beat, at: .zero)
+        let view = heard([leader(1), nil, nil]).view(of: desk.configuration, at: .zero)
+        _ = desk.service.answer(view: view, at: .zero)
+        #expect(desk.text(mail).contains("event: state") && !desk.text(beat).contains("event: "))
+    }
+}

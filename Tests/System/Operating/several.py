@@ -1,0 +1,162 @@
+#!/usr/bin/env python3
+"""Follows "Run several services" of the manual: five services on three hosts, and a reboot of one host.
+
+usage: several.py RAFTD RAFTCTL
+
+Skipped, with a message, if there are no network namespaces.
+"""
+
+import contextlib
+import http.client
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+
+from network import INSIDE, Network, command, run_inside, why_not
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "../Kit"))
+
+from cluster import IDS, Cluster, check, wait
+
+with open(os.path.join(HERE, "../../../Sources/Manual.docc/Service.md"), encoding="utf-8") as page:
+    SECTION = page.read().split("## Run several services\n")[1].split("\n## ")[0]
+ROWS = re.findall(r"^\| `(\w+)\.json` \| (\d+) \| (\d) \| (\d) \| (\d) \|$", SECTION, re.MULTILINE)
+TABLE, STEPS = re.findall(r"^```\w*\n(.*?)^```", SECTION, re.MULTILINE | re.DOTALL)
+CHECK, DRAIN, UNDRAIN = STEPS.splitlines()
+
+
+class Service(Cluster):
+    """A row of the manual's table. Each start of its command appends the peer's id to the file "output"."""
+
+    def __init__(self, programs, network, row):
+        name, port, *self.priorities = row
+        # The long timeout keeps a busy test machine from moving a service.
+        super().__init__(*programs, name, ["--", "sh", "-c", "echo $RAFT_ID; exec sleep 1000"], network=network,
+                         addresses={id: f"db{id}:{port}" for id in IDS}, electionTimeoutMilliseconds=[1000, 2000])
+
+    def entry(self, id):
+        return super().entry(id) | {"priority": int(self.priorities[id - 1])}
+
+    def starts(self):
+        return [int(word) for word in self.read("output").split()]
+
+    def settle(self):
+        """Moves the service to its first choice, which may have started too late for the election."""
+        first = self.priorities.index("3") + 1
+        wait(self.starts, f"{self.name} runs")
+        if self.starts()[-1] != first:
+            wait(lambda: self.attempt(self.starts()[-1], "transfer", "--to", str(first))[0] == 0, "a transfer")
+        wait(lambda: self.starts()[-1] == first, f"{self.name} runs on db{first}")
+
+
+class Site:
+    """The three hosts, and the directory that stands for their /etc/raft."""
+
+    def __init__(self, raftctl, network, directory):
+        self.raftctl, self.network, self.directory = os.path.abspath(raftctl), network, directory
+
+    def type(self, host, line):
+        """Runs a line of the manual on a host, where `reboot` only says that it would."""
+        script = (f'raftctl() {{ "{self.raftctl}" "$@" --config "{self.directory}"; }}\n'
+                  f"reboot() {{ echo rebooting; }}\n{line}")
+        done = subprocess.run([*self.network.prefix(host), "sh", "-c", script], stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, timeout=60, check=False)
+        return done.returncode, done.stdout
+
+    def get(self, host, path):
+        connection = http.client.HTTPConnection("localhost")
+        with self.network.socket(host) as connection.sock:
+            connection.sock.settimeout(20)
+            connection.sock.connect(("127.0.0.1", 7080))
+            connection.request("GET", path)
+            response = connection.getresponse()
+            return response.status, response.read().decode()
+
+    def is_well(self):
+        return self.type(1, CHECK)[0] == 0
+
+
+def shows_what_runs_where(site, _):
+    typed, shown = TABLE.removeprefix("$ ").split("\n", 1)
+    wait(lambda: site.type(2, typed) == (0, shown), "the table is the manual's", pause=0.1)
+    state = json.loads(site.type(2, f"{typed} --json")[1])
+    check({name: len(peers) for name, peers in state.items()} == {row[0]: 3 for row in ROWS}, state)
+    wait(site.is_well, "the check passes", pause=0.1)
+
+
+def serves_all(site, services):
+    server = services[0].start(*site.network.prefix(1), site.raftctl, "serve", "--all", "--config", site.directory,
+                               "--timeout", "5s", stdout=subprocess.PIPE)
+    server.stdout.readline()
+    for path, status in (("/leader/beat", 200), ("/leader/index", 503), ("/health/index", 200), ("/ready/index", 200),
+                         ("/cluster/mail/", 200), ("/leader/other", 404), ("/leader", 404)):
+        check(site.get(1, path)[0] == status, f"{path} is {status}")
+    start, metrics = site.get(1, "/")[1], site.get(1, "/metrics")[1]
+    for one in services:
+        check(f'href="cluster/{one.name}/">{one.name} runs on db{one.starts()[-1]} for ' in start, start)
+        check(metrics.count(f'raft_term{{cluster="{one.name}"') == 3, f"the metrics of {one.name}")
+    check(metrics.count("# TYPE raft_term ") == 1, "each metric is declared once")
+    own = site.type(1, "raftctl metrics --all --here --timeout 5s")[1]
+    check(own.count("raft_term{") == len(services), own[-1000:])
+
+
+def moves_each_service_at_most_once(site, services):
+    before = [len(one.starts()) for one in services]
+    status, text = site.type(1, DRAIN)
+    check(status == 0 and text.endswith("rebooting\n"), text)
+    for one in services:
+        one.stop(1)
+    for one in services:
+        one.start_peer(1)
+    wait(lambda: site.type(1, "raftctl state --all")[1].count("  drained  ") == len(services), "db1 stays drained",
+         pause=0.1)
+    check(site.type(1, UNDRAIN)[0] == 0, "db1 is undrained")
+    wait(site.is_well, "the check passes", pause=0.1)
+    moves = [one.starts()[count:] for one, count in zip(services, before)]
+    check(moves == [[2], [], [], [3], []], f"the moves: {moves}")
+
+
+def refuses_a_reboot_that_costs_a_majority(site, services):
+    services[1].stop(3)
+    status, text = site.type(1, DRAIN)
+    problems = [line for line in text.splitlines() if line.startswith("raftctl: ")]
+    check(status == 1 and "rebooting" not in text and len(problems) == 1, text)
+    check(problems[0].startswith("raftctl: billing: peer 1 is drained, but the cluster has no majority"), text)
+
+
+def inside(*programs):
+    network = Network()
+    with contextlib.ExitStack() as stack:
+        directory = stack.enter_context(tempfile.TemporaryDirectory())
+        with open(os.path.join(directory, "hosts"), "w", encoding="ascii") as hosts:
+            for id in IDS:
+                network.add(id)
+                hosts.write(f"10.77.0.{id} db{id}\n")
+            hosts.write("127.0.0.1 localhost\n")
+        command("mount", "--bind", hosts.name, "/etc/hosts")
+        services = [stack.enter_context(Service(programs, network, row)) for row in ROWS]
+        for one in services:
+            os.symlink(one.path("cluster.json"), os.path.join(directory, f"{one.name}.json"))
+            one.settle()
+        for test in (shows_what_runs_where, serves_all, moves_each_service_at_most_once,
+                     refuses_a_reboot_that_costs_a_majority):
+            test(Site(programs[1], network, directory), services)
+            print(f"several services: {test.__name__.replace('_', ' ')}")
+    return 0
+
+
+def main():
+    if INSIDE in sys.argv:
+        return inside(*sys.argv[1:3])
+    if reason := why_not():
+        print(f"skipped: {reason}")
+        return 0
+    return run_inside()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
