@@ -176,7 +176,7 @@ uninstall_all() {
     local file
     if has_systemd; then
         stop_units
-        find /etc/systemd/system -maxdepth 1 -lname "$prefix/lib/systemd/system/raft*@.service" -delete
+        find /etc/systemd/system -maxdepth 1 -lname "$prefix/lib/systemd/system/raft*.service" -delete
     fi
     while read -r file; do
         rm -f -- "$prefix/$file" || refuse 73 "$prefix/$file cannot be removed; run this as root"
