@@ -132,9 +132,10 @@ struct CommandEndTests {
         #expect(rig.state()?.command?.state == .stopping)
         rig.take(.commandEnded())
         #expect(rig.messages(of: "transferStarted").count == 1)
-        // No other peer takes over.
-        rig.leadOn(for: .seconds(2))
-        rig.take(.guardReport(.started(Term(5), process: 900)))
+        // No other peer takes over, so this one is elected again.
+        rig.run(for: .seconds(1))
+        rig.lead()
+        rig.take(.guardReport(.started(rig.server.node.durable.term, process: 900)))
         #expect(rig.state()?.command?.state == .running)
         #expect(rig.state()?.command?.reason == "it has no socket: mkdir /a: Read-only file system")
         rig.take(.socketRestored)
