@@ -141,10 +141,14 @@ def shows_one_lease_at_a_time(browser, cluster):
     cluster.peers[frozen].send_signal(signal.SIGSTOP)
     try:
         browser.wait(f"""player.drawing.leases.at(-1).peer !== {IDS.index(frozen)}
-            && player.drawing.services.at(-1).peer === player.drawing.leases.at(-1).peer""")
+            && player.drawing.services.at(-1).peer === player.drawing.leases.at(-1).peer
+            && player.recording.stateNow({IDS.index(frozen)}).process === 'away'""")
     finally:
         cluster.peers[frozen].send_signal(signal.SIGCONT)
-    browser.wait(f"player.recording.lives[{IDS.index(frozen)}].at(-1).after.leader !== {frozen}")
+    browser.wait(f"player.recording.lives[{IDS.index(frozen)}].at(-1).after.role === 'follower'"
+                 f" && player.recording.lives[{IDS.index(frozen)}].at(-1).after.process === 'running'")
+    won = browser.run("player.recording.events.filter((one) => markOf(one) === 'lead').map((one) => one.after.term)")
+    check(won == sorted(set(won)), f"a term is won twice, or after a later one: {won}")
     for kind in ("leases", "services"):
         overlap = browser.run(f"player.drawing.{kind}.filter((one, place, all) => one.to > all[place + 1]?.from)")
         check(not overlap, f"two {kind} at once: {overlap}")

@@ -37,6 +37,7 @@ window.away = {
   reachable: false, role: undefined, electionTimer: undefined,
   reason: 'connection refused: no process listens there',
 };
+window.silent = { ...away, reason: 'no answer' };
 window.candidate = (id) => ({ [id]: { role: 'candidate', votedFor: id } });
 
 /* What the server says of the service, and then what the peers say. */
@@ -102,6 +103,18 @@ window.countDrawn = () => frame().then(() => {
   for (const name in drawn) delete drawing[name];
   return Object.values(drawn);
 });
+
+/* The words of one picture that match a pattern, each with its left and right end and its colour. */
+window.written = (pattern) => {
+  const { drawing } = player, found = [];
+  drawing.text = function (words, x, y, colour, how) {
+    if (pattern.test(words)) found.push({ words, left: x, right: x + this.textWidth(words, how?.size, how?.weight), colour });
+    Brush.prototype.text.call(this, words, x, y, colour, how);
+  };
+  drawing.draw(player.cursor);
+  delete drawing.text;
+  return found;
+};
 
 /* The contrast of two colours (WCAG 2.2). */
 window.contrast = (...colours) => {

@@ -426,6 +426,68 @@ def shows_one_lease_at_a_time(page):
     check(page.get(leases)[:-1] == seen[:-1], f"after it goes on: {page.get(leases)}")
 
 
+def gives_a_woken_leader_no_star(page):
+    """A frozen leader that wakes up has won nothing, and its lane never shows two leaders at once."""
+    stars = "player.drawing.signs.filter((one) => one.mark === 'lead').map((one) => one.event.peer + 1)"
+    page.open(A_FROZEN_LEADER + IT_IS_MISSED + "send('state', peersLed(2, 2, 3, { 1: peersLed(1, 1)[0] })); pass(0.1)")
+    check(page.get(stars) == [2], f"stars: {page.get(stars)}")
+    said = page.get("eventSentence(player.recording, player.recording.events.at(-1))")
+    check(said == "Peer 1 does not know yet that term 1 is over", said)
+    roles = page.get("[...document.querySelectorAll('.peer h3 span')].map((one) => one.textContent)")
+    check(roles == ["replaced", "leader", "follower"], f"the cards: {roles}")
+    page.do("send('state', peersLed(2, 2)); pass(1)")
+    lane = page.get("player.drawing.stretches[0].map((one) => [one.look, one.to / 1e6])")
+    check(lane == [["leader", 5.3], ["replaced", 5.7], ["away", 7.1], ["replaced", 7.2], ["follower", 8.2]], f"its lane: {lane}")
+    unheard = "send('state', peersLed(1, 1, 3, { 1: silent })); pass(5); send('state', peersLed(1, 1)); pass(1)"
+    for name, before in (("was seen before", "send('state', peersLed(1, 1)); pass(5);"), ("answers for the first time", "")):
+        page.open(before + unheard)
+        check(page.get(stars) == [], f"a leader that {name} has not won its term again")
+    page.open("send('state', peersLed(1, 1)); pass(5); send('state', peersLed(null, 1, 3, { 1: away, 2: away })); pass(5);"
+              "send('state', peersLed(2, 2, 3, { 1: away })); pass(1)")
+    check(page.get(stars) == [2], "a peer that comes back and wins a new term gets its star")
+
+
+GAPS = "player.drawing.gaps.map((one) => [one.from / 1e6, one.to / 1e6, one.isBlind ? 'blind' : 'no leader'])"
+GAP_WORDS = "written(/without a leader|cannot tell/)"
+
+
+def claims_no_gap_that_it_cannot_see(page):
+    """While the peers that do not answer may have a leader, the lanes say so in grey, as the first line does."""
+    for name, others in (("two are silent", "1: silent, 2: silent"), ("one is dead, one silent", "1: away, 2: silent")):
+        page.open(f"send('state', peersLed(1, 1)); pass(20); send('state', peersLed(null, 1, 3, {{ {others} }})); pass(20)")
+        check(page.get(GAPS) == [[20, 40, "blind"]], f"{name}: {page.get(GAPS)}")
+        words = page.get(f"{GAP_WORDS}.map((one) => [one.words, one.colour === player.drawing.colours.quiet])")
+        check(words == [["cannot tell", True]], f"{name}: {words}")
+    page.do("send('state', peersLed(null, 1, 3, { 1: away, 2: away })); pass(15)")
+    words = page.get(f"{GAP_WORDS}.map((one) => one.words)")
+    check(words == ["at least 15 s without a leader", "cannot tell"], f"then no majority is left: {words}")
+    page.open("send('state', peersLed(1, 1)); pass(20); send('state', peersLed(1, 1, 3, { 1: silent })); pass(20)")
+    check(page.get(GAPS) == [[20, 40, "blind"]], f"the followers still hear their leader: {page.get(GAPS)}")
+
+
+def names_each_gap_by_its_own_length(page):
+    """The words of a failover never stand over the outage that follows it."""
+    page.open("""send('state', peersLed(1, 1)); pass(20); failOver(1, 2, 2); pass(2);
+        send('state', peersLed(null, 2, 3, { 1: away, 2: away })); pass(12)""")
+    left, right = page.get("['from', 'to'].map((end) => player.drawing.x(player.drawing.gaps.at(-1)[end]))")
+    words = {one["words"]: one["right"] > left and one["left"] < right for one in page.get(GAP_WORDS)}
+    check(words == {"12 s without a leader": True, "40 ms without a leader": False}, f"over the outage: {words}")
+
+
+def breaks_the_bar_at_a_restart(page):
+    """A service that is restarted between two answers, or across them, has a bar for each run."""
+    page.open("""const say = (state, pid, since) => send('state', peersLed(1, 4, 3, { 1: { command: { state, pid, since } } }));
+        const last = (seconds) => { pass(seconds); send('answers', [0, 0, 0]); };
+        say('running', 70, 0); last(15); clock += 200; say('running', 71, 50); last(15);
+        say('backing-off', null, 0); clock += 100; say('running', 72, 0); last(15); say('failing-check', 72, 0); last(1)""")
+    row = page.get("player.drawing.services.map((one) => [one.from / 1e6, one.to / 1e6])")
+    check(row == [[0, 15.15], [15.15, 30.2], [30.3, 46.3]], f"the row: {row}")
+    check(page.get("player.drawing.services[0].known") == 15e6, "the first run is certain until its last answer")
+    words = page.get("written(/fencing token/).map((one) => one.words.split(' ')[0])")
+    check(words == ["runs", "restarted", "restarted"], f"the words: {words}")
+    page.holds("text('event-list').includes('has restarted its command')", "the list tells it")
+
+
 def shows_where_the_service_ran(page):
     """One row with the machine and the fencing token; of two that overlap for the page, the later one counts."""
     page.open("""window.command = (state, since) => ({ command: { state, since }, address: '' });
@@ -703,7 +765,8 @@ TESTS = [follows_until_somebody_moves, plays_up_to_the_present, steps_both_ways,
          keeps_what_is_looked_at, knows_nothing_of_the_past_by_itself, knows_the_time, keeps_no_more_than_its_window,
          is_not_flooded_by_the_store, loses_a_viewers_place_to_time_only, leaves_alone_what_says_the_same, survives_a_cancelled_drag,
          explains_ends_and_reports, walks_as_far_as_it_was_seen, shows_where_the_logs_end, takes_a_click, shows_many_peers, shows_one_lease_at_a_time, shows_where_the_service_ran,
-         shows_a_writer_that_stands_still, marks_round_moments,
+         gives_a_woken_leader_no_star, claims_no_gap_that_it_cannot_see, names_each_gap_by_its_own_length,
+         breaks_the_bar_at_a_restart, shows_a_writer_that_stands_still, marks_round_moments,
          shows_only_what_matters_from_afar, shows_the_command, says_where_the_service_runs,
          ends_a_leadership_by_what_is_seen, notices_silence, leaves_a_gap_after_quiet,
          believes_the_fresher_memory, waits_for_something_to_show, says_the_new_reason, leaves_letters_alone, fits_and_is_readable, remembers_the_theme, prints_on_white_paper, reaches_everything_with_tab,

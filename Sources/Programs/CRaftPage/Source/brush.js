@@ -120,9 +120,9 @@ class Brush {
   bar(look, left, right, y) {
     const { colours, unit } = this;
     if (look === "down" || look === "away") return this.line([[left, y], [right, y]], colours.down, 1.5 * unit, [2 * unit, 6 * unit]);
-    const half = ({ leader: 9, candidate: 8, paused: 4, lease: 3 }[look] ?? 5) * unit;
+    const half = ({ leader: 9, candidate: 8, paused: 4, replaced: 4, lease: 3 }[look] ?? 5) * unit;
     this.box(left, y - half, right - left, 2 * half, colours[look]);
-    const lines = { candidate: colours["candidate-ink"], paused: colours.card }[look];
+    const lines = { candidate: colours["candidate-ink"], paused: colours.card, replaced: colours.card }[look];
     return lines && this.hatch(left, right, y, half, lines);
   }
 

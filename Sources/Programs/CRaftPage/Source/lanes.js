@@ -5,7 +5,7 @@
 class Lanes extends Axis {
   /** Looks at the peers anew: the recording may have grown. */
   refresh() {
-    this.stretches = this.recording.peers.map((_, peer) => stretchesOf(this.recording, peer));
+    this.stretches = this.recording.stretches;
     this.terms = [...new Set(this.stretches.flat().map((one) => one.term))].sort((a, b) => a - b);
     this.gaps = gapsOf(this.recording, this.stretches);
     this.leases = leasesOf(this.recording);
@@ -35,15 +35,27 @@ class Lanes extends Axis {
     });
   }
 
-  /** The times without a leader. */
+  /** The times without a leader in red, and in grey if too few peers answered to tell. The newest gets its words first. */
   drawGaps() {
     const { colours, unit } = this;
-    for (const [gap, from, to] of this.visible(this.gaps)) {
-      this.box(from, this.axisHeight, Math.max(2 * unit, to - from), this.height, colours.alarm, 0.25);
-      const words = `${roundSpanWords(gap.to - gap.from)} without a leader`;
-      [to + 6 * unit, from - 6 * unit - this.textWidth(words, 11, "600")]
-        .some((x) => this.label(words, x, this.top + 12 * unit, colours.alarm));
+    const gaps = this.visible(this.gaps);
+    for (const [gap, from, to] of [...gaps].reverse()) {
+      const colour = gap.isBlind ? colours.quiet : colours.alarm;
+      this.box(from, this.axisHeight, Math.max(2 * unit, to - from), this.height, colour, gap.isBlind ? 0.12 : 0.25);
+      const span = `${gap.isLeast ? "at least " : ""}${roundSpanWords(gap.to - gap.from)}`;
+      const others = gaps.filter(([other]) => other !== gap);
+      (gap.isBlind ? ["cannot tell"] : [`${span} without a leader`, span]).some((words) => this.nameGap(words, from, to, others, colour));
     }
+  }
+
+  /** Writes words into a gap or beside it, but never over another gap; whether there was room. */
+  nameGap(words, from, to, others, colour) {
+    const { unit, plot } = this;
+    const width = this.textWidth(words, 11, "600") + 12 * unit;
+    const inside = Math.max(from, plot.left);
+    return [...(inside + width <= to ? [inside] : []), to, from - width]
+      .filter((x) => x >= plot.left && x + width <= this.edge && !others.some(([, left, right]) => left < x + width && right > x))
+      .some((x) => this.label(words, x + 6 * unit, this.top + 12 * unit, colour));
   }
 
   /** The machine of the service, and its fencing token: the term that its command was given. */
@@ -52,12 +64,12 @@ class Lanes extends Axis {
     const y = this.top - 13 * unit;
     for (const [service, from, to] of this.visible(this.services)) {
       this.drawHeld(service, y, 9 * unit, colours.accent);
-      this.line([[from, y - 9 * unit], [from, y + 9 * unit]], colours.card, 2 * unit);
+      const { peer, term, event, isRestart } = service;
+      this.line([[from, y - 9 * unit], [from, y + 9 * unit]], colours.card, (isRestart ? 5 : 2) * unit);
       const left = Math.max(from, this.plot.left) + 6 * unit;
-      const { peer, term, event } = service;
       const name = recording.machines?.[peer] ?? `peer ${recording.peers[peer]}`;
       const font = { size: 11.5, weight: "600" };
-      const fitting = (room) => [`runs on ${name}, fencing token ${term}`, `${name}, token ${term}`, `${term}`]
+      const fitting = (room) => [`${isRestart ? "restarted" : "runs"} on ${name}, fencing token ${term}`, `${name}, token ${term}`, `${term}`]
         .find((some) => this.textWidth(some, 11.5, "600") < room);
       const words = fitting(Math.min(this.x(service.known), this.edge) - left - 4 * unit);
       // In a story, there is room for the name of a service that has just begun beside the cursor.

@@ -120,8 +120,10 @@ class LiveRecording extends Recording {
   take(report) {
     this.noteTimers(report.map((peer) => peer.electionTimer ?? null));
     const before = this.count;
+    const leaderships = [...this.states(Infinity).map(({ led }, place) => ({ leader: this.peers[place], term: led })), ...report]
+      .filter(({ leader, term }) => leader && term);
     report.forEach((peer, place) => {
-      const event = eventOf(peer, place, this.stateNow(place), this.end);
+      const event = eventOf(peer, place, this.stateNow(place), this.end, leaderships);
       const last = this.lives[place].at(-1);
       if (event?.isGrowth && last?.isGrowth && this.end - last.at < GROWTH) Object.assign(last.after, event.state);
       else if (event) this.addEvent({ ...event, at: this.end, known: this.known[place] });
@@ -146,6 +148,44 @@ class LiveRecording extends Recording {
       const old = countOf(timers, (one) => one.at < this.begin - this.unseen);
       if (old > 100 || timers.length > most + 100) timers.splice(0, Math.max(old, 100));
     });
+  }
+
+  /** A leader is replaced as soon as a later term has one, even if its last answer does not say so. */
+  state(peer, index) {
+    const state = super.state(peer, index);
+    const isReplaced = state.role === "leader" && this.peers.some((_, other) => super.state(other, index).led > state.term);
+    return isReplaced ? { ...state, role: "replaced" } : state;
+  }
+
+  /** The stretches of all peers, in which a leader ends where the leader of a later term begins. */
+  get stretches() {
+    const all = super.stretches;
+    const leaders = all.flat().filter(({ look }) => look === "leader");
+    return all.map((some) => some.flatMap((one) => {
+      if (one.look !== "leader") return one;
+      const end = Math.min(...leaders.filter(({ term }) => term > one.term).map(({ from }) => from));
+      if (end >= one.to) return one;
+      return [{ ...one, to: end }, { ...one, look: "replaced", from: Math.max(end, one.from) }].filter(({ from, to }) => from < to);
+    }));
+  }
+
+  /** The times in which a peer that does not answer may lead. As for the first line of the page, a silent peer proves nothing. */
+  get blindSpans() {
+    const quorum = Math.floor(this.peers.length / 2) + 1;
+    const isSure = (states) => {
+      const answering = states.filter(({ process }) => process === "running");
+      const silent = this.peers.filter((_, peer) => isSilent(states[peer]));
+      return answering.length + silent.length < quorum
+        || answering.length >= quorum && !answering.some(({ leader }) => silent.includes(leader));
+    };
+    const [spans, states] = [[], [...this.firstStates]];
+    [{ at: this.begin }, ...this.events].forEach(({ at, peer, after }, place) => {
+      if (after) states[peer] = after;
+      const to = this.events[place]?.at ?? this.end;
+      if (at >= to || isSure(states)) return;
+      if (spans.at(-1)?.to === at) spans.at(-1).to = to; else spans.push({ from: at, to });
+    });
+    return spans;
   }
 
   /** Only the lease that began last counts: a frozen peer cannot report the end of its own. */
@@ -182,6 +222,11 @@ class LiveRecording extends Recording {
     }).filter((span) => span.from < span.to);
     this.begin = Math.min(this.begin, ...this.past.map((span) => span.from));
   }
+}
+
+/** Whether a peer may be running, but does not answer. */
+function isSilent({ process, reason }) {
+  return process === "none" || process === "away" && !reason?.startsWith("connection refused");
 }
 
 /** The steps of an election, and the peer that each of them is about. */

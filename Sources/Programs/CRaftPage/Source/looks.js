@@ -20,25 +20,39 @@ function stretchesOf({ begin, end, lives, firstStates, past = [] }, peer, keyOf 
   return stretches;
 }
 
-/** The times without a leader, from the first leader on. While the page had no connection, nothing is known. */
-function gapsOf({ end, gaps = [] }, stretches) {
+/** The times in which no leader was seen, from the first leader on. A gap `isBlind` if there may have been one. */
+function gapsOf({ end, blindSpans }, stretches) {
   const found = [];
   let last;
   const leaders = stretches.flat().filter(({ look }) => look === "leader").sort((one, other) => one.from - other.from);
   for (const { from, to } of [...leaders, { from: end, to: end }]) {
-    if (last < from && !gaps.some((gap) => gap.from < from && gap.to > last)) found.push({ from: last, to: from });
+    if (last < from) found.push(...partsOf({ from: last, to: from }, blindSpans));
     last = Math.max(last ?? to, to);
   }
   return found;
 }
 
+/** A gap, divided where a blind span begins or ends. A part beside a blind span may have been longer: it `isLeast`. */
+function partsOf({ from, to }, blindSpans) {
+  const blind = blindSpans.filter((span) => span.from < to && span.to > from)
+    .map((span) => ({ from: Math.max(from, span.from), to: Math.min(to, span.to), isBlind: true }));
+  const sure = [{ to: from }, ...blind].map((span, place) => (
+    { from: span.to, to: blind[place]?.from ?? to, isLeast: blind.length > 0 }));
+  return [...blind, ...sure].filter((part) => part.from < part.to).sort((one, other) => one.from - other.from);
+}
+
 /** In these states there is a process of the guarded command. */
 const RUNS = new Set(["running", "stopping", "failing-check"]);
 
-/** The machines of the service, one after the other. A frozen process is in doubt. */
+/** The runs of the service, one after the other. A frozen process is in doubt. */
 function servicesOf(recording) {
-  return holdersOf(recording, ({ command, since, process }, at) => (
-    RUNS.has(command) && [since ?? at, Infinity, process === "paused" ? at : Infinity]));
+  const runs = holdersOf(recording, ({ command, since, process, pid }, at) => (
+    RUNS.has(command) && [since ?? at, Infinity, process === "paused" ? at : Infinity, pid]));
+  runs.forEach((run, place) => {
+    const last = runs[place - 1];
+    run.isRestart = last?.peer === run.peer && last.term === run.term && (last.pid !== run.pid || run.event.because === "command");
+  });
+  return runs;
 }
 
 function leasesOf(recording) {
@@ -54,14 +68,14 @@ function holdersOf(recording, spanOf) {
     let last;
     life.forEach(({ at, after }, place) => {
       const next = life[place + 1];
-      const [from, end, sure] = spanOf(after, at) || [Infinity, 0];
+      const [from, end, sure, pid] = spanOf(after, at) || [Infinity, 0];
       const to = Math.min(next?.at ?? recording.end, end);
       if (from >= to) return;
       const known = Math.min(to, sure, Math.max(from, at, (next ? next.known : recording.known?.[peer]) ?? to));
       // A peer that learns of a later term has not got it by that.
       const term = last?.to >= from && after.role !== "leader" ? last.term : after.term;
-      if (last?.to >= from && last.sure === sure && last.term === term) Object.assign(last, { to, known });
-      else holders.push(last = { peer, term, event: life[place], from, known, to, sure });
+      if (last?.to >= from && last.sure === sure && last.term === term && last.pid === pid) Object.assign(last, { to, known });
+      else holders.push(last = { peer, term, event: life[place], from, known, to, sure, pid });
     });
   });
   const valid = holders.filter((one) => !holders.some((other) => (

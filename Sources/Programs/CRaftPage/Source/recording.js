@@ -89,6 +89,12 @@ class Recording {
   /** Whether it goes on while it is looked at. */
   get isGrowing() { return false; }
 
+  /** For each peer, the stretches in which it looks the same. */
+  get stretches() { return this.peers.map((_, peer) => stretchesOf(this, peer)); }
+
+  /** The times for which it is not known whether there is a leader. */
+  get blindSpans() { return []; }
+
   /** The newest event of a peer up to this one, or up to this moment. */
   lastOf(peer, isUpTo) { return this.lives[peer][countOf(this.lives[peer], isUpTo) - 1]; }
 

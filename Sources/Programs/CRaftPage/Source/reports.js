@@ -2,8 +2,9 @@
 
 /* Turns the reports of live peers into the events of a recording. */
 
-/** The event between the last state of a peer and its new report; `undefined` if nothing has changed. */
-function eventOf(peer, place, before, now) {
+/** The event between the last state of a peer and its new report; `undefined` if nothing has changed. `leaderships` are
+    all that the page has heard of last, each with its `leader` and `term`. */
+function eventOf(peer, place, before, now, leaderships) {
   if (!peer.reachable) {
     const { reason = null } = peer;
     const wasAway = before.process === "away";
@@ -16,7 +17,12 @@ function eventOf(peer, place, before, now) {
   const wasSeen = before.process === "running";
   if (wasSeen && !changed.length) return undefined;
   const isGrowth = wasSeen && changed.every((name) => GROWING.has(name));
-  return { peer: place, because: "reported", state, isGrowth, says: linesOf(peer, before) };
+  // A frozen leader that wakes up has won nothing: it only has not heard the news yet.
+  const isLate = peer.role === "leader" && leaderships.some(({ term }) => term > peer.term);
+  // If it has never answered this page, only its followers have told of its election.
+  const isKnown = before.led === peer.term || before.process === "away" && before.term === 0
+    && leaderships.some(({ leader, term }) => leader === peer.id && term === peer.term);
+  return { peer: place, because: "reported", state, isGrowth, isLate, says: linesOf(peer, before, isLate || isKnown) };
 }
 
 /** The hosts of the peers, if each has one of its own. */
@@ -27,22 +33,23 @@ function machinesOf(report) {
 
 /** The state of a peer by its report. The beginning of its lease is only known from its last state. */
 function reportedState(peer, before, now) {
+  const isSameRun = before.pid === (peer.command?.pid ?? null) && before.command === peer.command?.state;
   return {
+    led: peer.role === "leader" ? peer.term : before.led,
     role: peer.role, term: peer.term, vote: peer.votedFor, leader: peer.leader,
     commit: peer.commitIndex, last: [peer.lastLogIndex, peer.lastLogTerm], mayVote: peer.mayVote !== false,
     ...(peer.store?.revision && { store: `${peer.store.keys} keys, revision ${peer.store.revision}` }),
     lease: peer.holdsLease ? before.lease ?? [now, null] : null,
     ...(peer.command && {
-      command: peer.command.state,
+      command: peer.command.state, pid: peer.command.pid ?? null,
       // A service ends before the lease does. A peer that says otherwise was frozen, and has not noticed yet.
-      since: !peer.holdsLease ? Infinity
-        : before.since < Infinity && before.command === peer.command.state ? before.since : now - peer.command.since * 1000,
+      since: !peer.holdsLease ? Infinity : before.since < Infinity && isSameRun ? before.since : now - peer.command.since * 1000,
     }),
   };
 }
 
-/** The lines that a peer would log about it. */
-function linesOf({ id, role, term, leader, votedFor, mayVote, cause }, before) {
+/** The lines that a peer would log about it. An election that is no news gets none. */
+function linesOf({ id, role, term, leader, votedFor, mayVote, cause }, before, isOldElection) {
   // The state before is not known, so nothing is news.
   if (before.process === "none") return [];
   const wasSeen = before.process === "running";
@@ -50,10 +57,10 @@ function linesOf({ id, role, term, leader, votedFor, mayVote, cause }, before) {
   const becomes = (name) => role === name && (isNew || before.role !== name);
   const lines = [
     [before.role === "leader" && (role !== "leader" || isNew && wasSeen), "leadershipLost", `no longer leads term ${before.term}`],
-    [becomes("candidate"), "electionStarted", `stands for election in term ${term}`],
+    [becomes("candidate") && term !== before.term, "electionStarted", `stands for election in term ${term}`],
     [wasSeen && ![null, id].includes(votedFor) && (isNew || votedFor !== before.vote), "voteGranted",
       `has voted for peer ${votedFor} in term ${term}`],
-    [becomes("leader"), "leadershipWon", `leads term ${term}${CAUSES[cause] ? `, elected because ${CAUSES[cause].what}` : ""}`],
+    [becomes("leader") && !isOldElection, "leadershipWon", `leads term ${term}${CAUSES[cause] ? `, elected because ${CAUSES[cause].what}` : ""}`],
     [![null, id].includes(leader) && (isNew || leader !== before.leader), "following", `follows peer ${leader}, the leader of term ${term}`],
     [mayVote === false && (before.mayVote || !wasSeen), "votingRightsAwaited",
       "cannot vote: its disk was empty, and it has not heard everybody"],

@@ -244,14 +244,19 @@ const COMMAND_NEWS = {
   "failing-check": { rule: "oneCommand", text: "has a command that fails its check", mark: "no", what: "Its command runs, and the check of its health says that it does not work." },
 };
 
+const RESTARTED = { rule: "oneCommand", text: "has restarted its command", mark: "start", isTold: true, what: "Its command ended and was started again between two answers: it has another process id." };
+const LATE_LEADER = { rule: "higherTerm", isTold: true, what: "It was frozen or cut off while the others elected a new leader. It steps down as soon as it hears of the later term." };
+
 /** What a peer's report shows that it does not say itself, and the rule for that. */
-function reportedNews({ before, after }) {
+function reportedNews({ before, after, isLate }) {
   const wasSeen = before.process === "running";
+  if (isLate) return { ...LATE_LEADER, text: `does not know yet that term ${after.term} is over` };
   if (after.lease && !before.lease) return { text: "holds the lease", rule: "lease", isTold: true };
   if (before.lease && !after.lease) return { text: "holds the lease no longer", rule: "lease", isTold: true };
   if (!wasSeen) return STEPS.reported;
   const isOther = after.command !== before.command && after.command in COMMAND_NEWS;
   if (isOther) return { ...COMMAND_NEWS[after.command], isTold: true };
+  if (after.command === "running" && after.pid !== before.pid) return RESTARTED;
   if (after.mayVote && !before.mayVote) return { text: "may vote", rule: "rightToVote" };
   if (after.commit > before.commit) {
     return { text: `has committed up to ${after.commit}`, rule: after.role === "leader" ? "commit" : "followCommit" };
