@@ -19,9 +19,9 @@ extension Options {
     /// Creates a directory and its missing parents.
     private func makeDirectories(_ path: String) throws {
         for slash in path.indices.dropFirst() where path[slash] == "/" {
-            try LocalFiles().makeDirectory(String(path[..<slash]))
+            try WholeFile.makeReadableDirectory(String(path[..<slash]))
         }
-        try LocalFiles().makeDirectory(path)
+        try WholeFile.makeReadableDirectory(path)
     }
 
     private func write(_ page: String, to path: String) throws {
@@ -52,7 +52,7 @@ extension Options {
             try { document.documentElement.style.colorScheme = localStorage.getItem("theme") ?? ""; } catch {}
             </script>
             <h1>Raft, step by step</h1>
-            <p>Each lesson is a recorded run of the real algorithm, on a network that takes a millisecond.
+            <p>Each lesson is a recorded run of the real algorithm. If Raft is new to you, begin with the first two.
             Press Play, or Page Down for one step.</p>
             <ol>
             \(items.joined(separator: "\n"))

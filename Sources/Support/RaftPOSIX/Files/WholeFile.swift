@@ -76,6 +76,12 @@ package enum WholeFile {
         unsafe access(path.systemString, W_OK) == 0
     }
 
+    /// Creates a directory that everybody may read, such as a web server, unless it exists.
+    package static func makeReadableDirectory(_ path: String) throws(SystemError) {
+        guard !exists(path) else { return }
+        try retrying("mkdir", path) { unsafe mkdir(path.systemString, 0o755) }
+    }
+
     /// Writes a text to a file, and replaces the file's former content.
     ///
     /// The file is not flushed: this is for files that can be made again, such as a drawing.
