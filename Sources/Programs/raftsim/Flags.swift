@@ -14,7 +14,7 @@ extension Flag {
     static let speed = Flag("--speed", .none, "measure how fast a healthy cluster is simulated")
     static let stories = Flag(
         "--stories", .directory,
-        "write lessons as web pages: a first election, a split vote, and so on")
+        "write lessons as web pages: what Raft is, a split vote, and so on")
     static let worker = Flag(
         "--worker", .required("A..B"), "many runs, reported to a pipe", isHidden: true)
     static let peers = Flag(

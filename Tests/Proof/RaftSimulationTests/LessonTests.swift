@@ -1,3 +1,4 @@
+import Raft
 @testable import RaftSimulation
 import Testing
 
@@ -21,10 +22,48 @@ struct LessonTests {
         }
     }
 
+    @Test("every span of time that a step names is checked", arguments: Lesson.all)
+    func hasCheckedFigures(_ lesson: Lesson) {
+        for passage in lesson.passages {
+            let words = "\(passage.text) \(passage.details ?? "")"
+            for figure in words.matches(of: /(?:\d+ and )?\d+ ms/).map(\.output) {
+                #expect(passage.facts.contains { $0.contains(" \(figure)") }, "\(figure): \(words)")
+            }
+        }
+    }
+
+    @Test(
+        "the first two lessons show only the calls of the paper, each with its cause",
+        arguments: Lesson.all.prefix(2))
+    func isPlain(_ lesson: Lesson) throws {
+        let recording = try #require(lesson.recordings.first)
+        #expect(recording.events.allSatisfy { $0.state?.lease == nil && !$0.says(.preVoteStarted) })
+        for (number, datagram) in recording.datagrams.enumerated() {
+            #expect(!datagram.content.contains(/Probe|preVote":true/))
+            #expect(datagram.cause.map { recording.events[$0].time } == datagram.departure)
+            guard let reading = datagram.reading else { continue }
+            #expect(recording.events[reading].cause == .datagram(number))
+        }
+    }
+
+    @Test(
+        "the first two lessons introduce their words one step at a time",
+        arguments: zip(
+            Lesson.all,
+            [
+                ["follower", "timeout", "candidate", "term", "vote", "majority", "heartbeat"],
+                ["append", "majority", "apply", "catches up"],
+            ]))
+    func introduces(_ lesson: Lesson, _ words: [String]) {
+        let steps = words.compactMap { word in lesson.passages.firstIndex { $0.text.contains(word) }
+        }
+        #expect(steps == Set(steps).sorted() && steps.count == words.count, "\(steps)")
+    }
+
     @Test("a lesson goes forward in time within each of its runs", arguments: Lesson.all)
     func goesForward(_ lesson: Lesson) {
         for (one, next) in zip(lesson.passages, lesson.passages.dropFirst()) {
-            #expect((one.recording, one.event) < (next.recording, next.event))
+            #expect((one.recording, one.time) < (next.recording, next.time), "\(next.text)")
         }
     }
 

@@ -13,8 +13,17 @@ import tempfile
 
 from browser import Browser, find_browser
 
-STORIES = ["first-election", "split-vote", "dead-leader", "partition", "pre-vote", "lease",
+STORIES = ["what-is-raft", "commit", "first-election", "split-vote", "dead-leader", "partition", "pre-vote", "lease",
            "fencing-token", "figure-8"]
+
+# Words that the picture of a step must have, because its sentence speaks of them.
+WRITTEN = {
+    ("what-is-raft", 7): ["vote?"], ("what-is-raft", 10): ["heartbeat"],
+    ("commit", 4): ["x=1", "ok", "store: empty"], ("commit", 5): ["store: x=1", "store: empty"],
+    ("commit", 9): ["y=2", "store: x=1, y=2"],
+    ("dead-leader", 6): ["the rest of its lease"], ("dead-leader", 7): ["the rest of its lease"],
+    ("fencing-token", 5): ["write, token 1"], ("fencing-token", 6): ["write, token 1", "refused"],
+}
 
 
 def check(condition, words):
@@ -218,7 +227,7 @@ def click_at(browser, item, x, y):
     """Scrolls an event or a datagram into the middle, and clicks on it."""
     browser.run(f"""(() => {{
         window.item = {item};
-        player.frameMoments(item.at, item.arrives ?? item.at);
+        player.frameMoments([item.at, item.arrives ?? item.at]);
         player.drawing.draw(player.cursor, undefined); }})()""")
     place = browser.run(f"""(() => {{
         const box = document.getElementById('lanes').getBoundingClientRect();
@@ -432,7 +441,7 @@ def walks_through_the_list(browser):
 def explains_what_is_wrong_with_the_network(browser):
     """A click anywhere on a fault's bar explains it."""
     fault = "player.recording.events.find((one) => one.because === 'linkFault')"
-    browser.run(f"window.item = {fault}; player.frameMoments(item.at, item.until);"
+    browser.run(f"window.item = {fault}; player.frameMoments([item.at, item.until]);"
                 "player.drawing.draw(player.cursor, undefined)")
     place = browser.run("""(() => {
         const box = document.getElementById('lanes').getBoundingClientRect();
@@ -572,6 +581,30 @@ def shows_little_from_afar(browser):
     check(not wrong, f"seen from afar: {wrong}")
 
 
+def shows_its_words(browser, name, step):
+    """The picture has the notes of a step, and the words that its sentence relies on."""
+    written, notes = browser.run("""(() => {
+        const { drawing, story } = player, written = [];
+        drawing.text = function (words, x, y, colour, how) {
+            if (x >= 0 && x + this.textWidth(words, how?.size, how?.weight) <= this.width) written.push(words);
+            Brush.prototype.text.call(this, words, x, y, colour, how);
+        };
+        drawing.draw(player.cursor, player.selected);
+        delete drawing.text;
+        return [written, story.steps[story.place].notes.map(([, words]) => words)]; })()""")
+    missing = [words for words in notes + WRITTEN.get((name, step), []) if words not in written]
+    check(not missing, f"{name}, step {step} lacks {missing}")
+
+
+def keeps_services_within_leases(browser, name):
+    """The bar of a service that certainly runs never outlasts the bar of its lease."""
+    outside = browser.run("""player.story.recordings.flatMap((run) => servicesOf(run).filter((service) =>
+        service.known > service.from && !leasesOf(run).some((lease) =>
+            lease.peer === service.peer && lease.from <= service.from && service.known <= lease.to)))
+        .map(({ peer, from, known }) => [peer + 1, from, known])""")
+    check(not outside, f"{name}: a service without a lease: {outside}")
+
+
 def tells_every_story(browser, directory):
     """Each step by its link, with everything in sight that its sentence speaks of, and nothing that comes later."""
     pictures = os.environ.get("PAGE_PICTURES")
@@ -592,9 +625,11 @@ def tells_every_story(browser, directory):
                     recording.horizon !== cursor.time && 'the horizon', hidden.length && ['not in sight', hidden],
                     later.length && 'later events'].filter(Boolean); })()""")
             check(not wrong, f"{name}, step {place + 1}: {wrong}")
+            shows_its_words(browser, name, place + 1)
             if pictures:
                 browser.picture(os.path.join(pictures, f"{name}-{place + 1}.png"))
         explains_everything(browser)
+        keeps_services_within_leases(browser, name)
 
 
 def plays_a_story(browser, directory):
@@ -661,7 +696,9 @@ def main():
     with tempfile.TemporaryDirectory() as top:
         directory = os.path.join(top, "missing/parents/stories")
         run = os.path.join(directory, "run.html")
-        subprocess.run([raftsim, "--stories", directory], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run([raftsim, "--stories", directory], check=True, stdout=subprocess.DEVNULL, umask=0o022)
+        modes = [os.stat(folder).st_mode & 0o777 for folder in (directory, os.path.dirname(directory))]
+        check(modes == [0o755, 0o755], f"a web server can read the lessons: {[oct(mode) for mode in modes]}")
         with Browser() as browser:
             check(any(has_everything(browser, raftsim, seed, run) for seed in range(1, 300)), "a run with everything")
             for dark in (False, True):

@@ -539,7 +539,7 @@ def shows_only_what_matters_from_afar(page):
     check(page.get(signs) == ["crash", "lead"], f"signs: {page.get(signs)}")
     gaps = page.get("player.drawing.gaps.map((one) => Math.round(one.to - one.from))")
     check(gaps == [40000], f"gaps: {gaps}")
-    page.do("player.frameMoments(30e6, 30.1e6)")
+    page.do("player.frameMoments([30e6, 30.1e6])")
     check("stand" in page.get(signs), f"signs closer up: {page.get(signs)}")
 
 

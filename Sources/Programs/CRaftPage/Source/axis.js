@@ -13,7 +13,7 @@ class Axis extends Brush {
     this.middle = count <= 7 ? 0.54 : 0.46;
     this.axisHeight = 30 * unit;
     this.top = this.axisHeight + (this.spans.length ? 24 : 4) * unit + (this.services.length ? 30 * unit : 0);
-    this.plot = { left: (this.isNarrow ? 68 : 92) * unit, right: width - (this.hasLog && !this.isNarrow ? 132 : 12) * unit };
+    this.plot = { left: (this.isNarrow ? 68 : 92) * unit, right: width - (!this.hasLog || this.isNarrow ? 12 : this.recording.commands ? 156 : 132) * unit };
     this.resize(width, this.top + count * this.laneHeight + 10 * unit);
     this.overview.layOut();
   }

@@ -46,6 +46,7 @@ class Drawing extends Lanes {
     this.drawSigns(selected);
     for (const one of this.words) this.text(...one);
     this.drawCursor();
+    for (const note of recording.notes) this.drawNote(...note);
     c.restore();
     recording.peers.forEach((_, peer) => this.drawNames(peer));
     if (this.services.length) this.name("Service", this.top - 13 * this.unit, this.colours.ink, 12, "650");
@@ -70,12 +71,17 @@ class Drawing extends Lanes {
       if (!this.isVisible(Math.min(from, to), Math.max(from, to))) continue;
       this.drawDatagram(datagram, from, to, near.has(datagram));
     }
-    for (const caption of this.captions) this.labelDatagram(...caption);
+    // Writes and the selected arrows get their words first.
+    const rank = ([datagram]) => (datagram.says.rpc === "Put" ? 0 : near.has(datagram) ? 1 : 2);
+    for (const caption of this.captions.sort((one, other) => rank(one) - rank(other))) this.labelDatagram(...caption);
   }
 
   drawDatagram(datagram, from, to, isNear) {
     const { colours, unit, context: c } = this;
-    const { family } = datagramKind(datagram.kind);
+    // A beginner should see which reply is about an entry.
+    const isAboutEntries = this.recording.isPlain && this.recording.causeOf(datagram)?.reads?.kind === "append";
+    const { family } = datagramKind(isAboutEntries ? "append" : datagram.kind);
+    const isWrite = datagram.says.rpc === "Put";
     const isFuture = datagram.at > this.cursor.time;
     const down = datagram.to > datagram.from ? 1 : -1;
     const start = [from, this.y(datagram.from) + down * 6 * unit];
@@ -83,22 +89,29 @@ class Drawing extends Lanes {
     const isLost = datagram.arrives === undefined;
     // It is lost before it comes to the lane of anybody else.
     if (isLost) end = [from + 10 * unit * Math.abs(datagram.to - datagram.from), start[1] + down * 0.3 * this.laneHeight];
+    // A beginner should see which peer misses it.
+    if (isLost && this.recording.isPlain) {
+      end = [this.x(datagram.at + 0.8 * this.recording.latency), this.y(datagram.to) - down * 0.25 * this.laneHeight];
+    }
     const isHeartbeat = family === "heartbeat";
     c.globalAlpha = isNear ? 1 : isFuture ? 0.32 : isHeartbeat ? 0.6 : 0.95;
-    this.arrow(start, end, family, datagram.says.reply !== undefined, isNear ? 2.6 : isHeartbeat ? 1 : 1.6);
+    this.arrow(start, end, family, datagram.says.reply !== undefined, isNear || isWrite ? 2.6 : isHeartbeat ? 1 : 1.6);
     if (isLost) {
       this.cross(end, 4.5 * unit, colours.alarm, 2 * unit);
       this.keepFree(...end, 6 * unit);
     }
     c.globalAlpha = 1;
     this.shapes.push({ kind: "datagram", item: datagram, start, end });
-    const isWanted = isNear || this.pixels * this.recording.latency >= (HEARTBEATS.has(datagram.kind) ? 90 : 26) * unit;
+    const least = !this.recording.isPlain ? (isHeartbeat ? 90 : 26) : isHeartbeat && datagram.says.reply ? Infinity : isHeartbeat ? 20 : 0;
+    const isWanted = isNear || isWrite || this.pixels * this.recording.latency >= least * unit;
     if (isWanted) this.captions.push([datagram, start, end, isHeartbeat ? colours.quiet : colours[family]]);
   }
 
   /** Puts words beside an arrow where there is room. */
   labelDatagram(datagram, start, end, colour) {
-    const words = replyLabel(datagram);
+    const { commands } = this.recording;
+    const words = commands && datagram.kind === "append"
+      ? datagram.says.args.entries.map(({ index }) => commands[index - 1]).join(", ") : replyLabel(datagram);
     const gap = 5 * this.unit;
     const shares = datagram.arrives === undefined ? [0.5] : datagram.says.reply ? [0.74, 0.6, 0.45] : [0.3, 0.45, 0.6];
     for (const side of [gap, -gap - this.textWidth(words, 11, "600")]) {
@@ -141,8 +154,11 @@ class Drawing extends Lanes {
 
   drawSigns(selected) {
     const { unit, colours, context: c } = this;
-    for (const { mark, x, y } of this.signs) this.sign(mark, x, y);
+    // A dot must not hide a sign of the same moment.
+    const dotsFirst = [...this.signs].sort((one, other) => (other.mark === "note") - (one.mark === "note"));
+    for (const { mark, x, y } of dotsFirst) this.sign(mark, x, y);
     if (!(selected?.index >= 0) || !selected.isEvent || selected.peer === undefined) return;
+    if (this.recording.isPlain && !markOf(selected)) return;
     c.beginPath();
     c.arc(this.x(selected.at), this.y(selected.peer), 13 * unit, 0, 7);
     c.strokeStyle = colours.cursor;
@@ -157,6 +173,18 @@ class Drawing extends Lanes {
     const top = this.axisHeight - 12 * unit;
     this.area([[x - 6 * unit, top], [x + 6 * unit, top], [x, top + 9 * unit]], colours.cursor);
     recording.states(this.cursor.index).forEach((state, peer) => state.votes && this.drawBallots(peer, state));
+  }
+
+  /** Writes the words of a story's step into a lane: after the cursor, or before it if there is no room. */
+  drawNote(peer, words) {
+    const { colours, unit, plot } = this;
+    const width = this.textWidth(words, 13, "650") + 16 * unit;
+    const [x, y] = [this.x(this.cursor.time), this.y(peer)];
+    const isAfter = x + 12 * unit + width <= plot.right;
+    const [left, middle] = isAfter ? [x + 12 * unit, y] : [Math.max(plot.left, x - width), y + 24 * unit];
+    if (isAfter) this.area([[left - 8 * unit, y], [left, y - 6 * unit], [left, y + 6 * unit]], colours.accent);
+    this.box(left, middle - 11 * unit, width, 22 * unit, colours.accent);
+    this.text(words, left + 8 * unit, middle + 0.5, colours["on-accent"], { size: 13, weight: "650" });
   }
 
   /** The place of the votes of a campaign, beside the cursor. */

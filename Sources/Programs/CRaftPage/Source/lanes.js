@@ -73,7 +73,7 @@ class Lanes extends Axis {
         .find((some) => this.textWidth(some, 11.5, "600") < room);
       const words = fitting(Math.min(this.x(service.known), this.edge) - left - 4 * unit);
       // In a story, there is room for the name of a service that has just begun beside the cursor.
-      const aside = !words && from < this.edge && to >= this.edge && fitting(this.plot.right - this.edge - 8 * unit);
+      const aside = !words && service.from <= this.cursor.time && service.known > service.from && to >= this.edge && fitting(this.plot.right - this.edge - 8 * unit);
       if (words) this.text(words, left, y + 0.5, colours["on-accent"], font);
       else if (aside) this.words.push([aside, this.edge + 8 * unit, y + 0.5, colours.ink, font]);
       if (event.isEvent) this.shapes.push({ kind: "span", item: event, from, to, y, half: 9 * unit });
@@ -115,7 +115,7 @@ class Lanes extends Axis {
   }
 
   drawTimer({ from, to, timer }, left, right, base) {
-    const height = Math.min(30 * this.unit, this.laneHeight * 0.26);
+    const height = this.recording.isPlain ? this.laneHeight * 0.42 : Math.min(30 * this.unit, this.laneHeight * 0.26);
     const level = (time) => base - height * Math.min(1, Math.max(0, (timer - time) / this.recording.timeout[1]));
     const top = [[left, level(from)], [right, level(to)]];
     this.area([[left, base], ...top, [right, base]], this.colours.timer);
@@ -125,8 +125,9 @@ class Lanes extends Axis {
   drawLease(lease, y) {
     const { colours, unit } = this;
     if (!this.drawHeld(lease, y, 3 * unit, colours.lease)) return;
-    const x = this.x(lease.from);
-    this.label("lease", Math.max(x, this.plot.left) + 4 * unit, y - 10 * unit, colours.good);
+    const write = (words, from) => this.label(words, Math.max(this.x(from), this.plot.left) + 4 * unit, y - 10 * unit, colours.good);
+    if (lease.known < lease.to && !this.recording.isGrowing) write("the rest of its lease", lease.known);
+    if (this.x(lease.known) > this.plot.left || this.recording.isGrowing) write("lease", lease.from);
   }
 
   /** A lease or a service: hatched from the last answer on, because it may be over. */
@@ -186,6 +187,7 @@ class Lanes extends Axis {
     this.name(role, y + 8 * unit, colour, 11.5, "600");
     this.name(recording.machines?.[peer] ?? `term ${state.term}`, y + 23 * unit, colours.quiet, 11);
     if (this.hasLog && !this.isNarrow) this.drawLog(state, y);
+    else if (recording.commands) this.writeLog(state, y - 38 * unit);
   }
 
   /** Words at the left of a lane. */
@@ -196,19 +198,31 @@ class Lanes extends Axis {
     this.text(words, x, y, colour, { size: size * Math.min(1, room / width), weight });
   }
 
-  /** The terms of the last entries; those before the line are committed. */
-  drawLog({ log, commit }, y) {
-    const { colours, unit } = this;
+  /** The log and the store in one line above a narrow lane; the entries before the bar are committed. */
+  writeLog({ log, commit, store = "empty" }, y) {
+    const entries = this.recording.commands.slice(0, log.length);
+    const words = log.length ? [...entries.slice(0, commit), "|", ...entries.slice(commit)].join(" ") : "empty";
+    this.text(`log: ${words}   store: ${store}`, 6 * this.unit, y, this.colours.ink, { size: 12, weight: "600", halo: this.colours.card });
+  }
+
+  /** The terms of the last entries, or their commands above the store; those before the line are committed. */
+  drawLog({ log, commit, store = "empty" }, y) {
+    const { colours, unit, recording: { commands } } = this;
     const size = 17 * unit;
+    const width = commands ? 42 * unit : size;
     const skipped = Math.max(0, log.length - 6);
     let x = this.plot.right + 19 * unit;
-    if (!log.length || skipped) this.text(skipped ? "…" : "log empty", x - 12 * unit, y, colours.quiet, { size: 11 });
+    if (commands) {
+      this.text("log", x, y - 24 * unit, colours.quiet, { size: 11 });
+      this.text(`store: ${store}`, x, y + 27 * unit, colours.ink, { size: 12, weight: "600" });
+      if (!log.length) this.text("empty", x, y, colours.quiet, { size: 11 });
+    } else if (!log.length || skipped) this.text(skipped ? "…" : "log empty", x - 12 * unit, y, colours.quiet, { size: 11 });
     for (let index = skipped; index <= log.length; index += 1) {
       if (index > skipped) {
         const term = log[index - 1];
-        this.box(x, y - size / 2, size - 2 * unit, size, colours[`term-${1 + ((term - 1) % 7)}`], index <= commit ? 1 : 0.55);
-        this.text(`${term}`, x + size / 2 - unit, y + 0.5, colours["term-ink"], { align: "center", size: 11, weight: "600" });
-        x += size;
+        this.box(x, y - size / 2, width - 2 * unit, size, colours[`term-${1 + ((term - 1) % 7)}`], index <= commit ? 1 : 0.4);
+        this.text(commands?.[index - 1] ?? `${term}`, x + width / 2 - unit, y + 0.5, colours["term-ink"], { align: "center", size: 11, weight: "600" });
+        x += width;
       }
       if (index === commit && log.length) this.box(x - 1.5 * unit, y - 15 * unit, 3 * unit, 30 * unit, colours.good);
       if (index === commit) x += 4 * unit;

@@ -10,7 +10,7 @@ const LEGEND = [
   ["start", "starts, or goes on"], ["cut", "a link fails"], ["note", "anything else that a peer says"],
   ["leader", "leads"], ["candidate", "is a candidate"], ["follower", "follows"], ["paused", "stands still"],
   ["replaced", "live: its last answer says that it leads, but a later term has a leader"],
-  ["down", "is down, or does not answer"], ["lease", "holds the lease"], ["doubtful", "last answer: the lease may be over"],
+  ["down", "is down, or does not answer"], ["lease", "holds the lease"], ["doubtful", "a lease that may still run: its holder is silent, dead or deposed"],
   ["timer", "its election timer runs down"], ["term", "its term: a step up is a new one"],
   ["vote", "asks for a vote"], ["reply", "replies: the head is open"], ["preVote", "asks for a pre-vote"],
   ["heartbeat", "sends a heartbeat"], ["append", "sends entries of the log"], ["probe", "asks for a sign of life"],

@@ -55,8 +55,15 @@ function servicesOf(recording) {
   return runs;
 }
 
+/** The leases. If a holder dies or steps down, its guard and the other peers still count on the rest: that part is in doubt. */
 function leasesOf(recording) {
-  return holdersOf(recording, ({ lease }, at) => lease && [Math.max(at, lease[0]), lease[1] ?? Infinity, Infinity]);
+  const leases = holdersOf(recording, ({ lease }, at) => lease && [Math.max(at, lease[0]), lease[1] ?? Infinity, Infinity]);
+  if (recording.isGrowing) return leases;
+  leases.forEach((one, place) => {
+    const loss = recording.lives[one.peer].find(({ at, before, after }) => at === one.to && before.lease && after.role !== "leader");
+    if (loss) one.to = Math.max(one.to, Math.min(loss.before.lease[1], leases[place + 1]?.from ?? recording.end));
+  });
+  return leases;
 }
 
 /** The holders of something that only one peer has at a time. `known` is the last moment at which a peer certainly had

@@ -220,7 +220,7 @@ class EventList {
 function isTold(event) {
   if (isWorld(event) || !(event.because in STEPS)) return true;
   if (event.because === "reported" && reportedNews(event).isTold) return true;
-  return event.says.some((line) => !line.detail) || event.because === "proposal";
+  return event.says.some((line) => !line.detail) || ["proposal", "timeout"].includes(event.because);
 }
 
 /** A card for each peer with its state as Figure 2 names it. */
@@ -268,7 +268,7 @@ class StateCard {
     const role = { none: recording.isGrowing ? "not known" : "not started", away: "no answer", paused: "stopped" }[look] ?? look;
     setWords(this.role, role);
     for (const row of this.rows) {
-      row.element.hidden = !ON_CARDS[row.name](state);
+      row.element.hidden = !ON_CARDS[row.name](state) || recording.isPlain && recording.untold.has(row.name);
       setWords(row.value, row.element.hidden ? "" : stateWords(row.name, state[row.name], recording, now));
     }
     this.showLog(state);

@@ -322,9 +322,10 @@ class Player {
     return { from: start, to: this.recording.isGrowing ? start + (end - start) / (1 - AHEAD) : end };
   }
 
-  /** What can be looked at: the whole run; of one that has just begun to go on, a minute. */
+  /** What can be looked at: the whole run; of one that has just begun to go on, a minute. A story needs room for its notes. */
   get room() {
     const { whole, scale: { end } } = this;
+    if (this.story) return { from: whole.from, to: whole.to + (whole.to - whole.from) / 2 };
     if (!this.recording.isGrowing) return whole;
     return { from: Math.min(whole.from, end - SEEN * (1 - AHEAD)), to: Math.max(whole.to, end + SEEN * AHEAD) };
   }
@@ -346,11 +347,11 @@ class Player {
     this.lookAt(drawn - half, drawn + half);
   }
 
-  /** Shows everything between two moments, and a little of what comes after them. */
-  frameMoments(...moments) {
+  /** Shows everything between two moments, and this share of room after them. */
+  frameMoments(moments, after = 0.2) {
     const [from, to] = [Math.min(...moments), Math.max(...moments)].map((time) => this.scale.drawn(time));
-    const width = Math.max(to - from, this.recording.latency * 8);
-    this.lookAt(to - width * 1.03, to + width * 0.2);
+    const width = Math.max(to - from, this.recording.latency * (this.recording.isPlain ? 10 : 8));
+    this.lookAt(to - width * 1.03, to + width * after);
   }
 
   toggleFold(piece) {

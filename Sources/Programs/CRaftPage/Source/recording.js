@@ -20,6 +20,11 @@ class Recording {
     /** What a story speaks of: the axis is not folded there. And up to when it is told. */
     this.sights = json.sights ?? [];
     this.horizon = Infinity;
+    /** The words that the step of a story writes beside the lanes, each with its peer. */
+    this.notes = [];
+    /** A plain recording is for beginners: it has only the calls of the paper, and no folds. */
+    this.isPlain = json.plain ?? false;
+    this.commands = json.commands;
     this.events = [];
     this.datagrams = [];
     /** For each peer the events that happened to it, and what it was before them. */
@@ -81,7 +86,7 @@ class Recording {
   get margin() { return Math.min(4000, Math.max(400, 2.5 * this.latency)); }
 
   /** What is not known of a state. */
-  get untold() { return new Set(["last"]); }
+  get untold() { return new Set(["last", ...(this.isPlain ? ["lease", "health"] : [])]); }
 
   /** How long a timer is drawn on that was not seen again, in microseconds. */
   get unseen() { return Infinity; }

@@ -9,7 +9,7 @@ const PAUSE = 1500;
 class Story {
   constructor({ passages, next, introduction }, recordings, turnTo, player) {
     Object.assign(this, { next, introduction, recordings, turnTo, player });
-    this.steps = passages.map((step) => ({ ...step, at: recordings[step.recording].events[step.event].at }));
+    this.steps = passages;
     player.story = this;
     page.story.hidden = false;
     page.speed.parentElement.hidden = true;
@@ -26,20 +26,24 @@ class Story {
   tell(place) {
     const step = this.steps[place];
     if (!step) return;
-    this.look(place);
+    this.look(place, step.close);
     const { player, player: { scale, recording: { events }, drawing: { view } } } = this;
     player.select(events[step.event], { keepsView: true });
     const next = this.steps[place + 1]?.recording === step.recording ? this.steps[place + 1].at - 1 : Infinity;
-    const later = scale.time(scale.drawn(step.at) + (view.to - view.from) / 10);
+    // Notes are about the step's own moment, so no datagram that leaves then may have arrived.
+    const limit = step.notes.length ? step.at + player.recording.latency - 1 : Infinity;
+    const later = Math.min(limit, scale.time(scale.drawn(step.at) + (view.to - view.from) / 10));
     player.moveTo(Math.max(step.at, Math.min(next, later, scale.pieceAtTime(step.at).to - 1)));
+    player.recording.notes = step.notes;
   }
 
-  /** Shows all that a step speaks of, and the way to it. */
-  look(place) {
-    const { recording, at, sights } = this.steps[place];
+  /** Shows all that a step speaks of, and the way to it unless the view is close. */
+  look(place, isClose) {
+    const { recording, at, sights, notes } = this.steps[place];
     this.turnTo(recording);
     const before = this.steps[place - 1];
-    this.player.frameMoments(before?.recording === recording ? before.at : at, at, ...sights);
+    const start = before?.recording === recording && !isClose ? before.at : at;
+    this.player.frameMoments([start, at, ...sights], notes.length ? 0.42 : undefined);
   }
 
   goBack() { this.tell(this.place - 1); }
@@ -66,6 +70,7 @@ class Story {
     this.reading -= passed;
     if (this.reading > 0) return undefined;
     if (!next) return player.pause();
+    if (this.reading + passed > 0 && last.recording === next.recording) this.look(this.place + 1);
     const way = last.recording === next.recording ? scale.drawn(next.at) - scale.drawn(last.at) : 0;
     const drawn = scale.drawn(cursor.time) + way * passed / Math.min(4000, Math.max(700, way / latency * 250));
     if (way && drawn < scale.drawn(next.at)) return player.moveTo(scale.time(drawn));
@@ -79,9 +84,9 @@ class Story {
   /** Says what there is to say where the cursor is. */
   follow({ index, time }) {
     const { recording } = this.player;
-    recording.horizon = time;
+    Object.assign(recording, { horizon: time, notes: [] });
     const run = this.recordings.indexOf(recording);
-    const place = countOf(this.steps, (step) => step.recording < run || step.recording === run && step.event <= index) - 1;
+    const place = countOf(this.steps, (step) => step.recording < run || step.recording === run && step.event <= index && step.at <= time) - 1;
     if (place === this.place) return;
     this.place = place;
     const { text = this.introduction, details = "" } = this.steps[place] ?? {};

@@ -90,6 +90,7 @@ class TimeScale {
 
 /** The spans in which something happens, with a margin around each moment. */
 function zonesOf(recording, leastFold) {
+  if (recording.isPlain) return [{ from: recording.begin, to: recording.end }];
   const { margin } = recording;
   const moments = [...recording.sights, ...recording.events.filter((event) => !event.isRest).map((event) => event.at)];
   if (!recording.isGrowing) moments.push(recording.begin);

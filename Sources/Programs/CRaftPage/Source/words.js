@@ -120,8 +120,10 @@ const CAUSES = {
 const STEPS = {
   datagram: { rule: "respond" },
   clock: { rule: "turns" },
-  proposal: { rule: "command", mark: "command", text: "takes a command from a client", why: "A client asked for it.", what: "A client wants a command in the log. It goes out with the next heartbeat." },
+  proposal: { rule: "command", mark: "command", text: "takes a command from a client", why: "A client asked for it.", what: "A client wants a command in the log. The leader appends it, and sends it to the followers." },
   transfer: { rule: "transfer", text: "is asked to hand over", why: "Somebody asked for it, an operator or a process that is about to stop.", what: "It is to hand its leadership over to the best of its followers." },
+  beginning: { rule: "state", text: "is running", why: "The lesson begins here.", what: "This is its state when the lesson begins. The time before is left out." },
+  timeout: { rule: "timeout", mark: "doubt", text: "has an election timeout", why: "Its election timer ran out.", what: "It has heard no leader for too long. It checks that the others agree, which this lesson leaves out, and then stands for election." },
   told: { rule: "willingness", text: "is told something", why: "It was told so from outside.", what: "It hears something that no datagram brought: not to stand for election for a while, say." },
   unwatched: { rule: "network", text: "is not watched any more", why: "This page lost its connection to the server beside the cluster.", what: "From here on nothing was seen of it, until the connection was there again." },
   reported: { rule: "state", text: "says how it is", why: "The peer was asked for its state, and this is what it said. What led to it is in its log, and in raftctl history.", what: "It answers a question (GetState)." },
@@ -143,6 +145,8 @@ const WORLD_WORDS = {
   forgedRefusal: { mark: "cut", rule: "refusal", what: "Somebody lies. That must not unseat a leader that lives, so the leader is asked." },
   willSent: { mark: "note", rule: "will", why: "Its leader's process has ended, and the guard has seen it.", what: "The leader's process is dead. Its guard knows that at once, and sends the order that the leader had left with it." },
   unreachable: { mark: "crash", rule: "processes", text: "cannot be reached", why: "It was asked for its state, as every peer is. What led to this is not seen from here; the logs of the peers may say more.", what: "There is no answer from it that counts. Why, as far as can be told from here, is said with it." },
+  write: { mark: "command", rule: "staleToken", why: "The service has something to save.", what: "The service sends the token that it was started with, whether or not its leadership still exists." },
+  applied: { mark: "note", rule: "commit", why: "The peer knows that the entry is committed.", what: "It makes the change in its own store. All peers apply the same entries in the same order." },
   written: { mark: "yes", rule: "command", why: "The service has asked for it.", what: "A majority has the change on disk, and every peer applies it." },
   fenced: { mark: "no", rule: "staleToken", why: "The write belongs to a leadership that is over.", what: "Every peer checks the token of a write against the term of the leader, so this one changes nothing." },
   command: { mark: "note", rule: "oneCommand", why: "The peer has told its guard for how long the command may run, or the command has come to its end.", what: "The command that the guard beside the peer runs for the leader: where there is a lease, and only there." },
@@ -188,9 +192,10 @@ function datagramKind(kind) {
 /** What stands on the arrow of a reply. */
 function replyLabel(datagram) {
   const reply = datagram.says.reply;
+  if (datagram.kind === "put") return `write, token ${datagram.says.args.term}`;
   if (!reply) return datagramKind(datagram.kind).label;
   if (reply.voteGranted !== undefined) return reply.voteGranted ? "yes" : "no";
-  if (datagram.kind === "putReply") return reply.error ?? "written";
+  if (datagram.kind === "putReply") return reply.error ? "refused" : "written";
   if (reply.success !== undefined) return reply.success ? "ok" : "no";
   if (reply.isLeader !== undefined) return reply.isLeader ? "I lead" : "I do not lead";
   return `term ${reply.term}`;

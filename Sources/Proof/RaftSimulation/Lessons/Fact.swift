@@ -8,12 +8,19 @@ struct Fact: Sendable {
     /// Returns when the fact is visible, at or before the scene; `nil` if it does not hold.
     let check: @Sendable (Scene) -> TrueTime?
 
+    /// All of these facts hold.
+    static func all(_ facts: [Fact]) -> Fact {
+        Fact(words: facts.map(\.words).joined(separator: "; ")) { scene in
+            facts.allSatisfy { $0.check(scene) != nil } ? scene.time : nil
+        }
+    }
+
     /// A fact about the state of a peer.
     private static func state(
         of peer: Int, _ words: String, _ isSo: @escaping @Sendable (Inspection) -> Bool
     ) -> Fact {
         Fact(words: "peer \(peer) \(words)") { scene in
-            scene.state(of: peer).map { isSo($0.inspection) } == true ? scene.event.time : nil
+            scene.state(of: peer).map { isSo($0.inspection) } == true ? scene.time : nil
         }
     }
 
@@ -26,10 +33,13 @@ struct Fact: Sendable {
         }
     }
 
-    /// A peer asks for votes or pre-votes, and has those of these peers so far.
-    static func votes(for peer: Int, by voters: [Int]) -> Fact {
-        state(of: peer, "has votes of " + voters.map { "peer \($0)" }.joined(separator: ", ")) {
-            $0.votes?.granted.map { Int($0.number) } == voters
+    /// A peer asks for votes or pre-votes, and has exactly these answers so far.
+    static func votes(for peer: Int, by voters: [Int], against refusers: [Int] = []) -> Fact {
+        let (yes, no) = (voters.sorted(), refusers.sorted())
+        let answers = yes.map { "yes of peer \($0)" } + no.map { "no of peer \($0)" }
+        return state(of: peer, "has the " + answers.joined(separator: ", ")) {
+            $0.votes?.granted.map { Int($0.number) } == yes
+                && $0.votes?.refused.map { Int($0.number) } == no
         }
     }
 
@@ -98,7 +108,7 @@ struct Fact: Sendable {
         Fact(words: "peer \(sender) asked peer \(receiver) \(count) times") { scene in
             let questions = scene.recording.datagrams.filter {
                 $0.sender + 1 == sender && $0.receiver + 1 == receiver
-                    && $0.content.contains(#""rpc":"Probe""#) && $0.departure <= scene.event.time
+                    && $0.isOf("Probe") && $0.departure <= scene.time
             }
             let open = questions.reversed().prefix { $0.reading == nil }
             return open.count == count ? open.last?.departure : nil
@@ -109,16 +119,22 @@ struct Fact: Sendable {
 
     static func lease(of peer: Int) -> Fact {
         Fact(words: "peer \(peer) holds the lease") { scene in
-            scene.state(of: peer)?.lease?.contains(scene.event.time) == true
-                ? scene.event.time : nil
+            scene.state(of: peer)?.lease?.contains(scene.time) == true
+                ? scene.time : nil
         }
     }
 
     /// A peer held the lease, and holds it no longer.
     static func leaseEnded(of peer: Int) -> Fact {
         Fact(words: "the lease of peer \(peer) has ended") { scene in
-            let last = scene.last(of: peer) { $0.state?.lease != nil }?.state?.lease
-            return last.flatMap { $0.upperBound <= scene.event.time ? $0.upperBound : nil }
+            scene.leaseEnd(of: peer).flatMap { $0 <= scene.time ? $0 : nil }
+        }
+    }
+
+    /// The last lease of a peer has not run out, whatever has become of the peer.
+    static func leaseRuns(of peer: Int) -> Fact {
+        Fact(words: "the last lease of peer \(peer) has not run out") { scene in
+            scene.leaseEnd(of: peer).flatMap { $0 > scene.time ? scene.time : nil }
         }
     }
 
@@ -131,7 +147,7 @@ struct Fact: Sendable {
                 return scene.state(of: host)?.runsCommand == true && last?.cause.kind != .paused
             }
             let start = scene.last(of: peer) { $0.cause == .world(.commandStarted(Term(token))) }
-            return hosts == [peer] && start != nil ? scene.event.time : nil
+            return hosts == [peer] && start != nil ? scene.time : nil
         }
     }
 
@@ -149,7 +165,42 @@ struct Fact: Sendable {
         }
     }
 
+    /// A write with this token has left a peer, and has reached another one.
+    static func write(withToken token: UInt64, from sender: Int, to receiver: Int) -> Fact {
+        Fact(words: "peer \(sender) sent peer \(receiver) a write with token \(token)") { scene in
+            scene.arrived(from: sender, to: receiver).last {
+                $0.isOf("Put") && $0.content.contains(#""args":{"term":\#(token),"#)
+            }?.departure
+        }
+    }
+
+    /// The store's refusal of a write has reached the peer that sent it.
+    static func refusal(from sender: Int, to receiver: Int) -> Fact {
+        Fact(words: "peer \(sender) told peer \(receiver) that its write is refused") { scene in
+            scene.arrived(from: sender, to: receiver).last {
+                $0.isOf("Put") && $0.content.contains(#""error":"fenced""#)
+            }?.departure
+        }
+    }
+
     // MARK: The log
+
+    /// A peer has applied entries that give its store this content; `nil` for an empty store.
+    static func store(of peer: Int, _ content: String?) -> Fact {
+        Fact(words: "the store of peer \(peer) has \(content ?? "nothing")") { scene in
+            scene.state(of: peer)?.store == content ? scene.time : nil
+        }
+    }
+
+    /// This many AppendEntries of a leader have reached a peer in the last milliseconds, or more.
+    static func heard(_ count: Int, from leader: Int, by peer: Int, within span: Int64) -> Fact {
+        Fact(words: "peer \(peer) has heard peer \(leader) \(count) times") { scene in
+            let calls = scene.arrived(from: leader, to: peer).filter {
+                $0.isOf("AppendEntries") && scene.time - $0.departure <= span * 1_000
+            }
+            return calls.count >= count ? calls.first?.departure : nil
+        }
+    }
 
     /// A peer's log has entries of these terms, and this many are committed.
     static func log(of peer: Int, _ terms: [UInt64], committed: UInt64) -> Fact {

@@ -42,15 +42,17 @@ extension Lesson {
             "If peer 3 still heard the leader, it would say no, and nothing would change.")
         lesson.say(
             .says(2, .leadershipWon),
-            "Peer 2 leads term 2, but the last lease may still be running.",
-            [.is(2, .leader, in: 2)],
-            "Peer 2 cannot know that peer 1 is dead. It could be cut off, with its service running."
-        )
+            "Peer 2 leads term 2, but must wait: the lease of peer 1 has not run out.",
+            [.is(2, .leader, in: 2), .leaseRuns(of: 1)],
+            """
+            The hatched bar is the rest of that lease. Peer 2 cannot know that peer 1 is dead: it \
+            could be cut off, with its service running.
+            """, notes: [2: "no lease, no service"])
         lesson.say(
             .world(.command, to: 2),
-            "Every earlier lease has certainly run out, and the service starts beside peer 2.",
+            "The lease of peer 1 has run out, so the service starts beside peer 2.",
             [.leaseEnded(of: 1), .service(on: 2, token: 2)],
-            "Its fencing token is 2, the new term.")
+            "Its fencing token is 2, the new term.", view: .unfolded)
         cluster = ScriptedCluster(lessonOf: 3)
         cluster.run(for: .milliseconds(136))
         cluster.kill(1)
@@ -62,11 +64,12 @@ extension Lesson {
         lesson.say(
             .world(.willSent, to: 1),
             "Its guard lives: it ends the service, and tells peer 2 to take over.",
-            [.serviceEnded(on: 1), .guardOrders(of: 1, to: 2)],
+            [.serviceEnded(on: 1), .leaseRuns(of: 1), .guardOrders(of: 1, to: 2)],
             """
             The guard is a small process beside each peer. The leader has left this order with it, \
-            in case the leader dies.
-            """)
+            in case the leader dies. The service outlives the peer for a moment, but not the lease, \
+            whose rest is the hatched bar. The order gives that rest up.
+            """, notes: [1: "service ended in time"])
         lesson.say(
             .world(.command, to: 2),
             "The old service is certainly gone, so peer 2 starts its own within milliseconds.",

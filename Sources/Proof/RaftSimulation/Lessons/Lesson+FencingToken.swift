@@ -26,7 +26,7 @@ extension Lesson {
             """
             The token is the term of its leader. The service finds it in RAFT_TERM. The store is \
             the one that raftd replicates.
-            """)
+            """, notes: [1: "token 1: written"])
         lesson.say(
             .world(.paused, to: 1), "The whole machine freezes: peer 1, its guard and the service.",
             [.done(.paused, to: 1)],
@@ -38,20 +38,27 @@ extension Lesson {
             "Peer 1 cannot end its service in time, because nothing runs on that machine.")
         lesson.say(
             .world(.written, to: 2), "The new service writes as well, with token 2.",
-            [.done(.written, to: 2), .service(on: 2, token: 2)])
+            [.done(.written, to: 2), .service(on: 2, token: 2)], notes: [2: "token 2: written"])
         lesson.say(
-            .world(.resumed, to: 1),
-            "The machine wakes up, and the old service goes on with its write.",
-            [.done(.resumed, to: 1)],
-            "No clock and no lease can prevent this: the service believes that no time has passed.")
+            .once(.write(withToken: 1, from: 1, to: 2)),
+            "The machine wakes up, and the old service sends its next write, still with token 1.",
+            [.done(.resumed, to: 1), .write(withToken: 1, from: 1, to: 2)],
+            """
+            No clock and no lease can prevent this: the service believes that no time has passed. \
+            Its guard ends it at once, but the write is on its way. The dotted arrows are late \
+            answers to the probes that waited for peer 1.
+            """, view: .close, notes: [2: "write with token 1"])
         lesson.say(
-            .world(.fenced, to: 2),
+            .after(.milliseconds(8)),
             "The store refuses it: token 1 belongs to a leadership that is over.",
-            [.done(.fenced, to: 2), .is(2, .leader, in: 2), .token(1, isOlderThanTermOf: 2)],
+            [
+                .write(withToken: 1, from: 1, to: 2), .refusal(from: 2, to: 1),
+                .is(2, .leader, in: 2), .token(1, isOlderThanTermOf: 2),
+            ],
             """
             Every peer checks the term of each change. Another database can do the same: it has to \
             reject a lower token than the highest that it has seen.
-            """)
+            """, view: .close, notes: [2: "token 1: refused"])
         return lesson
     }
 }

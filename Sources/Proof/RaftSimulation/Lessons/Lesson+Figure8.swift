@@ -55,16 +55,18 @@ extension Lesson {
             "(e) The new entry is on a majority: it is committed, and with it all before it.",
             [.log(of: 1, [1, 1, 3], committed: 3)])
         lesson.say(
-            .says(3, .preVoteRefused),
-            """
-            Peer 1 dies, and peer 5 asks for votes: the others refuse, because they have later \
-            entries.
-            """,
+            .once(.votes(for: 5, by: [4, 5], against: [2, 3])),
+            "Peer 1 dies, but peer 5 cannot win: peers 2 and 3 have later entries, and refuse.",
             [
                 .done(.killed, to: 1), .log(of: 5, [1, 2], committed: 0),
+                .votes(for: 5, by: [4, 5], against: [2, 3]), .log(of: 4, [1], committed: 1),
                 .said(2, "refuses peer 5 a pre-vote for term 4: its own log"),
                 .said(3, "refuses peer 5 a pre-vote for term 4: its own log"),
-            ])
+            ],
+            """
+            Peer 4 says yes, because its log is shorter. That makes two of five: every majority \
+            includes a peer that has the committed entry.
+            """, view: .close, notes: [2: "no", 3: "no", 4: "yes"])
         lesson.say(
             .says(2, .leadershipWon), "Peer 2 leads term 4: it has all that was committed.",
             [.is(2, .leader, in: 4), .log(of: 2, [1, 1, 3], committed: 3)])

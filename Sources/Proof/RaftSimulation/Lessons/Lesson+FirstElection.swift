@@ -4,7 +4,8 @@ extension Lesson {
     static var firstElection: Lesson {
         var lesson = Lesson(
             "first-election", "A first election",
-            "Three peers start with empty disks. Milliseconds later, one of them leads.")
+            "The first election again, with all that raftd adds to the paper: probes, a pre-vote and a lease."
+        )
         var cluster = ScriptedCluster(lessonOf: 3)
         cluster.run(for: .milliseconds(250))
         lesson.play(cluster, as: "Three new peers")

@@ -38,11 +38,14 @@ extension Lesson {
         lesson.say(
             .world(.command, to: 2),
             "The lease of peer 1 has run out, so peer 2 holds one and starts the service.",
-            [.leaseEnded(of: 1), .lease(of: 2), .serviceEnded(on: 1), .service(on: 2, token: 2)],
+            [
+                .leaseEnded(of: 1), .lease(of: 2), .serviceEnded(on: 1), .service(on: 2, token: 2),
+                .won(2, ago: 124),
+            ],
             """
-            A new leader waits for an election timeout and 1 % more. A lease lasts for 1 % less than \
-            one. So leases do not overlap, even if one clock runs a little faster than the \
-            other.
+            Each voter says how long a lease that it has acknowledged can still run. The new leader \
+            waits for the longest of these spans, here 124 ms. That includes a margin, because one \
+            clock can run a little faster than another.
             """)
         lesson.say(
             .says(1, .leadershipLost),

@@ -32,7 +32,7 @@ extension Lesson {
         lesson.say(
             .world(.command, to: 1),
             "No majority has answered peer 1 for a while, so it ends its service in time.",
-            [.serviceEnded(on: 1), .is(1, .leader, in: 1)],
+            [.serviceEnded(on: 1), .is(1, .leader, in: 1), .lease(of: 1, lasts: 297)],
             """
             A lease lasts for 297 ms from the last heartbeat that a majority answered. The service \
             has to be gone before that.
@@ -43,7 +43,7 @@ extension Lesson {
             [.serviceEnded(on: 1), .leaseEnded(of: 1), .service(on: 3, token: 2)])
         lesson.say(
             .says(1, .leadershipLost), "After 600 ms without a majority, peer 1 no longer leads.",
-            [.said(1, "no longer leads term 1: no majority answered")])
+            [.said(1, "no longer leads term 1: no majority answered"), .cut(ago: 600)])
         lesson.say(
             .says(1, .preVoteStarted),
             "Two of five cannot elect a leader: they go on asking, and stay in term 1.",

@@ -58,7 +58,11 @@ extension Lesson {
         lesson.say(
             .world(.command, to: 1),
             "So the service had to end for nothing, which a pre-vote would have prevented.",
-            [.serviceEnded(on: 1)])
+            [.serviceEnded(on: 1), .leaseRuns(of: 1)],
+            """
+            The service needs a moment to end. That is safe: the hatched bar is the rest of the \
+            lease, and no new service starts before the lease has run out.
+            """, notes: [1: "service ended in time"])
         return lesson
     }
 

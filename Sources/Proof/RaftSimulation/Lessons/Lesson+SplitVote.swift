@@ -11,7 +11,7 @@ extension Lesson {
         lesson.say(
             .world(.lostPower, to: 1),
             "Peer 1, the leader, loses its power: no more heartbeats reset the election timers.",
-            [.done(.lostPower, to: 1)],
+            [.done(.lostPower, to: 1), .timeouts(300, 600)],
             """
             The grey slopes are the timers. With each heartbeat, a follower draws a new length at \
             random, between 300 and 600 ms.
@@ -23,7 +23,7 @@ extension Lesson {
             """
             That is rare. This run was chosen from \(race.seed) runs, in which everything else was \
             the same.
-            """, showsRest: true)
+            """, view: .unfolded)
         lesson.say(
             .says(other, .electionStarted),
             "Both enter term 2, vote for themselves and ask for votes.",
@@ -34,17 +34,27 @@ extension Lesson {
             let it go first.
             """)
         lesson.say(
+            .once(race.tally(of: other)),
+            "Each has two of five votes, and the fifth voter is dead: the votes are split.",
+            [race.tally(of: one), race.tally(of: other), .done(.lostPower, to: 1)],
+            "The circles are the answers: a full one is a yes, and a crossed one is a no.",
+            view: .close,
+            notes: [race.voters[0]: "voted for \(one)", race.voters[1]: "voted for \(other)"])
+        lesson.say(
             .says(other, .electionLost),
-            "Each has two of five votes, and nobody can get a third: term 2 has no leader.",
+            "Both give up, so term 2 has no leader, and each sets a new random timer.",
             [
-                .said(race.voters[0], "votes for peer \(one) in term 2"),
-                .said(race.voters[1], "votes for peer \(other) in term 2"),
                 .said(one, "lost the election for term 2"),
                 .said(other, "lost the election for term 2"),
-            ])
+            ],
+            notes: [one: .timer, other: .timer])
         lesson.say(
-            .anySays(.leadershipWon),
-            "Both wait for a random time again, and the earlier one wins term 3.",
+            .anySays(.preVoteStarted),
+            "This time the timers differ: one runs out well before the other.",
+            [.oneAsks(of: [one, other], by: 20)],
+            view: .unfolded, notes: [one: .timer, other: .timer])
+        lesson.say(
+            .anySays(.leadershipWon), "That peer asks alone, gets the votes, and leads term 3.",
             [.someLeads(3)],
             """
             This is why timeouts are random: it is unlikely that two peers draw the same twice. \
@@ -67,7 +77,8 @@ extension Lesson {
             [.said(2, "suspects leader 1"), .said(5, "suspects leader 1")])
         lesson.say(
             .says(2, .preVoteStarted), "They stand in turn, 10 ms apart: peer 2 is the first.",
-            [.votes(for: 2, by: [2])])
+            [.votes(for: 2, by: [2]), .turn(of: 3, isIn: 10)],
+            notes: [3: .timer, 4: .timer, 5: .timer])
         lesson.say(
             .says(2, .leadershipWon), "Peer 2 leads term 2 before the next peer's turn has come.",
             [.said(2, "leads term 2 with 3 of 5 votes")],
@@ -95,13 +106,20 @@ private struct Race {
             seed += 1
             var cluster = ScriptedCluster(lessonOf: 5, isProbing: false, seed: seed)
             cluster.run(for: .milliseconds(120))
-            let timers = (2...5).sorted { cluster.timer(of: $0) < cluster.timer(of: $1) }
-            let lead = cluster.timer(of: timers[1]) - cluster.timer(of: timers[0])
+            let timers = (2...5).sorted { cluster.timeLeft(of: $0) < cluster.timeLeft(of: $1) }
+            let lead = cluster.timeLeft(of: timers[1]) - cluster.timeLeft(of: timers[0])
             guard lead < .microseconds(900) else { continue }
             (self.cluster, self.seed) = (cluster, seed)
             (first, second, voters) = (timers[0], timers[1], Array(timers[2...]).sorted())
             return
         }
+    }
+
+    /// A candidate has its own vote and that of one voter; the two others have refused.
+    func tally(of candidate: Int) -> Fact {
+        let (rival, side) = candidate == first ? (second, 0) : (first, 1)
+        return .votes(
+            for: candidate, by: [candidate, voters[side]], against: [rival, voters[1 - side]])
     }
 
     /// The run with two faults: a pre-vote request is lost, and vote requests are late.
@@ -114,8 +132,4 @@ private struct Race {
         cluster.run(for: .milliseconds(1_300))
         return cluster
     }
-}
-
-extension ScriptedCluster {
-    fileprivate func timer(of peer: Int) -> Instant { node(peer).electionDeadline ?? .zero }
 }

@@ -22,19 +22,40 @@ package struct Lesson: Sendable, CustomStringConvertible {
     /// The statements that the recordings do not support.
     package private(set) var gaps: [String] = []
 
-    /// The index of the event at which the search for the next step starts.
-    private var place = 0
+    /// The scene of the last step in the current run.
+    private var last: Scene?
+
+    /// How much of the time before it a step shows.
+    enum View: Sendable {
+        /// Everything since the last step, with the rests folded.
+        case sinceLastStep
+        /// The same, with the rests in full.
+        case unfolded
+        /// Only the last moments, so that each arrow can be read.
+        case close
+
+        /// The longest time that a close view shows, in microseconds.
+        static let closeSpan: Int64 = 15_000
+    }
 
     /// A sentence about a moment.
     struct Passage: Sendable {
         /// The run, and the event in it, by their indices.
         let recording, event: Int
 
+        /// The moment: that of the event, or a later one before the next event.
+        let time: TrueTime
+
         /// The sentence, and further explanation that is shown on request.
         let text: String, details: String?
 
+        let view: View
+
         /// The moments that the sentence refers to, which must be visible.
         let sights: [TrueTime]
+
+        /// Words beside the lanes of the peers with these ids.
+        let notes: [(peer: Int, words: String)]
 
         /// The verified facts, in their fixed wording.
         let facts: [String]
@@ -43,8 +64,8 @@ package struct Lesson: Sendable, CustomStringConvertible {
     /// All lessons, in the order in which they are best read.
     package static let all: [Lesson] = {
         var lessons: [Lesson] = [
-            .firstElection, .splitVote, .deadLeader, .partition, .preVote, .lease, .fencingToken,
-            .figure8,
+            .whatIsRaft, .commit, .firstElection, .splitVote, .deadLeader, .partition, .preVote,
+            .lease, .fencingToken, .figure8,
         ]
         for (place, next) in lessons.enumerated().dropFirst() {
             lessons[place - 1].next = (next.name, next.title)
@@ -58,49 +79,52 @@ package struct Lesson: Sendable, CustomStringConvertible {
 
     package var description: String { name }
 
-    /// Adds the run that the following steps narrate.
-    mutating func play(_ scenario: ScriptedCluster, as title: String) {
+    /// Adds the run that the following steps narrate; `edit` can leave things out.
+    mutating func play(
+        _ scenario: ScriptedCluster, as title: String, edit: (inout Recording) -> Void = { _ in }
+    ) {
         guard var recording = scenario.cluster.recording else { return }
         recording.title = title
         recording.command = "raftsim --stories stories"
+        edit(&recording)
         recordings.append(recording)
         gaps += scenario.cluster.violations.map { "\(title): \($0)" }
-        place = 0
+        last = nil
     }
 
     /// Says a sentence, which rests on these facts, about the next moment of this kind in the run.
     ///
-    /// With `showsRest`, the time since the last step is shown in full, though nothing happens.
+    /// The `notes` stand beside the lanes of the peers with these ids.
     mutating func say(
         _ moment: Moment, _ text: String, _ facts: [Fact], _ details: String? = nil,
-        showsRest: Bool = false
+        view: View = .sinceLastStep, notes: KeyValuePairs<Int, Note> = [:]
     ) {
         let run = recordings.count - 1
-        let recording = recordings[run]
-        let scenes = recording.events.indices[place...].lazy.map {
-            Scene(recording: recording, place: $0)
-        }
-        guard let scene = scenes.first(where: moment.matches) else {
+        guard let scene = moment.find(recordings[run], last) else {
             return gaps.append("\(text) (This does not happen.)")
         }
-        var sights: [TrueTime] = []
-        for fact in facts {
-            if let sight = fact.check(scene) {
-                sights.append(sight)
-            } else {
-                gaps.append("\(text) (It is not so that \(fact.words).)")
-            }
+        for fact in facts where fact.check(scene) == nil {
+            gaps.append("\(text) (It is not so that \(fact.words).)")
         }
-        if showsRest {
-            let last = recording.events[max(0, place - 1)].time.microseconds
-            let rest = stride(from: last, to: scene.event.time.microseconds, by: 10_000)
-            sights += rest.map(TrueTime.init)
-        }
-        place = scene.place + 1
         passages.append(
             Passage(
-                recording: run, event: scene.place, text: text, details: details, sights: sights,
+                recording: run, event: scene.place, time: scene.time, text: text, details: details,
+                view: view, sights: sights(of: facts, in: scene, view),
+                notes: notes.map { ($0.key, $0.value.words(about: $0.key, in: scene)) },
                 facts: facts.map(\.words)))
+        last = scene
+    }
+
+    private func sights(of facts: [Fact], in scene: Scene, _ view: View) -> [TrueTime] {
+        let sights = facts.compactMap { $0.check(scene) } + [scene.time]
+        switch view {
+        case .sinceLastStep: return sights
+        case .close: return sights.filter { scene.time - $0 <= View.closeSpan }
+        case .unfolded:
+            let start = last?.time ?? scene.recording.begin
+            let rest = stride(from: start.microseconds, to: scene.time.microseconds, by: 10_000)
+            return sights + rest.map(TrueTime.init)
+        }
     }
 }
 
@@ -116,5 +140,10 @@ extension ScriptedCluster {
                 settings.command = CommandSettings(name: "service", exitPolicy: .restart)
             }
         }
+    }
+
+    /// How long the election timer of a peer still runs; zero for a leader.
+    func timeLeft(of peer: Int) -> Duration {
+        node(peer).electionDeadline.map { $0 - cluster.clock(index(peer)) } ?? .zero
     }
 }

@@ -39,7 +39,7 @@ struct Recorder: Sendable {
         let cause = cause(of: input, steps)
         arriving = nil
         var state = Recording.State(of: node, clock, at: now)
-        state.runsCommand = states[index]?.runsCommand
+        (state.runsCommand, state.store) = (states[index]?.runsCommand, states[index]?.store)
         states[index] = state
         add(Recording.Event(time: now, peer: index, cause: cause, state: state))
     }
@@ -93,6 +93,14 @@ struct Recorder: Sendable {
         add(Recording.Event(time: now, peer: peer, cause: .world(event), state: state))
     }
 
+    /// Records the content of a peer's store, if it has changed.
+    mutating func note(store: String, of peer: Int, at now: TrueTime) {
+        guard states[peer]?.store != store else { return }
+        states[peer]?.store = store
+        let event = WorldEvent.told(.applied, "applies what is committed: its store has \(store)")
+        add(Recording.Event(time: now, peer: peer, cause: .world(event), state: states[peer]))
+    }
+
     /// Attaches an observation to the peer's newest step.
     mutating func note(_ observation: Observation, by peer: Int) {
         guard let event = newest[peer] else { return }
@@ -103,6 +111,7 @@ struct Recorder: Sendable {
 extension Recording.State {
     init(of node: RaftNode, _ clock: SimulatedClock, at now: TrueTime) {
         inspection = Inspection(of: node, at: clock.instant(at: now))
+        votes = inspection.votes
         electionDeadline = inspection.electionDeadline.map { clock.time(of: $0) }
         lease = inspection.lease.map {
             let start = clock.time(of: $0.lowerBound)

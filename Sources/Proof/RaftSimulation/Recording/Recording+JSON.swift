@@ -19,8 +19,10 @@ extension Lesson {
         let passages = passages.map {
             object([
                 ("recording", "\($0.recording)"), ("event", "\($0.event)"),
-                ("text", $0.text.quoted),
+                ("at", "\($0.time.microseconds)"), ("text", $0.text.quoted),
                 ("details", $0.details?.quoted), ("sights", list($0.sights.map(\.microseconds))),
+                ("close", $0.view == .close ? "true" : nil),
+                ("notes", list($0.notes.map { list(["\($0.peer - 1)", $0.words.quoted]) })),
             ])
         }
         return object([
@@ -47,6 +49,8 @@ extension Recording {
             ("title", title.quoted), ("command", command?.quoted), ("peers", list(peers)),
             ("heartbeat", "\(timing.heartbeatInterval.microseconds)"),
             ("electionTimeout", list(timeouts.map(\.microseconds))), ("end", "\(end.microseconds)"),
+            ("begin", isPlain ? "\(begin.microseconds)" : nil), ("plain", isPlain ? "true" : nil),
+            ("commands", commands.isEmpty ? nil : list(commands.map(\.quoted))),
             ("events", "[\n\(events.joined(separator: ",\n"))\n]"),
             ("datagrams", "[\n\(datagrams.map(\.json).joined(separator: ",\n"))\n]"),
         ])
@@ -105,7 +109,7 @@ extension Recording.State {
 
     private var members: [Member] {
         let state = inspection
-        let votes = state.votes.map {
+        let votes = votes.map {
             object([("granted", list($0.granted)), ("refused", list($0.refused))])
         }
         let followers = state.followers.map {
@@ -121,6 +125,7 @@ extension Recording.State {
             ("health", state.health.rawValue.quoted), ("followers", list(followers)),
             ("lease", orNull(lease)),
             ("command", runsCommand.map { ($0 ? "running" : "idle").quoted }),
+            ("store", store?.quoted),
         ]
     }
 

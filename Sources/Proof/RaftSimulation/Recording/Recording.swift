@@ -15,7 +15,13 @@ package struct Recording: Hashable, Sendable {
 
     let timing: Timing
 
-    var end = TrueTime.zero
+    var begin = TrueTime.zero, end = TrueTime.zero
+
+    /// Whether it has only what a beginner needs; see ``plain(from:hasTimers:)``.
+    var isPlain = false
+
+    /// The commands of the log in words, by their indices; empty if the page shows their terms.
+    var commands: [String] = []
 
     /// All events, in order.
     var events: [Event] = []
@@ -29,7 +35,7 @@ package struct Recording: Hashable, Sendable {
         /// The index of the affected peer; `nil` for the network.
         let peer: Int?
 
-        let cause: Cause
+        var cause: Cause
 
         var observations: [Observation] = []
 
@@ -49,8 +55,12 @@ package struct Recording: Hashable, Sendable {
     /// A peer's state, with its deadlines in true time.
     struct State: Hashable, Sendable {
         let inspection: Inspection
-        let electionDeadline: TrueTime?
-        let lease: Range<TrueTime>?
+        var votes: Inspection.Votes?
+        var electionDeadline: TrueTime?
+        var lease: Range<TrueTime>?
+
+        /// The keys and values of its store in words, if a script has looked at them.
+        var store: String?
 
         /// Whether the service runs beside it; `nil` if it never has.
         var runsCommand: Bool?
@@ -70,7 +80,7 @@ package struct Recording: Hashable, Sendable {
         let departure: TrueTime
 
         /// The event that sent it.
-        let cause: Int?
+        var cause: Int?
 
         /// When it reaches its host; `nil` if the network loses it.
         let arrival: TrueTime?
@@ -102,10 +112,12 @@ extension Recording.Cause {
     /// The kind of a cause, by the name that the page uses.
     enum Kind: String, Hashable, Sendable, CaseIterable {
         case datagram, clock, transfer, proposal, told
+        /// Only in a plain recording: its first states, and an election timer that runs out.
+        case beginning, timeout
         case started, killed, lostPower, paused, resumed, wiped, diskFailed
         case linkFault, partition, linksCut, linksMended
         case forgedRefusal, willSent
-        case written, fenced
+        case write, written, fenced, applied
         case command, guardFault, stopRequest, move, configuration, healing, trial
     }
 

@@ -5,20 +5,20 @@ internal import RaftStore
 extension ScriptedCluster {
     /// Makes a peer's service write a key, using the token that the service was started with.
     ///
-    /// The store takes two milliseconds to decide, and two more if the leader is another peer.
+    /// The store takes two milliseconds to decide. The way to another machine takes longer.
     mutating func put(
         _ value: String, at key: String, token: UInt64, from peer: Int, to leader: Int
     ) {
-        guard let name = StoreKey(Array(key.utf8)) else { preconditionFailure("no key: \(key)") }
-        let request = StoreRequest(
-            term: Term(token), changes: [.put(name, value: Array(value.utf8))])
         let question = #""args":{"term":\#(token),"key":"\#(key)","value":"\#(value)"}"#
+        if peer != leader {
+            let words = "'s service sends a write with token \(token)"
+            cluster.record(.told(.write, words), at: index(peer))
+        }
         let call = send(question, from: peer, to: leader)
         cluster.trace.recorder?.noteReading(of: call)
-        let command = cluster.newProposal() + request.encoded
-        cluster.take(.command(command, ticket: cluster.proposals), at: index(leader))
+        set(key, to: value, at: leader, token: Term(token))
         run(for: .milliseconds(2))
-        guard let outcome = lastOutcome(at: leader) else { return }
+        guard let outcome = replay(at: leader).outcome else { return }
         let event: WorldEvent =
             if let problem = outcome.problem {
                 .told(.fenced, "'s store refuses the write: \(problem.message)")
@@ -30,25 +30,68 @@ extension ScriptedCluster {
         _ = send(#""reply":\#(object)"#, from: leader, to: peer)
     }
 
+    /// A client asks a peer to change a key.
+    mutating func set(_ key: String, to value: String, at peer: Int, token: Term? = nil) {
+        guard let name = StoreKey(Array(key.utf8)) else { preconditionFailure("no key: \(key)") }
+        let request = StoreRequest(term: token, changes: [.put(name, value: Array(value.utf8))])
+        let command = cluster.newProposal() + request.encoded
+        cluster.take(.command(command, ticket: cluster.proposals), at: index(peer))
+    }
+
+    /// Runs for a while, and records in each millisecond what the peers have applied.
+    mutating func watchStores(forMilliseconds count: Int) {
+        for _ in 0..<count {
+            run(for: .microseconds(700))
+            for peer in 1...cluster.peers.count {
+                let store = replay(at: peer).store
+                let pairs = store.keys().map { words(for: $0, store.entries[$0]?.value ?? []) }
+                guard !pairs.isEmpty else { continue }
+                let (place, now) = (index(peer), cluster.now)
+                cluster.trace.recorder?.note(
+                    store: pairs.joined(separator: ", "), of: place, at: now)
+            }
+            run(for: .microseconds(300))
+        }
+    }
+
+    /// The first change of each entry in a peer's log, in words.
+    func commands(of peer: Int) -> [String] {
+        node(peer).log.entries.map { entry in
+            guard case .put(let key, let value)? = entry.request?.changes.first else { return "" }
+            return words(for: key, value)
+        }
+    }
+
+    private func words(for key: StoreKey, _ value: [UInt8]) -> String {
+        "\(key)=\(String(decoding: value, as: UTF8.self))"
+    }
+
     /// Records a call to another machine, waits for it to arrive, and returns its datagram number.
+    ///
+    /// It is slower than the peers' datagrams, so that it stands apart from them in the picture.
     private mutating func send(_ content: String, from sender: Int, to receiver: Int) -> Int? {
         guard sender != receiver else { return nil }
         let (now, from, to) = (cluster.now, index(sender), index(receiver))
         let bytes = Array(#"{"rpc":"Put",\#(content)}"#.utf8)
         let call = cluster.trace.recorder?.noteSent(
-            bytes, from: from, to: to, at: now, arrival: now + 1_000)
-        run(for: .milliseconds(1))
+            bytes, from: from, to: to, at: now, arrival: now + 6_000)
+        run(for: .milliseconds(6))
         return call
     }
 
-    /// The outcome of the last committed request, found by replaying the log.
-    private func lastOutcome(at peer: Int) -> StoreOutcome? {
+    /// The store after the entries that a peer has applied, and the outcome of the last one.
+    private func replay(at peer: Int) -> (store: Store, outcome: StoreOutcome?) {
+        let applied = (cluster.peers[index(peer)].server.machine as? Ledger)?.last ?? 0
         var store = Store()
         var outcome: StoreOutcome?
-        for entry in node(peer).log.entries.prefix(while: { $0.index <= node(peer).commitIndex }) {
-            guard let request = StoreRequest(Array(entry.command.dropFirst(5))) else { continue }
-            outcome = store.apply(request, at: entry.position)
+        for entry in node(peer).log.entries where entry.index.number <= applied {
+            if let request = entry.request { outcome = store.apply(request, at: entry.position) }
         }
-        return outcome
+        return (store, outcome)
     }
+}
+
+extension LogEntry {
+    /// The request that follows the kind of the entry and the number of its proposal.
+    fileprivate var request: StoreRequest? { StoreRequest(Array(command.dropFirst(5))) }
 }

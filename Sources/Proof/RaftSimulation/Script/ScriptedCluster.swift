@@ -36,9 +36,9 @@ struct ScriptedCluster: Sendable {
     /// A new cluster on the scripted network; without a seed, the nodes' timeouts are fixed.
     init(peers: Int, seed: UInt64?, _ configure: (inout Settings) -> Void) {
         var settings = Settings(peers: peers, seed: seed ?? 0)
+        settings.latency = 1_000...1_000
         configure(&settings)
         settings.leavesNothingToChance = seed == nil
-        settings.latency = 1_000...1_000
         settings.hasSkewedClocks = false
         settings.recordsDatagrams = true
         cluster = SimulatedCluster(settings)
