@@ -98,12 +98,14 @@ class LiveStatus {
     const lines = this.changes.slice(-12).reverse().map((change) => {
       const { since, leader, term, isOver, ledMilliseconds, nobodyBeforeMilliseconds, cause } = change;
       const { noServiceBeforeMilliseconds: gap = nobodyBeforeMilliseconds } = change;
+      const bound = "noServiceBeforeMilliseconds" in change ? change.noServiceBeforeIs : change.nobodyBeforeIs;
+      const about = { atMost: "at most ", atLeast: "at least " }[bound] ?? "";
       // The peers are asked for what they remember more seldom than for what they are.
       const isLeader = this.report?.some((peer) => peer.id === leader && peer.isLeader && peer.term === term);
       return element("tr", {}, ...[
         timeElement(Date.parse(since) - clockAhead), `peer ${leader}`, term,
         isOver ? spanWords(ledMilliseconds * 1000) : isLeader ? "leads now" : "leads no longer",
-        gap === null ? "–" : spanWords(gap * 1000), CAUSES[cause]?.what ?? cause ?? "–",
+        gap === null ? "–" : about + spanWords(gap * 1000), CAUSES[cause]?.what ?? cause ?? "–",
       ].map((cell) => element("td", {}, cell)));
     });
     const body = page["remembered-body"];

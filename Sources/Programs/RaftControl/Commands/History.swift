@@ -12,12 +12,16 @@ extension Command {
             explanation: """
                 Merges the changes of leader that the peers remember. Each line shows since when a
                 peer led and for how long, how long there was no leader before it, and why it was
-                elected. "At least" means that the peers that answer started later than that leader.
-                If there is no leader, the last line says since when.
+                elected. If there is no leader, the last line says since when. Times are in UTC, by
+                this machine's clock.
 
-                If the peers guard a command, SERVICE GAP shows how long it did not run, as far as
-                the leaders remember when they started it. Times are in UTC, by this machine's
-                clock.
+                If the peers guard a command, SERVICE GAP is the time from the end of one leadership
+                to the start of the command in the next. It leaves out how long the service takes to
+                stop before a hand-over and to get ready, and restarts on one leader.
+
+                A gap counts from the old leader's last sign of life. After a hang it is "at most"
+                that long, because the service may have run on. A peer forgets everything when it
+                restarts: a hyphen means unknown, and "at least" that no peer saw the beginning.
                 """,
             examples: ["raftctl history"])
     ) { context in

@@ -1,27 +1,39 @@
 internal import Raft
 internal import RaftClient
-internal import RaftWire
 
 /// The changes of leader that the peers remember, merged.
 struct LeaderTimeline: Equatable {
+    /// How the true length of a gap relates to the known one; the words are those of the JSON.
+    enum Bound: String { case atMost, atLeast }
+
+    /// The shortest lower bound that says anything: a leader that wakes up needs a moment to hear
+    /// of a successor that has long been there.
+    private static let leastBound = Duration.seconds(1)
+
     /// How long one leader led one term.
     struct Tenure: Equatable {
         let leadership: Leadership
         /// When the first peer learned of it.
         var since: Instant
-        /// Whether it began before ``since``, because every peer that remembers it started later.
+        /// Whether it began before ``since``, because every peer that remembers it started later, or hung.
         var beganEarlier = false
         /// When it ended, as far as a peer remembers.
         var until: Instant?
+        /// How exact a gap is that begins at ``until``; `nil` if it is exact.
+        var endBound: Bound?
+        /// Whether a follower remembers the end.
+        var isEndWitnessed = false
         /// Why the leader was elected, in one word.
         var cause: String?
         /// How long there was no leader before; `nil` if no peer remembers.
         var gap: Duration?
+        var gapBound: Bound?
         /// When its guarded command was first started; `nil` if there is none, or if that is not
         /// known.
         var commandSince: Instant?
         /// When the service had ended before this tenure; see ``noteServiceEnd(after:by:)``.
         var serviceEnd: Instant?
+        var serviceBound: Bound?
         /// The peers that remember it.
         var witnesses: [NodeID]
     }
@@ -64,24 +76,36 @@ struct LeaderTimeline: Equatable {
     /// tenure has not ended.
     private mutating func noteEnds(in history: PeerHistory) {
         var last: Leadership?
-        var end: Instant?
+        var end: PeerHistory.Change?
         for change in history.changes {
             if let leader = change.leader {
                 let leadership = Leadership(leader: leader, term: change.term)
-                if leadership != last { noteEnd(of: last, at: end) }
+                if leadership != last { noteEnd(of: last, end, by: history.peer) }
                 (last, end) = (leadership, nil)
             } else {
-                end = end ?? change.at
+                end = end ?? change
             }
         }
-        noteEnd(of: last, at: end)
+        noteEnd(of: last, end, by: history.peer)
     }
 
-    private mutating func noteEnd(of leadership: Leadership?, at end: Instant?) {
+    /// Keeps the earliest end of a tenure.
+    ///
+    /// If that is the leader's own and a follower's comes later, the leader did not hang.
+    private mutating func noteEnd(
+        of leadership: Leadership?, _ end: PeerHistory.Change?, by peer: NodeID
+    ) {
         guard let end, let index = tenures.firstIndex(where: { $0.leadership == leadership }) else {
             return
         }
-        tenures[index].until = tenures[index].until.map { min($0, end) } ?? end
+        var tenure = tenures[index]
+        let isOwn = peer == tenure.leadership.leader
+        if tenure.until.map({ end.at < $0 }) ?? true {
+            (tenure.until, tenure.endBound) = (end.at, Bound(after: end, isOwn: isOwn))
+        }
+        if !isOwn { tenure.isEndWitnessed = true }
+        if tenure.isEndWitnessed, tenure.endBound == .atLeast { tenure.endBound = nil }
+        tenures[index] = tenure
     }
 
     /// When the last leader was lost, as far as the peers remember; `nil` while there is a leader.
@@ -89,6 +113,7 @@ struct LeaderTimeline: Equatable {
 
     /// When the service ended, if there is no leader; `nil` if that is not known.
     private(set) var serviceEnd: Instant?
+    private(set) var serviceBound: Bound?
 
     /// Fills in the gaps between the tenures.
     ///
@@ -96,15 +121,18 @@ struct LeaderTimeline: Equatable {
     /// later.
     private mutating func noteGaps() {
         for index in tenures.indices.dropFirst() {
-            let start = tenures[index].since
-            noteServiceEnd(after: tenures[index - 1], by: start)
-            tenures[index].serviceEnd = serviceEnd
-            guard let end = tenures[index - 1].until else {
-                tenures[index - 1].until = start
-                continue
+            var (old, new) = (tenures[index - 1], tenures[index])
+            if old.endBound == .atLeast, let end = old.until, new.since - end < Self.leastBound {
+                old.until = nil
+                if new.witnesses == [old.leadership.leader] { new.beganEarlier = true }
             }
-            tenures[index - 1].until = min(end, start)
-            tenures[index].gap = tenures[index].beganEarlier ? nil : max(.zero, start - end)
+            noteServiceEnd(after: old, by: new.since)
+            (new.serviceEnd, new.serviceBound) = (serviceEnd, serviceBound)
+            if let end = old.until, !new.beganEarlier {
+                (new.gap, new.gapBound) = (max(.zero, new.since - end), old.endBound)
+            }
+            old.until = min(old.until ?? new.since, new.since)
+            (tenures[index - 1], tenures[index]) = (old, new)
         }
         if let last = tenures.last { noteServiceEnd(after: last, by: last.until) }
     }
@@ -118,6 +146,7 @@ struct LeaderTimeline: Equatable {
             return
         }
         serviceEnd = tenure.until.map { min($0, limit ?? $0) }
+        serviceBound = tenure.endBound
     }
 
     /// How long the service has been down, if there is no leader.
@@ -142,42 +171,19 @@ extension LeaderTimeline.Tenure {
     }
 }
 
-/// The changes of leader that one peer remembers.
-struct PeerHistory: Equatable {
-    /// A change of leader, on the clock of this machine.
-    struct Change: Equatable {
-        let term: Term
-        let leader: NodeID?
-        let cause: String?
-        let at: Instant
-        var commandSince: Instant?
-        var beganEarlier = false
-    }
-
-    let peer: NodeID
-    let changes: [Change]
-
-}
-
-extension PeerHistory {
-    /// Reads the pages of a peer's reply; ages count from the arrival of each page.
-    ///
-    /// If the last page is missing, it is not known whether the last leader that was lost came
-    /// back. So the changes to no leader at the end are left out.
-    init(of peer: NodeID, _ pages: [PeerQuery.Received]) {
-        var changes = pages.flatMap { received -> [Change] in
-            guard case .history(let page) = received.reply else { return [] }
-            return page.changes.map { change in
-                Change(
-                    term: change.term, leader: change.leader, cause: change.cause,
-                    at: received.at - change.age,
-                    commandSince: change.commandAge.map { received.at - $0 },
-                    beganEarlier: change.beganEarlier)
-            }
+extension LeaderTimeline.Bound {
+    /// How exact a gap is that begins with this change to no leader.
+    fileprivate init?(after change: PeerHistory.Change, isOwn: Bool) {
+        if isOwn {
+            // A leader that hangs learns of its end only when it runs again.
+            let reason = change.cause.flatMap(StepDownReason.Kind.init)
+            guard reason == .higherTerm || reason == .lostQuorum else { return nil }
+            self = .atLeast
+        } else {
+            // Without notice, a follower knows only the leader's last sign of life.
+            let cause = change.cause.flatMap(ElectionCause.init)
+            guard cause != .refused, cause != .leadershipTransfer else { return nil }
+            self = .atMost
         }
-        if pages.last?.reply.nextPage != nil {
-            changes.removeLast(changes.reversed().prefix { $0.leader == nil }.count)
-        }
-        self.init(peer: peer, changes: changes)
     }
 }

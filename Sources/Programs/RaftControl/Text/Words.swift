@@ -14,8 +14,9 @@ extension LeaderTimeline {
             rows: tenures.map { $0.row(at: now, clock: clock) })
         if let since = leaderlessSince {
             table.rows.append([
-                "\(clock(since))", "-", .init("nobody", .bad), "\((now - since).inWords)", "-",
-                "\(serviceGap(at: now)?.inWords ?? "-")", "no leader now",
+                "\(clock(since))", "-", .init("nobody", .bad),
+                .init(now - since, tenures.last?.endBound), "-",
+                .init(serviceGap(at: now), serviceBound), "no leader now",
             ])
         }
         let gaps = tenures.map { $0.serviceGap(at: now) } + [serviceGap(at: now)]
@@ -37,8 +38,12 @@ extension LeaderTimeline {
             json.write(milliseconds: tenure.length(at: now), "ledMilliseconds")
             json.write(tenure.until != nil, "isOver")
             json.write(milliseconds: tenure.gap, "nobodyBeforeMilliseconds")
+            if let bound = tenure.gapBound { json.write(bound.rawValue, "nobodyBeforeIs") }
             if let gap = tenure.serviceGap(at: now) {
                 json.write(milliseconds: gap, "noServiceBeforeMilliseconds")
+                if let bound = tenure.serviceBound {
+                    json.write(bound.rawValue, "noServiceBeforeIs")
+                }
             }
             json.write(tenure.cause, "cause")
             json.write(tenure.witnesses.map(\.number), "rememberedBy")
@@ -53,10 +58,17 @@ extension LeaderTimeline.Tenure {
         [
             "\(clock(since))", "\(leadership.term)",
             .init("\(leadership.leader)", until == nil ? .good : .plain),
-            "\(beganEarlier ? "at least " : "")\(length(at: now).inWords)",
-            "\(gap?.inWords ?? "-")",
-            "\(serviceGap(at: now)?.inWords ?? "-")", "\(cause?.causeInWords ?? "")",
+            .init(length(at: now), beganEarlier ? .atLeast : nil), .init(gap, gapBound),
+            .init(serviceGap(at: now), serviceBound), "\(cause?.causeInWords ?? "")",
         ]
+    }
+}
+
+extension Table.Cell {
+    /// A span that may be only a bound; a hyphen if it is unknown.
+    fileprivate init(_ span: Duration?, _ bound: LeaderTimeline.Bound?) {
+        let words = bound.map { $0 == .atMost ? "at most " : "at least " } ?? ""
+        self.init(span.map { words + $0.inWords } ?? "-")
     }
 }
 
