@@ -3,11 +3,11 @@ internal import RaftJSON
 extension String {
     /// The text for a message: on one line, without keys, and with escapes for invisible
     /// characters.
-    ///
-    /// A byte that is not UTF-8 is written as `\xff`.
-    package var printable: String {
-        guard !isKey else { return Self.hiddenKey }
-        return withoutKeys.unicodeScalars.map { scalar in
+    package var printable: String { isKey ? Self.hiddenKey : withoutKeys.withEscapes }
+
+    /// The text with escapes for invisible characters; a byte that is not UTF-8 becomes `\xff`.
+    package var withEscapes: String {
+        unicodeScalars.map { scalar in
             // The module POSIX represents such a byte by this character.
             guard 0x10FF80...0x10FFFF ~= scalar.value else { return String(scalar).visible }
             return "\\x" + String(scalar.value & 0xFF, radix: 16)

@@ -29,6 +29,7 @@ final class FakePeers: Sendable {
         var command: CommandReport?
         /// Whether the peers support store requests.
         var hasStore = true
+        var fullDisks: Set<UInt64> = []
         var version: String?
         /// The store, and its last entry in the log.
         var (store, index) = (Store(), UInt64(0))
@@ -163,6 +164,7 @@ extension FakePeers.World {
             NodeID(peer), leader == peer ? .leader : .follower, term,
             leader: leader.map { NodeID($0) })
         report.isDrained = drained.contains(peer)
+        report.isDiskFull = fullDisks.contains(peer)
         report.version = version
         guard leader == peer else { return report }
         report.command = command
@@ -229,15 +231,21 @@ extension FakePeers {
 /// Captures the output of a command.
 final class Paper: Sendable {
     private let written = Mutex("")
+    private let warned = Mutex("")
     private let isTerminal: Bool
 
     init(isTerminal: Bool = false) { self.isTerminal = isTerminal }
 
     var text: String { written.withLock { $0 } }
 
+    /// The standard error.
+    var notes: String { warned.withLock { $0 } }
+
     var console: Console {
         Console(isTerminal: isTerminal, environment: .init()) { [self] more in
             written.withLock { $0 += String(decoding: more, as: UTF8.self) }
+        } warn: { [self] more in
+            warned.withLock { $0 += more }
         }
     }
 }

@@ -11,9 +11,14 @@ private final class LocalStore: StoreAccess {
     /// The changes of another client, which come just before the next request.
     var intrusion: [StoreChange] = []
 
+    /// How many further changes get an answer.
+    var requestsLeft = Int.max
+
     func ask(_ question: StoreQuestion) -> StoreAnswer { store.answer(to: question) }
 
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex {
+        requestsLeft -= 1
+        guard requestsLeft >= 0 else { throw StoreProblem(.busy, "busy") }
         if !intrusion.isEmpty { _ = apply([], intrusion) }
         intrusion = []
         if let problem = apply(conditions, changes).problem { throw problem }
@@ -29,9 +34,9 @@ private final class LocalStore: StoreAccess {
 
 @Suite("raftctl import")
 struct ImportTests {
-    private func entries(_ numbers: Range<Int>) throws -> [StoreImport.Entry] {
+    private func entries(_ numbers: Range<Int>) throws -> [BackupLine] {
         try numbers.map {
-            StoreImport.Entry(
+            BackupLine(
                 key: try #require(StoreKey("k\($0)")), value: Array(repeating: 0, count: 60_000))
         }
     }
@@ -39,7 +44,7 @@ struct ImportTests {
     @Test("a batch of an import is within the limits of a request")
     func batches() throws {
         let entries = try (0..<300).map { index in
-            StoreImport.Entry(
+            BackupLine(
                 key: try #require(StoreKey("\(index)")),
                 value: [UInt8](repeating: 0, count: index < 10 ? 65_536 : 1))
         }
@@ -57,23 +62,52 @@ struct ImportTests {
     @Test("an import that stops halfway says how many keys it has written")
     func halfway() throws {
         let local = LocalStore()
-        let full = try #require(StoreOutcome.full.problem)
+        local.requestsLeft = 2
         for note in [
-            "; the import is incomplete: it has written 68 of 80 keys, and can be repeated", "",
+            "; the import is incomplete: it has written 4 of 9 keys, and can be repeated", "",
         ] {
             let problem = #expect(throws: StoreProblem.self) {
-                try StoreImport.write(entries(0..<80), to: local)
+                try StoreImport(lines: entries(0..<9)).write(to: local)
             }
-            #expect(problem == StoreProblem(.full, full.message + note, limit: full.limit))
-            #expect(local.store.entries.count == 68)
+            #expect(problem == StoreProblem(.busy, "busy" + note))
+            #expect(local.store.entries.count == 4)
         }
+    }
+
+    @Test("keys that do not fit beside the present ones are refused before the first write")
+    func room() throws {
+        let local = LocalStore()
+        #expect(try StoreImport(lines: entries(0..<60)).write(to: local) == 60)
+        let problem = #expect(throws: StoreProblem.self) {
+            try StoreImport(lines: entries(50..<70)).write(to: local)
+        }
+        #expect(problem?.kind == .full && local.store.entries.count == 60)
+        // The same keys fit if the file empties others, wherever those stand.
+        let emptied = try entries(0..<5).map { BackupLine(key: $0.key, value: []) }
+        let lines = try entries(50..<73) + emptied
+        #expect(try StoreImport(lines: lines, overwrites: true).write(to: local) == 18)
+    }
+
+    @Test("delete --prefix takes several requests for many keys, and says how far it came")
+    func prefix() throws {
+        let local = LocalStore()
+        let lines = try (0..<600).map {
+            BackupLine(key: try #require(StoreKey("k\($0)")), value: [])
+        }
+        _ = try StoreImport(lines: lines).write(to: local)
+        local.requestsLeft = 1
+        let problem = #expect(throws: StoreProblem.self) { try local.delete(prefix: "k") }
+        #expect(problem?.message == "busy; before that, 256 of 600 keys were deleted")
+        local.requestsLeft = 2
+        #expect(try local.delete(prefix: "k") == 344)
+        #expect(local.store.entries.isEmpty)
     }
 
     @Test("an import goes on if another client writes one of its keys with the same value")
     func intrusion() throws {
         let (local, entries) = (LocalStore(), try entries(0..<5))
         local.intrusion = [.put(entries[1].key, value: entries[1].value)]
-        try StoreImport.write(entries, to: local)
+        #expect(try StoreImport(lines: entries).write(to: local) == 4)
         #expect(local.store.keys() == entries.map(\.key))
     }
 }

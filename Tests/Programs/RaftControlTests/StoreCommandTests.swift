@@ -172,41 +172,20 @@ struct StoreCommandTests {
             #expect(
                 conflict.status == .no
                     && conflict.error.hasPrefix(#"the key "a" has another value"#))
+            #expect(peers.run("import \(file) --overwrite") == outcome())
+            #expect(peers.run("get a") == outcome("1"))
             try WholeFile.write("{}\n", to: file)
             #expect(peers.run("import \(file)").status == .usage)
         }
     }
 
-    @Test("an import rejects a file that is too long instead of truncating it")
+    @Test("an import rejects an endless file instead of truncating it")
     func longImport() throws {
         try with { peers in
             let rejected = peers.run("import /dev/zero")
             #expect(rejected.status == .usage)
-            #expect(rejected.error.hasPrefix("/dev/zero: the file is longer than 64 MiB"))
+            #expect(rejected.error.hasPrefix("/dev/zero, line 1: the line is longer"))
         }
-    }
-
-    @Test("An import names the first line that is wrong, and changes nothing")
-    func wrongLines() throws {
-        let good = #"{"key":"a","value":"1"}"#
-        for (lines, words) in [
-            (["", good, "{"], "line 3: expected"),
-            ([good, "\t", good], "line 3: the key comes twice"),
-            ([#"{"key":"a"}"#], "line 1: expected"),
-            ([good, #"{"key":"","value":""}"#], "line 2: the key is empty"),
-            (
-                [good, #"{"key":"b","value":"\#(String(repeating: "x", count: 65_537))"}"#],
-                "line 2: a value has at most 65536 bytes"
-            ),
-        ] {
-            let content = Array(lines.joined(separator: "\n").utf8)
-            let problem = #expect(throws: StoreProblem.self) {
-                _ = try StoreImport.entries(in: content, of: "a.jsonl")
-            }
-            #expect(problem?.message.hasPrefix("a.jsonl, \(words)") == true)
-        }
-        let entries = try StoreImport.entries(in: Array("\(good)\r\n\n".utf8), of: "a.jsonl")
-        #expect(entries.map(\.value) == [Array("1".utf8)])
     }
 
     @Test("The guarded command changes something only in its term, unless told otherwise")

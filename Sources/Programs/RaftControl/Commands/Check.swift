@@ -12,8 +12,8 @@ extension Command {
             "check", "check the configuration, the names, the peers and the round trips",
             explanation: """
                 Checks whether the configuration is valid, whether all names can be looked up,
-                whether all peers answer and agree, and whether the round trips from this machine
-                fit the timing; prints a line for each. Exits with 0 if everything is in order.
+                whether all peers answer and agree, whether the round trips from this machine fit the
+                timing, and whether the store has room. Exits with 0 if everything is in order.
 
                 With --all, it also looks for clusters with the same name or port, and for priorities that
                 pile the services on one machine if another fails.
@@ -44,6 +44,7 @@ extension Command {
         checklist.add(
             roundTrips: query.targets.compactMap(\.roundTrip), client.configuration.timing, in: view
         )
+        checklist.add(storeOf: view)
         checklist.add(view.isHealthy ? .good : .bad, view.verdict)
         return checklist
     }

@@ -18,11 +18,15 @@ extension Command {
             explanation: """
                 Prints the value and nothing else, not even a line feed. If the key is not there, exits
                 with 1, or prints the value of --default. If no peer answers, exits with 75, even with
-                --default.
+                --default. A terminal shows invisible characters as escapes; a pipe gets the exact bytes.
 
-                With --watch it prints the value on a line, and again after each change; of several quick changes,
-                at least the last. It exits with 0 on SIGINT, SIGTERM or SIGHUP, and when
-                its reader is gone.
+                With --watch it prints the value on a line, and again after each change; of several quick
+                changes, at least the last. It exits with 0 on SIGINT, SIGTERM or SIGHUP, and when its
+                reader is gone.
+
+                If the watched key is deleted, it says so on standard error. It then prints the value of
+                --default, or with --json a null, and otherwise nothing. If no peer answers for --timeout,
+                it says so on standard error too, and keeps asking.
                 """,
             flags: [.fallback, .watch], operands: [.init("KEY")],
             examples: ["cursor=$(raftctl get cursor --default 0)", "raftctl get config --watch"])
@@ -36,7 +40,7 @@ extension Command {
         if context.isJSON {
             try context.write(key, value, entry?.revision ?? .zero)
         } else {
-            try context.console.write(value)
+            try context.console.write(context.console.shown(value, keeping: "\n\t"))
         }
         return .done
     }
@@ -52,18 +56,17 @@ extension CommandContext {
         let signals = try SignalPipe([.interrupt, .terminate, .hangUp])
         // Signals are noticed between two questions, so only the first one waits for long.
         let hasty = try store(waitingAtMost: .seconds(1))
-        var known: LogIndex?
+        var watch = KeyWatch(key, patience: storePatience)
         while signals.next() == nil, StandardStream.output.hasReader {
+            let isFirst = watch.known == nil
+            let news: [KeyWatch.News]
             do {
-                let store = known == nil ? first : hasty
-                if case .value(let entry) = try store.ask(.value(key, unless: known)) {
-                    let (value, revision) = (entry?.value ?? fallback, entry?.revision ?? .zero)
-                    if value != nil || known != nil && isJSON { try write(key, value, revision) }
-                    known = revision
-                }
-            } catch let problem as StoreProblem where problem.kind == .busy && known != nil {
-                // The leader is changing: ask again.
+                let answer = try (isFirst ? first : hasty).ask(.value(key, unless: watch.known))
+                news = watch.take(answer, at: .now)
+            } catch let problem as StoreProblem where problem.kind == .busy && !isFirst {
+                news = watch.miss(at: .now)
             }
+            for item in news { try write(item, about: key, isFirst: isFirst) }
             _ = try Poll.wait(
                 for: [signals.descriptor], hangUpOf: StandardStream.output.descriptor,
                 until: .now + Self.interval)
@@ -71,20 +74,35 @@ extension CommandContext {
         return .done
     }
 
+    private func write(_ news: KeyWatch.News, about key: StoreKey, isFirst: Bool) throws {
+        switch news {
+        case .value(let entry):
+            let value = entry?.value ?? fallback
+            guard value != nil || isJSON && !isFirst else { return }
+            try write(key, value, entry?.revision ?? .zero)
+        case .note(let sentence): if !isJSON { console.note(sentence) }
+        case .blind(let problem):
+            guard isJSON else { return console.note(problem.message) }
+            console.warn(String(decoding: problem.object, as: UTF8.self) + "\n")
+        }
+    }
+
     /// Prints a line: the value, or a JSON object about the key.
     fileprivate func write(_ key: StoreKey, _ value: [UInt8]?, _ revision: LogIndex) throws {
-        guard isJSON else { return try console.write((value ?? []) + [UInt8(ascii: "\n")]) }
-        try console.write(key.json(value: value, revision))
+        guard !isJSON else { return try console.write(key.json(value: value, revision)) }
+        try console.write(console.shown(value ?? [], keeping: "\t") + [UInt8(ascii: "\n")])
     }
 }
 
 extension StoreKey {
-    /// The key, its value and its revision as a JSON object on a line.
-    func json(value: [UInt8]?, _ revision: LogIndex) -> String {
+    /// The key, its value and its revision as a JSON object on a line; `count` is the number of
+    /// lines of a backup.
+    func json(value: [UInt8]?, _ revision: LogIndex, oneOf count: Int? = nil) -> String {
         JSONWriter.line { json in
             json.write("\(self)", "key")
             if let value { json.write(value: value) } else { json.writeNull("value") }
             json.write(revision.number, "revision")
+            if let count { json.write(UInt64(count), BackupLine.countField) }
         }
     }
 }

@@ -8,7 +8,8 @@ extension Command {
             "keys", "print the keys in the cluster's store",
             explanation: """
                 Prints all keys, or those that begin with PREFIX, one on each line, in the order of their
-                bytes. With --json it also prints their revisions and the lengths of their values.
+                bytes. With --json it also prints their revisions and the lengths of their values. A
+                terminal shows invisible characters as escapes; a pipe gets the exact bytes.
                 """,
             operands: [.init("PREFIX", isOptional: true)],
             examples: ["raftctl keys", "raftctl keys jobs/"])
@@ -17,22 +18,7 @@ extension Command {
         let listing = try context.store().listing(of: prefix, hasValues: false)
         try context.write(
             json: String(decoding: listing.object, as: UTF8.self) + "\n",
-            lines: listing.elements.map { "\($0.key)" })
-        return .done
-    }
-
-    static let export = Command(
-        syntax: CommandSyntax(
-            "export", "print all keys and values of the cluster's store",
-            explanation: """
-                Prints a JSON object on a line for each key, all as of one moment: a backup for raftctl
-                import. A value that is not UTF-8 is in value64, in Base64.
-                """,
-            examples: ["raftctl export >store.jsonl"])
-    ) { context in
-        let listing = try context.store().listing(of: "", hasValues: true)
-        let lines = listing.elements.map { $0.key.json(value: $0.value ?? [], $0.revision) }
-        try context.console.write(lines.joined())
+            lines: listing.elements.map { context.console.shown($0.key) })
         return .done
     }
 }

@@ -9,6 +9,7 @@ extension Flag {
     fileprivate static let ifRevision = Flag(
         "--if-revision", .required("R"),
         "only if the key has this revision (0: the key is not there)")
+    fileprivate static let prefix = Flag("--prefix", "remove all keys that begin with KEY")
 }
 
 /// The part of the help that `put` and `delete` share.
@@ -51,18 +52,52 @@ extension Command {
             explanation: """
                 Removes a key. If the key is not there, that is no error, except with --if-revision.
 
+                With --prefix, it removes the keys that raftctl keys KEY lists, 256 at a time, and says on
+                standard error how many. If it stops halfway, it can be repeated.
+
                 \(fencing)
                 """,
-            flags: [.ifRevision, .term, .unfenced], operands: [.init("KEY")],
-            examples: ["raftctl delete cursor"])
+            flags: [.prefix, .ifRevision, .term, .unfenced], operands: [.init("KEY")],
+            examples: ["raftctl delete cursor", "raftctl delete --prefix jobs/"])
     ) { context in
+        guard !context.arguments.has(.prefix) else { return try context.deletePrefix() }
         let key = try context.storeKey()
         try context.change(key, .delete(key))
         return .done
     }
 }
 
+extension StoreAccess {
+    /// Removes the keys that begin with a prefix, in several requests, and returns their number.
+    func delete(prefix: StoreKey.Prefix) throws -> Int {
+        let keys = try listing(of: prefix, hasValues: false).elements.map(\.key)
+        for start in stride(from: 0, to: keys.count, by: StoreLimits.requestParts) {
+            do {
+                _ = try change(
+                    if: [], keys[start...].prefix(StoreLimits.requestParts).map { .delete($0) })
+            } catch var problem as StoreProblem where start > 0 {
+                problem.message += "; before that, \(start) of \(keys.count) keys were deleted"
+                throw problem
+            }
+        }
+        return keys.count
+    }
+}
+
 extension CommandContext {
+    fileprivate func deletePrefix() throws -> ExitStatus {
+        let prefix = arguments.operands[0].systemBytes
+        guard !arguments.has(.ifRevision) else {
+            throw arguments.mistake("--prefix and --if-revision exclude each other")
+        }
+        // A variable that is not set must not empty the store.
+        guard !prefix.isEmpty else { throw arguments.mistake("the prefix is empty") }
+        let count = try store().delete(prefix: StoreKey.Prefix(prefix))
+        console.note("deleted \(counted(count, "key"))")
+        if isJSON { try console.write(JSONWriter.line { $0.write(UInt64(count), "deleted") }) }
+        return .done
+    }
+
     /// Changes one key under the conditions of the flags.
     fileprivate func change(_ key: StoreKey, _ change: StoreChange) throws {
         let revision = try arguments.number(.ifRevision, in: 0...UInt64(Int64.max))

@@ -1,7 +1,11 @@
+internal import RaftCommandLine
 internal import RaftPOSIX
 
 /// Where results are printed.
 struct Console {
+    /// Whether a person may read the results.
+    let isTerminal: Bool
+
     /// Whether this is a terminal that can move its cursor.
     let isScreen: Bool
 
@@ -9,6 +13,9 @@ struct Console {
     let paint: Paint
 
     private let print: Print
+
+    /// Writes a text to standard error.
+    let warn: @Sendable (String) -> Void
 
     typealias Print = @Sendable ([UInt8]) throws(SystemError) -> Void
 
@@ -21,9 +28,10 @@ struct Console {
         isTerminal: Bool, environment: Environment,
         print: @escaping Print = { bytes throws(SystemError) in
             try StandardStream.output.print(bytes)
-        }
+        },
+        warn: @escaping @Sendable (String) -> Void = { StandardStream.error.write($0) }
     ) {
-        self.print = print
+        (self.isTerminal, self.print, self.warn) = (isTerminal, print, warn)
         isScreen = isTerminal && environment["TERM"] != "dumb"
         paint = Paint(isOn: isScreen && (environment["NO_COLOR"] ?? "").isEmpty)
     }
@@ -40,6 +48,9 @@ struct Console {
     }
 
     func write(_ text: String) throws { try write(Array(text.utf8)) }
+
+    /// Prints a sentence on standard error, where no script takes it for a result.
+    func note(_ sentence: String) { warn("raftctl: \(sentence.printable)\n") }
 
     func write(lines: [String]) throws { try write(lines.map { $0 + "\n" }.joined()) }
 }

@@ -37,7 +37,8 @@ extension ClusterView {
     /// Problems that exist although there is a leader.
     var warnings: [String] {
         differentFiles
-            + [withoutVote, withoutRoom, hung, drained, withoutService, uncleaned].compactMap(
+            + [withoutVote, withoutRoom, hung, drained, withoutService, uncleaned, fullStore]
+            .compactMap(
                 \.self)
     }
 
@@ -59,14 +60,14 @@ extension ClusterView {
         }.joined(separator: "; ")
     }
 
-    private var withoutRoom: String? {
+    var withoutRoom: String? {
         let ids = ids(where: \.isDiskFull)
         guard !ids.isEmpty else { return nil }
         return "\(ids.count == 1 ? "the disk" : "the disks") of \(ids.asPeers) "
             + "\(ids.count == 1 ? "is" : "are") full: make some room"
     }
 
-    private var hung: String? {
+    var hung: String? {
         let ids = ids(where: \.isDiskHung)
         return ids.isEmpty ? nil : "a write to the disk of \(ids.asPeers) hangs: see dmesg there"
     }

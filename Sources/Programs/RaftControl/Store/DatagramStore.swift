@@ -49,7 +49,8 @@ final class DatagramStore: StoreAccess {
             throw StoreProblem(
                 .unknown,
                 "the outcome is unknown: no peer confirmed the change within \(store.patience.inWords), and it "
-                    + "may still take effect; raftctl get\(name) shows whether it has", key: key)
+                    + "may still take effect; raftctl get\(name) shows whether it has", key: key
+            ).adding(store.client.stalledStore())
         }
     }
 
@@ -64,6 +65,9 @@ final class DatagramStore: StoreAccess {
         if !store.client.isSigning, view.report(of: leadership.leader)?.key != nil {
             return StoreProblem(
                 .forbidden, "\(prefix): the cluster has keys; name the key file with --key-file")
+        }
+        if let cause = view.stalledStore {
+            return StoreProblem(.busy, "\(prefix) within \(store.patience.inWords): \(cause)")
         }
         // Versions without a store do not report a version either.
         let isOld = view.report(of: leadership.leader)?.version == nil

@@ -16,6 +16,9 @@ struct SocketStore: StoreAccess {
     /// How long to wait before a busy leader is asked again.
     var pause = Duration.milliseconds(50)
 
+    /// Finds out why `raftd` does not answer; `nil` if the cause is not known.
+    var causeOfSilence: () -> String? = { nil }
+
     func ask(_ question: StoreQuestion) throws -> StoreAnswer {
         switch question {
         case .value(let key, let revision):
@@ -79,7 +82,7 @@ struct SocketStore: StoreAccess {
                 for: [connection.rawValue], until: deadline)[0]
             guard !isReady.isEmpty,
                 case .bytes(let bytes) = try connection.read(maximumBytes: 1 << 16)
-            else { throw method == .get ? Self.silent : Self.undecided }
+            else { throw (method == .get ? Self.silent : Self.undecided).adding(causeOfSilence()) }
             received += bytes
         }
     }

@@ -38,7 +38,9 @@ extension CommandContext {
             [Flag.configuration, .term, .unfenced].contains { arguments.has($0) }
             || environment.namesOtherConfiguration
         if let path = environment["RAFT_SOCKET"], !path.isEmpty, !isElsewhere {
-            return SocketStore(path: path, patience: patience)
+            var store = SocketStore(path: path, patience: patience)
+            store.causeOfSilence = { (try? connect())?.stalledStore() }
+            return store
         }
         let configuration = try ClusterConfiguration.load(configurationPath)
         try checkKeyFile(of: configuration)
@@ -80,13 +82,7 @@ extension CommandContext {
     func standardInput(atMost greatest: Int) throws -> [UInt8] {
         let input = FileDescriptor(owning: 0)
         var bytes: [UInt8] = []
-        while bytes.count <= greatest {
-            switch try input.read(maximumBytes: 1 << 16) {
-            case .bytes(let more): bytes += more
-            case .ended: return bytes
-            case .wouldBlock: _ = try Poll.wait(for: [input.rawValue], until: nil)
-            }
-        }
+        while bytes.count <= greatest, let more = try input.nextBytes() { bytes += more }
         return bytes
     }
 
@@ -103,6 +99,19 @@ extension Environment {
             return false
         }
         return !named.isEmpty && named != passed
+    }
+}
+
+extension FileDescriptor {
+    /// Waits for the next bytes of the stream; `nil` at its end.
+    borrowing func nextBytes() throws -> [UInt8]? {
+        while true {
+            switch try read(maximumBytes: 1 << 16) {
+            case .bytes(let bytes): return bytes
+            case .ended: return nil
+            case .wouldBlock: _ = try Poll.wait(for: [rawValue], until: nil)
+            }
+        }
     }
 }
 
@@ -125,6 +134,13 @@ extension StoreProblem: CustomStringConvertible {
     /// The error for an answer that only another version would send.
     static let notUnderstood = StoreProblem(
         .busy, "the leader does not understand the question; install the same version everywhere")
+
+    /// The error with its cause, if that is known.
+    func adding(_ cause: String?) -> StoreProblem {
+        var problem = self
+        problem.message += cause.map { "; \($0)" } ?? ""
+        return problem
+    }
 
     /// Any error of a command about the store, for `--json`.
     init(reporting error: any Error) {

@@ -15,9 +15,7 @@ package enum WholeFile {
     package static func content(of path: String, atMost greatest: Int) throws(SystemError)
         -> Content
     {
-        let file = try FileDescriptor("open", path) {
-            unsafe open(path.systemString, O_RDONLY | O_CLOEXEC)
-        }
+        let file = try FileDescriptor(reading: path)
         var status = stat()
         try retrying("fstat", path) { unsafe fstat(file.rawValue, &status) }
         var bytes: [UInt8] = []

@@ -1,0 +1,151 @@
+internal import RaftJSON
+internal import RaftStore
+
+/// One line of a backup: a key and its value.
+struct BackupLine: Hashable {
+    let key: StoreKey
+    let value: [UInt8]
+
+    /// How many lines its file must have; only `export --output` writes this.
+    var exportedKeys: UInt64?
+
+    /// The name of the field for ``exportedKeys``.
+    static let countField = "exportedKeys"
+
+    /// How many bytes of the store's limit the key uses.
+    var cost: Int { StoreLimits.cost(of: key, value) }
+
+    /// Why a line is invalid.
+    struct Mistake: Error, Hashable {
+        let problem: StoreProblem
+
+        /// The column, as editors count it; `nil` if the whole line is meant.
+        var column: Int?
+    }
+}
+
+extension BackupLine {
+    /// Parses a line; fields that say nothing about the key and its value are ignored.
+    init(_ line: LineReader.Line) throws(Mistake) {
+        let object: JSONValue
+        do throws(JSONProblem) {
+            object = try JSONParser.value(of: line.bytes)
+        } catch {
+            throw Mistake(error, in: line)
+        }
+        do throws(StoreProblem) {
+            try self.init(object)
+        } catch {
+            throw Mistake(problem: error)
+        }
+    }
+
+    private init(_ object: JSONValue) throws(StoreProblem) {
+        guard !object.isDocument else { throw .oneDocument }
+        guard let name = try object.string("key") else { throw .lacking("key") }
+        guard object["create_revision"] == nil else { throw .ofEtcd }
+        switch (try object.string("value"), try object.string("value64")) {
+        case (nil, nil): throw object["flags"] == nil ? .lacking("value") : .ofConsul
+        case (_?, _?): throw .invalid("the line has both value and value64: remove one")
+        case (let text?, nil):
+            guard object["flags"] == nil else { throw .ofConsul }
+            value = Array(text.utf8)
+        case (nil, let encoded?):
+            guard let bytes = Base64.bytes(of: encoded) else {
+                throw .invalid("value64 is padded Base64")
+            }
+            value = bytes
+        }
+        key = try StoreKey(checking: Array(name.utf8))
+        exportedKeys = object[Self.countField]?.number
+        guard value.count <= StoreLimits.valueBytes else {
+            throw .tooLarge("a value", limit: StoreLimits.valueBytes)
+        }
+    }
+}
+
+extension BackupLine.Mistake {
+    /// Explains why a line is not JSON.
+    fileprivate init(_ error: JSONProblem, in line: LineReader.Line) {
+        let (bytes, offset) = (line.bytes, error.offset)
+        let words = bytes.filter { $0 != 0x20 && $0 != 0x09 }
+        let valid = zip(bytes, String(decoding: bytes, as: UTF8.self).utf8).prefix { $0 == $1 }
+            .count
+        // The parser stops at the start of an escape or a word that is cut off.
+        let isCutOff =
+            offset == bytes.count || bytes.count - offset < 6 && !bytes[offset...].contains(0x7D)
+        let isEscape = ["an escape that JSON knows", "four hexadecimal digits"].contains(
+            error.expected)
+        if words.first == UInt8(ascii: "[") || words == [UInt8(ascii: "{")] && line.isEnded {
+            self.init(problem: .oneDocument)
+        } else if words.first == UInt8(ascii: "{"), !line.isEnded, isCutOff,
+            error.expected != "the end of the file"
+        {
+            self.init(problem: .invalid("the file ends in the middle of a line"))
+        } else if valid < bytes.count {
+            self.init("this character is not UTF-8: save the file as UTF-8", at: valid, in: bytes)
+        } else if isEscape, let start = bytes[..<offset].lastIndex(of: UInt8(ascii: "\\")) {
+            let escape = String(decoding: bytes[start...], as: UTF8.self)
+                .prefix(error.expected.hasPrefix("four") ? 6 : 2).prefix { $0 != "\"" }
+            self.init(
+                #"\#(escape) is no valid escape: write a backslash as \\"#, at: start, in: bytes)
+        } else if words.first == UInt8(ascii: "{") {
+            let expected = error.expected == "the end of the file" ? "the end of the line" : nil
+            self.init("expected \(expected ?? error.expected)", at: offset, in: bytes)
+        } else {
+            self.init(problem: .noEntry)
+        }
+    }
+
+    private init(_ message: String, at offset: Int, in bytes: [UInt8]) {
+        let column = String(decoding: bytes[..<offset], as: UTF8.self).count + 1
+        self.init(problem: .invalid(message), column: column)
+    }
+}
+
+extension JSONValue {
+    /// Whether this holds a list of keys, instead of being one.
+    fileprivate var isDocument: Bool {
+        if case .list = self { return true }
+        guard case .object(let members) = self, self["key"] == nil else { return false }
+        return members.contains { if case .list = $0.value { true } else { false } }
+    }
+
+    /// The text in a field; `nil` if the field is not there, or null.
+    fileprivate func string(_ name: String) throws(StoreProblem) -> String? {
+        guard case .object(let members) = self else { return nil }
+        guard members.count(where: { $0.key == name }) <= 1 else {
+            throw .invalid("\(name) is there twice")
+        }
+        switch self[name] {
+        case nil, .null?: return nil
+        case .string(let text)?: return text
+        case .number?: throw .invalid("\(name) is a number: write it in quotation marks")
+        case .bool(let flag)?: throw .invalid("\(name) is \(flag): write it in quotation marks")
+        case .list?, .object?:
+            throw .invalid(
+                "\(name) is not a string: turn it into one, for example with jq's tojson")
+        }
+    }
+}
+
+extension StoreProblem {
+    fileprivate static func invalid(_ message: String) -> Self { Self(.badRequest, message) }
+
+    fileprivate static let noEntry = invalid(#"expected {"key":"…","value":"…"}"#)
+
+    fileprivate static func lacking(_ field: String) -> Self {
+        invalid("\(noEntry.message), but \(field) is missing or null")
+    }
+
+    fileprivate static let oneDocument = invalid(
+        "this is one JSON document; import takes one object on each line, as jq -c prints them")
+
+    fileprivate static let ofConsul = invalid(
+        "flags shows that this is Consul's export, and its Base64 belongs in value64; convert it "
+            + #"with jq -c '{key, value64: (.value // "")}'"#)
+
+    fileprivate static let ofEtcd = invalid(
+        "create_revision shows that this is etcd's output, with keys and values in Base64; convert "
+            + #"it with jq -c '{key: (.key | @base64d), value64: (.value // "")}'"#)
+}

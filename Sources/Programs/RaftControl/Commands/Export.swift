@@ -1,0 +1,44 @@
+internal import RaftCommandLine
+internal import RaftPOSIX
+internal import RaftStore
+
+extension Flag {
+    fileprivate static let output = Flag(
+        "--output", .file, "write this file, whole or not at all; a hyphen is standard output")
+}
+
+extension Command {
+    static let export = Command(
+        syntax: CommandSyntax(
+            "export", "print all keys and values of the cluster's store",
+            explanation: """
+                Prints a JSON object on a line for each key, all as of one moment. A value that is not
+                UTF-8 is in value64, in Base64.
+
+                For a backup, use --output. If the export fails, the old file stays as it was. Each line
+                then has the number of keys in exportedKeys, so raftctl import refuses a file that is cut.
+                """,
+            flags: [.output],
+            examples: ["raftctl export --output store.jsonl", "raftctl export | grep jobs/"])
+    ) { context in
+        let elements = try context.store().listing(of: "", hasValues: true).elements
+        let path = context.arguments.value(.output)
+        let count = path == nil ? nil : elements.count
+        let text = elements.map { $0.key.json(value: $0.value ?? [], $0.revision, oneOf: count) }
+        try context.write(Array(text.joined().utf8), to: path ?? "-")
+        if count == 0 { context.console.note("exported 0 keys: the store is empty") }
+        return .done
+    }
+}
+
+extension CommandContext {
+    fileprivate func write(_ bytes: [UInt8], to path: String) throws {
+        guard path != "-" else { return try console.write(bytes) }
+        do throws(SystemError) {
+            try WholeFile.replace(path, with: bytes)
+        } catch {
+            throw CommandError(
+                "cannot write \(path.printable): \(error.number)", status: .systemCallFailed)
+        }
+    }
+}

@@ -1,0 +1,106 @@
+import RaftStore
+import Testing
+
+@testable import RaftControl
+
+@Suite("The files that raftctl import takes")
+struct BackupReaderTests {
+    private static let good = #"{"key":"a","value":"1"}"#
+
+    private func read(_ bytes: [UInt8], by step: Int = 1 << 16) throws -> [BackupLine] {
+        var reader = BackupReader(of: "f")
+        for start in stride(from: 0, to: bytes.count, by: step) {
+            try reader.take(Array(bytes[start...].prefix(step)))
+        }
+        return try reader.finish()
+    }
+
+    private func problem(_ bytes: [UInt8]) -> StoreProblem? {
+        #expect(throws: StoreProblem.self) { _ = try read(bytes) }
+    }
+
+    @Test(
+        "every encoding and line end gives the same keys, however the bytes arrive",
+        arguments: ["\n", "\r\n", "\r", "\n \t\n"], ["", "\u{FEFF}"])
+    func spellings(end: String, mark: String) throws {
+        let text = mark + Self.good + end + mark + #"{"key":"ü","value":"😀","other":1}"# + end
+        let encodings: [[UInt8]] = [
+            Array(text.utf8), text.utf16.flatMap { [UInt8($0 & 255), UInt8($0 >> 8)] },
+            text.utf16.flatMap { [UInt8($0 >> 8), UInt8($0 & 255)] },
+        ]
+        for bytes in encodings {
+            for step in [1, 3, 1_000] {
+                let lines = try read(bytes, by: step)
+                #expect(lines.map { "\($0.key)" } == ["a", "ü"])
+                #expect(lines.map(\.value) == [Array("1".utf8), Array("😀".utf8)])
+            }
+        }
+    }
+
+    @Test(
+        "an error names the line and the mistake",
+        arguments: [
+            (#"{"key":"c","flags":0,"value":"NDI="}"#, ": flags shows that this is Consul's"),
+            (#"{"key":"Yw==","create_revision":2,"value":"NDI="}"#, ": create_revision shows"),
+            (#"{"key":"c","value":"41","value":"42"}"#, ": value is there twice"),
+            (#"{"key":"c","key":"d","value":"1"}"#, ": key is there twice"),
+            (#"{"key":"c","value":"1","value64":"NDI="}"#, ": the line has both value and value64"),
+            (#"{"key":"c","value":42}"#, ": value is a number: write it in quotation marks"),
+            (#"{"key":"c","value":{}}"#, ": value is not a string"),
+            (#"{"key":"c","value64":"NDI"}"#, ": value64 is padded Base64"),
+            ("[\n", ": this is one JSON document"), ("{\n", ": this is one JSON document"),
+            (#"{"kvs":[{"key":"Yw=="}]}"#, ": this is one JSON document"),
+            (#"{"key":"ü","value":"C:\users\x"}"#, #", column 23: \users is no valid escape"#),
+            (#"{"key":"c","value":"\x"}"#, #", column 21: \x is no valid escape"#),
+            (#"{"key":"b","val"#, ": the file ends in the middle of a line"),
+            (#"{"key":"b","value":"\u00"#, ": the file ends in the middle of a line"),
+            (#"{"key":"b","value":"1"},"#, ", column 24: expected the end of the line"),
+            (#"{"key":"b"}"#, #": expected {"key":"…","value":"…"}"#),
+            ("b=1", #": expected {"key":"…","value":"…"}"#), (good, ": the key comes twice"),
+            (#"{"key":"","value":""}"#, ": the key is empty"),
+        ])
+    func mistakes(line: String, words: String) {
+        let problem = problem(Array("\r\n\(Self.good)\r\n\(line)".utf8))
+        #expect(problem?.message.hasPrefix("f, line 3\(words)") == true, "\(problem as Any)")
+        #expect(problem?.kind == .badRequest)
+    }
+
+    @Test("a file that is not UTF-8 or UTF-16 is named as such")
+    func encodings() {
+        let latin = Array(#"{"key":"a","value":"M"#.utf8) + [0xFC] + Array("ller\"}\n".utf8)
+        #expect(
+            problem(latin)?.message.hasPrefix("f, line 1, column 22: this character is not UTF-8")
+                == true)
+        #expect(
+            problem([0xFF, 0xFE, 0, 0])?.message == "f: the file is not UTF-8: save it as UTF-8")
+        #expect(
+            problem([0x1F, 0x8B, 8, 0])?.message == "f: the file is compressed: unpack it first")
+    }
+
+    @Test("a line, a value or a sum that is too large is refused as soon as it arrives")
+    func limits() throws {
+        func line(_ number: Int, _ bytes: Int) -> [UInt8] {
+            Array(
+                #"{"key":"\#(number)","value":"\#(String(repeating: "x", count: bytes))"}\#n"#.utf8)
+        }
+        #expect(problem(line(1, 65_537))?.message == "f, line 1: a value has at most 65536 bytes")
+        var reader = BackupReader(of: "f")
+        let long = #expect(throws: StoreProblem.self) { try reader.take(line(1, 1 << 20)) }
+        #expect(long?.message.hasPrefix("f, line 1: the line is longer than any key") == true)
+        reader = BackupReader(of: "f")
+        for number in 1...63 { try reader.take(line(number, 65_536)) }
+        #expect(
+            #expect(throws: StoreProblem.self) { try reader.take(line(64, 65_536)) }?.kind == .full)
+    }
+
+    @Test("a file with a count is refused if it lacks any line, and may have further ones")
+    func count() throws {
+        let lines = ["x", "y", "z"].map { #"{"key":"\#($0)","value":"","exportedKeys":3}\#n"# }
+        #expect(try read(Array((lines.joined() + Self.good).utf8)).count == 4)
+        for missing in lines.indices {
+            let rest = lines.filter { $0 != lines[missing] }.joined() + Self.good
+            let message = problem(Array(rest.utf8))?.message
+            #expect(message?.hasPrefix("f: the file is cut: it has 2 of the 3 keys") == true)
+        }
+    }
+}

@@ -1,0 +1,72 @@
+import Foundation
+import RaftPOSIX
+import Testing
+
+@testable import RaftControl
+
+@Suite("raftctl export --output")
+struct BackupTests {
+    private func with(_ body: (FakePeers, _ folder: String) throws -> Void) throws {
+        let peers = try FakePeers()
+        let folder = "\(peers.path).backups"
+        try LocalFiles().makeDirectory(folder)
+        defer {
+            peers.end()
+            try? FileManager.default.removeItem(atPath: folder)
+        }
+        _ = peers.run("put a 1")
+        try body(peers, folder)
+    }
+
+    private func text(_ path: String) throws -> String {
+        String(decoding: try WholeFile.read(path, atMost: 1_000), as: UTF8.self)
+    }
+
+    private let line = #"{"key":"a","value":"1","revision":1,"exportedKeys":1}"# + "\n"
+
+    @Test("the file has the count, and an export that fails leaves the old file")
+    func whole() throws {
+        try with { peers, folder throws in
+            let file = "\(folder)/store.jsonl"
+            #expect(peers.run("export --output \(file)") == Outcome(text: "", status: .done))
+            #expect(try text(file) == line)
+            #expect(peers.run("export --output -").text == line)
+            #expect(peers.run("export --output \(folder)/no/file").status == .systemCallFailed)
+            #expect(peers.run("export --output \(folder)").status == .systemCallFailed)
+            peers.change { $0.leader = nil }
+            #expect(peers.run("export --output \(file) --timeout 50").status == .tryAgain)
+            #expect(try text(file) == line)
+            #expect(try FileManager.default.contentsOfDirectory(atPath: folder) == ["store.jsonl"])
+        }
+    }
+
+    @Test("an old file keeps its permissions, and a symbolic link to it stays")
+    func link() throws {
+        try with { peers, folder throws in
+            let (files, file) = (FileManager.default, "\(folder)/file")
+            try WholeFile.write("old", to: file)
+            try files.setAttributes([.posixPermissions: 0o640], ofItemAtPath: file)
+            try files.createSymbolicLink(atPath: "\(folder)/link", withDestinationPath: "file")
+            #expect(peers.run("export --output \(folder)/link").status == .done)
+            #expect(try text(file) == line)
+            #expect(try WholeFile.content(of: file, atMost: 1).permissions == 0o640)
+            #expect(try files.destinationOfSymbolicLink(atPath: "\(folder)/link") == "file")
+        }
+    }
+
+    @Test("an import says how many keys it wrote, also of an empty file")
+    func said() throws {
+        try with { peers, folder throws in
+            for (content, words) in [
+                ("", "wrote 0 keys: the file has no keys"),
+                (line + #"{"key":"b","value":""}"#, "wrote 1 key; 1 had the same value already"),
+            ] {
+                try WholeFile.write(content, to: "\(folder)/file")
+                let paper = Paper()
+                let context = try peers.context("import \(folder)/file", on: paper)
+                #expect(try Command.import.run(context) == .done)
+                #expect(paper.notes == "raftctl: \(words)\n")
+            }
+        }
+    }
+}

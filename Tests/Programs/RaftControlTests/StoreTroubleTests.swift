@@ -1,0 +1,100 @@
+import Raft
+import RaftClient
+import RaftCommandLine
+import RaftPOSIX
+import RaftStore
+import RaftWire
+import Testing
+
+@testable import RaftControl
+
+@Suite("raftctl says what is wrong with the store, and with its text")
+struct StoreTroubleTests {
+    @Test(
+        "check warns of a store with little room, and fails if it is full",
+        arguments: [
+            (3_700_000, nil), (3_800_000, "! the store has little room left: 3800000 of 4194304"),
+            (4_190_000, "✗ the store is full: 4190000 of 4194304 bytes are used by 7 keys; make"),
+        ] as [(UInt64, String?)])
+    func full(bytes: UInt64, line: String?) throws {
+        let view = try changedView { reports in
+            reports[0].store = StoreReport(
+                revision: LogIndex(9), keys: 7, bytes: bytes, logBytes: 0)
+            reports[1].store = StoreReport(
+                revision: LogIndex(1), keys: 7, bytes: 1 << 22, logBytes: 0)
+        }
+        var checklist = Checklist()
+        checklist.add(storeOf: view)
+        #expect(
+            checklist.lines.map { String($0.prefix(line?.count ?? 0)) } == (line.map { [$0] } ?? [])
+        )
+        #expect(view.verdict.contains("the store is full") == !checklist.isGood)
+    }
+
+    @Test("if the disks of a majority are full, check and the errors name them")
+    func disks() throws {
+        #expect(try changedView { $0[1].isDiskFull = true }.stalledStore == nil)
+        let peers = try FakePeers()
+        defer { peers.end() }
+        peers.change { ($0.hasStore, $0.fullDisks) = (false, [1, 3]) }
+        let cause =
+            "the store waits until a majority can save entries, and the disks of peers 1 and 3 are "
+            + "full: make some room"
+        #expect(peers.run("get a --timeout 100").error == "no answer within 100 ms: \(cause)")
+        #expect(peers.run("check --timeout 20s").text.contains("✗ \(cause)\n"))
+        peers.change { ($0.hasStore, $0.isMute) = (true, true) }
+        #expect(peers.run("put a 1 --timeout 1000").error.hasSuffix(cause))
+    }
+
+    @Test("delete --prefix removes the keys with that beginning, and refuses an empty one")
+    func prefix() throws {
+        let peers = try FakePeers()
+        defer { peers.end() }
+        for key in ["job", "jobs/1", "jobs/2"] { _ = peers.run("put \(key) 1") }
+        #expect(peers.run("delete --prefix jobs/ --term 3").status == .forbidden)
+        #expect(peers.run("delete --prefix jobs/ --if-revision 2").status == .usage)
+        #expect(throws: UsageError.self) {
+            try Raftctl.status(of: ["delete", "--prefix", "", "--config", peers.path])
+        }
+        #expect(peers.run("delete --prefix jobs/ --json").text == "{\"deleted\":2}\n")
+        #expect(peers.run("keys").text == "job\n")
+    }
+
+    @Test("a watch says once that the store is silent, and says when a key is deleted")
+    func watch() throws {
+        var watch = KeyWatch(try #require(StoreKey("a")), patience: .seconds(5))
+        let entry = Store.Entry(value: [1], revision: LogIndex(3))
+        #expect(watch.take(.value(nil), at: instant(0)) == [.value(nil)])
+        #expect(watch.take(.value(entry), at: instant(0)) == [.value(entry)])
+        #expect(watch.take(.unchanged, at: instant(1_000)) == [])
+        let message =
+            "no answer for 5.0 s, so the last value may be old; still asking; see raftctl check"
+        #expect(
+            [5_999, 6_000, 9_000].map { watch.miss(at: instant($0)) }
+                == [[], [.blind(StoreProblem(.busy, message, key: watch.key))], []])
+        #expect(
+            watch.take(.value(nil), at: instant(9_500)) == [
+                .note("the store answers again"), .note(#"the key "a" was deleted"#), .value(nil),
+            ])
+    }
+
+    @Test("keys and values have escapes on a terminal, and are exact in a pipe")
+    func escapes() throws {
+        let peers = try FakePeers()
+        defer { peers.end() }
+        let value = "\u{1B}[2Jü\r\n\t\\"
+        for key in ["a", "a\u{200B}", #"a\u200b"#] { _ = peers.run("put \(key) \(value)") }
+        func text(_ line: String, _ command: Command, isTerminal: Bool) throws -> String {
+            let paper = Paper(isTerminal: isTerminal)
+            _ = try command.run(peers.context(line, on: paper))
+            return paper.text
+        }
+        #expect(try text("get a", .get, isTerminal: false) == value)
+        #expect(try text("get a", .get, isTerminal: true) == "\\u001b[2Jü\\r\n\t\\")
+        #expect(try text("keys", .keys, isTerminal: false) == "a\na\\u200b\na\u{200B}\n")
+        #expect(try text("keys", .keys, isTerminal: true) == "a\na\\\\u200b\na\\u200b\n")
+        let terminal = Paper(isTerminal: true).console
+        #expect(terminal.shown([0x9B], keeping: "") == Array(#"\x9b"#.utf8))
+        #expect(terminal.shown(try #require(StoreKey("a b "))) == #"a b\u0020"#)
+    }
+}
