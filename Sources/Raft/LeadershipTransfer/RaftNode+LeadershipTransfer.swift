@@ -7,8 +7,8 @@ extension RaftNode {
         guard let leader = role.leader, let successor = successor(of: leader, target, step.now)
         else { return }
         role.leader?.transfer = LeadershipTransfer(
-            target: successor, since: step.now, limit: step.now + timing.transferLimit,
-            nextRequest: step.now,
+            target: successor, isOwnChoice: target == nil, since: step.now,
+            limit: step.now + timing.transferLimit, nextRequest: step.now,
             order: TimeoutNow(
                 term: durable.term, leader: id,
                 lease: step.now >= leader.leaseFreeFrom ? .zero : nil))
@@ -29,12 +29,27 @@ extension RaftNode {
     /// The followers that could take over now, the best first; empty if this peer does not lead or
     /// is handing over.
     ///
-    /// They answered within the minimum election timeout, and want to lead. First come those with
-    /// the whole log, then those that answered one of the last two rounds. Then the priority
-    /// decides.
+    /// They answered within the minimum election timeout, and want to lead. First come those whose
+    /// disks keep up with the log, and then the others, by what is on their disks. Among equals,
+    /// those come first that answered one of the last two rounds. Then the priority decides.
     public func successors(at now: Instant) -> [NodeID] {
         guard let leader = role.leader, leader.transfer == nil else { return [] }
         return successors(of: leader, now)
+    }
+
+    /// Whether this follower, or any if `nil`, can be expected to get the whole log in a transfer.
+    ///
+    /// Under a load that no disk keeps up with, that includes a follower that sets the pace: it has
+    /// all committed entries, and is still saving others.
+    package func hasReadySuccessor(_ target: NodeID?, at now: Instant) -> Bool {
+        guard let leader = role.leader else { return false }
+        let present = leader.present(at: now)
+        return successors(at: now).contains { peer in
+            guard target ?? peer == peer, let follower = leader[peer] else { return false }
+            let isSaving = follower.backlog?.grown.map { present < $0 + timing.transferLimit }
+            return follower.keepsUp(at: present, timing)
+                || isSaving == true && follower.match >= commitIndex
+        }
     }
 
     private func successors(of leader: Leader, _ now: Instant) -> [NodeID] {
@@ -45,7 +60,9 @@ extension RaftNode {
         let recent = leader.present(at: now) - timing.lastTwoRounds
         let ranks = willing.map { follower in
             let isRecent = follower.answered ?? .zero >= recent
+            let keepsUp = follower.keepsUp(at: leader.present(at: now), timing)
             return (
+                keepsUp ? 0 : log.last.index.number - follower.match.number,
                 follower.isUpToDate(with: log) ? 0 : 1, isRecent ? 0 : 1,
                 -membership.priority(of: follower.peer), peer: follower.peer
             )
@@ -69,6 +86,7 @@ extension RaftNode {
 
     /// Repeats the order to take over, or steps down because no follower does so in time.
     mutating func continueTransfer(_ step: inout Step) {
+        replaceLaggingTarget(&step)
         guard let leader = role.leader, let transfer = leader.transfer else { return }
         guard step.now < transfer.limit else { return abandonTransfer(to: transfer.target, &step) }
         // "The prior leader fully updates the target's log to match its own" (§3.10).
@@ -85,6 +103,19 @@ extension RaftNode {
         role.leader?.transfer?.nextRequest = step.now + Timing.transferPause
         guard let target = role.leader?.transfer?.target else { return }
         step.send(.timeoutNow(transfer.order), to: target)
+    }
+
+    /// Turns to a follower that has the whole log, if the one that this leader chose falls behind
+    /// before it gets the order.
+    private mutating func replaceLaggingTarget(_ step: inout Step) {
+        guard let leader = role.leader, let transfer = leader.transfer, transfer.isOwnChoice,
+            !transfer.isTold, step.now < transfer.limit,
+            leader[transfer.target]?.keepsUp(at: step.now, timing) == false,
+            let best = successors(of: leader, step.now).first, leader[best]?.match == log.last.index
+        else { return }
+        role.leader?.transfer?.target = best
+        role.leader?.transfer?.since = step.now
+        step.observe(.transferStarted(to: best, durable.term))
     }
 
     /// How long a successor has to answer: two that stand together could split the votes.

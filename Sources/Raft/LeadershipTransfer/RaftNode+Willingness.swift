@@ -12,8 +12,8 @@ extension RaftNode {
     ///
     /// A leader hands over to the best successor if it is drained or deaf, or if it leads only
     /// because no other peer could. Any other leader hands over only if `isPreempting` is set, and
-    /// only to a peer of higher priority. That peer must have the whole log, and must have been
-    /// heard, willing to lead, for 30 s without a break.
+    /// only to a peer of higher priority. That peer must have been heard, willing to lead and with
+    /// a disk that keeps up, for 30 s without a break.
     public func preferredSuccession(at now: Instant, isPreempting: Bool) -> Succession? {
         guard let leader = role.leader else { return nil }
         let reason: Succession.Reason = isDrained ? .drained : leader.isDeaf ? .deaf : .priority
@@ -28,7 +28,7 @@ extension RaftNode {
 
     private func isSteady(_ peer: NodeID, of leader: Leader, at now: Instant) -> Bool {
         guard let follower = leader[peer], let since = follower.steadySince else { return false }
-        return follower.isUpToDate(with: log) && now >= since + Self.preemptionDelay
+        return follower.keepsUp(at: now, timing) && now >= since + Self.preemptionDelay
     }
 
     /// Withdraws its requests for votes and pre-votes.

@@ -25,6 +25,9 @@ struct Progress: Hashable, Sendable {
     /// Since when the follower has been heard, and willing to lead, without a break.
     var steadySince: Instant?
 
+    /// How far the follower's disk is behind; `nil` while it has the whole log.
+    var backlog: Backlog?
+
     /// The slowest recent round trip; it fades by a thirty-second part in 100 ms.
     var roundTrip: Duration?
 
@@ -182,7 +185,7 @@ extension Progress {
     /// Replaces each instant by another date, and forgets how long anything takes.
     mutating func date(_ dating: Dating) {
         (roundTrip, steadySince, window) = (nil, nil, Self.longestWindow)
-        (resendAt, resentAfter, lastSent) = (nil, nil, nil)
+        (resendAt, resentAfter, lastSent, backlog) = (nil, nil, nil, nil)
         answered = answered.map { dating(.contact, $0) }
         switch flow {
         case .probe(nil): break

@@ -52,6 +52,7 @@ extension RaftNode {
             }
         }
         if step.output.requests.count > earlierRequests { follower.lastSent = step.now }
+        follower.noteBacklog(upTo: log.last.index, at: step.now, timing)
         role.leader?[peer] = follower
     }
 

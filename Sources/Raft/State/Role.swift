@@ -208,6 +208,9 @@ struct LeadershipTransfer: Hashable, Sendable {
     /// The follower that should take over.
     var target: NodeID
 
+    /// Whether the leader chose the target itself, so that it may choose a better one.
+    let isOwnChoice: Bool
+
     /// The followers that had the order before, and did not take over.
     var passedOver: [NodeID] = []
 

@@ -1,0 +1,83 @@
+import Raft
+import Testing
+
+@Suite("A leader chooses its successor by what is on the followers' disks")
+struct SuccessorTests {
+    private var leader = Scenario.leading(priorities: [0: 1, 1: 3, 2: 1])
+
+    /// The last entry on the disk of each follower.
+    private var disks: [NodeID: LogIndex] = [1: 0, 2: 0]
+
+    /// Lets 50 ms pass in each round, after which these followers have saved everything.
+    private mutating func run(rounds: Int, proposing: Bool = true, saving: [NodeID]) {
+        for _ in 0..<rounds {
+            if proposing { leader.step(.proposed(command: [7])) }
+            leader.wait(.milliseconds(50))
+            for peer in saving { disks[peer] = leader.node.log.last.index }
+            answer()
+        }
+    }
+
+    private mutating func answer() {
+        for peer: NodeID in [1, 2] {
+            let reply = AppendEntries.Reply(term: 5, isSuccess: true, match: disks[peer])
+            leader.receive(.appendEntriesReply(reply), from: peer)
+        }
+    }
+
+    private var ready: [NodeID] {
+        [1, 2].filter { leader.node.hasReadySuccessor($0, at: leader.now) }
+    }
+
+    private var preferred: NodeID? {
+        leader.node.preferredSuccession(at: leader.now, isPreempting: true)?.successor
+    }
+
+    @Test("entries that are under way do not count against a follower")
+    mutating func busy() {
+        run(rounds: 10, saving: [1, 2])
+        run(rounds: 1, saving: [2])
+        #expect(leader.node.successors(at: leader.now) == [1, 2])
+        #expect(ready == [1, 2])
+    }
+
+    @Test("a follower that answers but saves nothing comes last, whatever its priority")
+    mutating func fullDisk() {
+        run(rounds: 2, saving: [1, 2])
+        run(rounds: 4, saving: [2])
+        #expect(leader.node.successors(at: leader.now) == [2, 1])
+        #expect(ready == [2])
+        run(rounds: 1, saving: [1, 2])
+        #expect(ready == [1, 2])
+    }
+
+    @Test("if no follower saves anything, none is ready, and the one with more entries comes first")
+    mutating func allFull() {
+        run(rounds: 2, saving: [1, 2])
+        run(rounds: 1, saving: [2])
+        run(rounds: 8, saving: [])
+        #expect(leader.node.successors(at: leader.now) == [2, 1])
+        #expect(!leader.node.hasReadySuccessor(nil, at: leader.now))
+    }
+
+    @Test("if all followers lag, the one that sets the pace is ready")
+    mutating func overload() {
+        run(rounds: 2, saving: [1, 2])
+        run(rounds: 8, saving: [])
+        disks[2] = 4
+        answer()
+        #expect(ready == [2])
+    }
+
+    @Test("a higher priority takes over only after its disk has kept up for 30 s")
+    mutating func preemption() {
+        run(rounds: 2, saving: [1, 2])
+        run(rounds: 1, saving: [2])
+        run(rounds: 620, proposing: false, saving: [2])
+        #expect(preferred == nil)
+        run(rounds: 590, proposing: false, saving: [1, 2])
+        #expect(preferred == nil)
+        run(rounds: 20, proposing: false, saving: [1, 2])
+        #expect(preferred == 1)
+    }
+}
