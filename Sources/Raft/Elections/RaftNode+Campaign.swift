@@ -25,6 +25,7 @@ extension RaftNode {
     ///
     /// It must want to lead, unless a candidate lacks entries that this peer has.
     package var mayVoteForItself: Bool {
+        guard !keepsEarlierPromise else { return false }
         guard let votingRights, wantsToLead || role.follower?.isNeeded == true else { return false }
         return durable.term >= votingRights.floor && log.last >= votingRights.log
             && durable.term < .last

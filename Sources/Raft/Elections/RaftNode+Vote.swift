@@ -62,6 +62,7 @@ extension RaftNode {
 
     private func refusal(of request: RequestVote, at now: Instant) -> VoteRefusal? {
         guard request.term >= durable.term else { return .staleTerm(durable.term) }
+        if keepsEarlierPromise { return .leaderIsAlive(nil) }
         if request.term == durable.term, durable.vote == request.candidate { return nil }
         if isProtected(from: request, at: now) { return .leaderIsAlive(leader) }
         if let vote = durable.vote { return .alreadyVoted(for: vote) }
@@ -70,6 +71,7 @@ extension RaftNode {
 
     private func preVoteRefusal(of request: RequestVote, at now: Instant) -> VoteRefusal? {
         guard request.term > durable.term else { return .staleTerm(durable.term) }
+        if keepsEarlierPromise { return .leaderIsAlive(nil) }
         let isLeaderSuspected = role.follower?.failureDetector.suspicion != nil
         guard !isLeader, isLeaderSuspected || !isProtected(from: request, at: now) else {
             return .leaderIsAlive(leader)

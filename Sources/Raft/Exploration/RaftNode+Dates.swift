@@ -31,6 +31,7 @@ extension RaftNode {
     package func dated(_ dating: Dating) -> RaftNode {
         var node = self
         (node.failedElections, node.lastAcknowledged) = (0, nil)
+        if unsaved.isEmpty { node.changeCount = 0 }
         node.incarnation = Incarnation(epoch: 0)
         for round in heartbeats.rounds { node.heartbeats.next[round].date(.repetition, dating) }
         node.role.follower?.date(dating)

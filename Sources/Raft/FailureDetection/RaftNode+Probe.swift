@@ -1,5 +1,6 @@
 extension RaftNode {
     mutating func handleProbe(_ probe: Probe, from peer: NodeID, _ step: inout Step) {
+        guard !knowsEarlierPromise else { return }
         let reply = Probe.Reply(
             term: durable.term, isLeader: isLeader, isEmpty: durable.isEmpty, lastLog: log.last,
             isLeaderless: isLeaderless(at: step.now))

@@ -13,6 +13,9 @@ public struct DurableChange: Hashable, Sendable {
     /// Whether the peer is drained, if that changed.
     public private(set) var isDrained: Bool?
 
+    /// The span for which the peer's acknowledgements bind it, if that changed.
+    package private(set) var promiseSpan: Duration?
+
     /// The number of this change among those of the node; `nil` if a step did not make it.
     var number: Int?
 
@@ -29,10 +32,16 @@ public struct DurableChange: Hashable, Sendable {
         self.isDrained = isDrained
     }
 
+    /// A change of the span for which the peer's acknowledgements bind it.
+    package init(promiseSpan: Duration) { self.promiseSpan = promiseSpan }
+
+    /// Whether it changes anything other than the snapshot and the log.
+    package var changesStateRecord: Bool { state != nil || isDrained != nil || promiseSpan != nil }
+
     /// Whether two changes have the same effect, whatever their numbers are.
     public static func == (one: DurableChange, other: DurableChange) -> Bool {
         one.state == other.state && one.snapshot == other.snapshot && one.log == other.log
-            && one.isDrained == other.isDrained
+            && one.isDrained == other.isDrained && one.promiseSpan == other.promiseSpan
     }
 
     /// Hashes the effect.
@@ -41,6 +50,7 @@ public struct DurableChange: Hashable, Sendable {
         hasher.combine(snapshot)
         hasher.combine(log)
         hasher.combine(isDrained)
+        hasher.combine(promiseSpan)
     }
 
     /// The first index that the change rewrites: 1 if a snapshot replaces the whole log.
@@ -104,8 +114,8 @@ extension Log {
 extension DurableChange {
     /// The part that a full disk has saved; hand it in as ``Event/persisted(_:)``.
     package var withoutLog: DurableChange {
-        var change = DurableChange(state: state, log: nil, isDrained: isDrained)
-        (change.number, change.isWithoutLog) = (number, true)
+        var change = self
+        (change.snapshot, change.log, change.isWithoutLog) = (nil, nil, true)
         return change
     }
 
@@ -127,6 +137,7 @@ extension DurableChange {
         if let later = next.log { log = log.take()?.followed(by: later) ?? later }
         (state, snapshot) = (next.state ?? state, next.snapshot ?? snapshot)
         (isDrained, number) = (next.isDrained ?? isDrained, next.number ?? number)
+        promiseSpan = next.promiseSpan ?? promiseSpan
         return self
     }
 

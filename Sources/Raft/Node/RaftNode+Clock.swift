@@ -3,6 +3,7 @@ extension RaftNode {
     mutating func advanceClock(_ step: inout Step) {
         askForRecovery(&step)
         askAfterRestart(&step)
+        watchEarlierPromise(&step)
         switch role {
         case .follower(let follower): advanceFollower(follower, &step)
         case .candidate(let candidate): advanceCandidate(candidate, &step)

@@ -9,6 +9,7 @@ extension RaftNode {
             // This comes before the message's term. A higher term ends a bootstrap with unlimited
             // voting rights, but this reply may show that the cluster is not new.
             handleRecoveryReply(reply, from: peer, &step)
+            noteSameTiming(of: peer, &step)
         }
         if isBindingTerm(of: message, step.now) { observe(message, from: peer, &step) }
         switch message {

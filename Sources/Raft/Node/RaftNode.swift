@@ -37,6 +37,12 @@ public struct RaftNode: Hashable, Sendable {
     /// The changes that this peer asked to save and that may not be on the disk yet, in order.
     var unsaved: [DurableChange] = []
 
+    /// How many changes this peer has asked to save.
+    ///
+    /// No number is used twice: a write that found the disk full keeps its number, and may end long
+    /// after this peer has stopped waiting for it.
+    var changeCount = 0
+
     /// "Index of highest log entry known to be committed" (Figure 2).
     public internal(set) var commitIndex: LogIndex
 
@@ -60,6 +66,9 @@ public struct RaftNode: Hashable, Sendable {
 
     /// When this peer last acknowledged a message of a leader, perhaps just before its start.
     var lastAcknowledged: Instant?
+
+    /// A promise of an earlier life that may outlast this life's election timeout, until it ends.
+    var earlierPromise: EarlierPromise?
 
     /// The current life of the process; replies count only if they answer its requests.
     var incarnation: Incarnation
@@ -120,7 +129,7 @@ public struct RaftNode: Hashable, Sendable {
             case .candidate(let candidate): candidate.deadline
             case .leader(let leader): leader.deadline(heartbeat: heartbeats.deadline)
             }
-        return next.orEarlier(recovery?.requests.next)
+        return next.orEarlier(recovery?.requests.next).orEarlier(earlierPromise?.deadline)
     }
 
     /// The leader of this term, if this peer knows it; it may be this peer itself.
@@ -165,7 +174,8 @@ public struct RaftNode: Hashable, Sendable {
         if durable != before || step.log != nil || step.snapshot != nil {
             var change = DurableChange(
                 state: durable == before ? nil : durable, snapshot: step.snapshot, log: step.log)
-            change.number = (unsaved.last?.number ?? 0) + 1
+            changeCount += 1
+            change.number = changeCount
             noteUnsaved(change)
             step.output.durableChange = change
         }

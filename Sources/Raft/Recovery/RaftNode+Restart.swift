@@ -1,9 +1,9 @@
-/// The question after a restart whether others hear a leader: this peer may have heard one.
+/// A question to all others after a restart, such as whether they hear a leader.
 struct RestartInquiry: Hashable, Sendable {
     /// When to ask, beginning at the start of the peer.
     var requests: RequestSchedule
 
-    /// The peers that have not said yet that they hear no leader.
+    /// The peers that have not given the awaited answer yet.
     var missing: [NodeID]
 }
 

@@ -19,7 +19,10 @@ extension RaftNode {
         unsaved.lazy.compactMap(\.firstIndex).min()?.previous ?? log.last.index
     }
 
-    var isSavingVote: Bool { durable.vote != nil && unsaved.contains { $0.state != nil } }
+    /// Whether the term, the vote or the voting rights may not be on the disk yet.
+    package var isSavingState: Bool { unsaved.contains { $0.state != nil } }
+
+    var isSavingVote: Bool { durable.vote != nil && isSavingState }
 
     /// How many unsaved changes of the log a peer tells apart: far more than a flush gathers.
     private static let mostUnsaved = 256

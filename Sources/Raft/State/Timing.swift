@@ -71,6 +71,9 @@ extension Timing {
     /// The longest election timeout that may be configured.
     public static let longestTimeout = Duration.seconds(5)
 
+    /// The longest minimum election timeout that may be configured: two thirds of the longest.
+    package static let longestPromise = Duration.milliseconds(longestTimeout.milliseconds * 2 / 3)
+
     /// Whether a leader with this round trip renews its lease in time, ``leaseNotice`` before its
     /// end.
     ///
