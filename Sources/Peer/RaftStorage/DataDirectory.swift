@@ -25,6 +25,9 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
 
     package var isDrained: Bool { stateFile.newest.isDrained }
 
+    /// For how long the peer's acknowledgements bind it; `nil` if no span is saved.
+    package var promiseSpan: Duration? { stateFile.newest.promiseSpan }
+
     /// The peer's memory of the others; empty if the peer never heard a leader.
     package var memory: ClusterMemory { peersFile.newest.memory }
 
@@ -96,8 +99,9 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         let (state, isDrained) = (
             durableChange.state ?? state, durableChange.isDrained ?? isDrained
         )
-        if state != self.state || isDrained != self.isDrained {
-            try stateFile.write(state, isDrained: isDrained, logEnd: logFile.end)
+        let span = durableChange.promiseSpan
+        if state != self.state || isDrained != self.isDrained || span != nil {
+            try stateFile.write(state, isDrained: isDrained, promiseSpan: span, logEnd: logFile.end)
         }
         if logFile.isOutgrown(by: durableChange) {
             return try replaceLog(durableChange)

@@ -9,9 +9,14 @@ struct StateFile<Handle: File> {
     private(set) var newest: StateRecord
 
     /// Writes a record over the older of the two, and returns when it is on the disk.
-    mutating func write(_ state: DurableState, isDrained: Bool, logEnd: Int) throws(SystemError) {
-        let next = StateRecord(
+    ///
+    /// The record keeps the span of the promises, unless there is a new one.
+    mutating func write(
+        _ state: DurableState, isDrained: Bool, promiseSpan: Duration? = nil, logEnd: Int
+    ) throws(SystemError) {
+        var next = StateRecord(
             sequence: newest.sequence + 1, state: state, isDrained: isDrained, logEnd: logEnd)
+        next.promiseSpan = promiseSpan ?? newest.promiseSpan
         try handle.write(image.slot(with: next), at: StateImage.offset(of: next))
         try handle.flush()
         newest = next
@@ -27,6 +32,11 @@ struct StateRecord: Hashable {
 
     let state: DurableState
     let isDrained: Bool
+
+    /// For how long the peer's acknowledgements bind it; `nil` if that is unknown.
+    ///
+    /// An older program writes zeros in its place at each start, so it leaves no wrong span behind.
+    var promiseSpan: Duration?
 
     /// How many bytes of the log were flushed before; a shorter log has lost acknowledged entries.
     let logEnd: Int
@@ -48,8 +58,9 @@ struct StateRecord: Hashable {
         bytes.append(number: state.votingRights?.log.index.number ?? 0)
         bytes.append(number: UInt64(logEnd))
         bytes.append(
-            number: UInt32(state.vote == nil ? 0 : 1) | (state.votingRights == nil ? 0 : 2)
+            number: UInt16(state.vote == nil ? 0 : 1) | (state.votingRights == nil ? 0 : 2)
                 | (isDrained ? 4 : 0))
+        bytes.append(number: UInt16(clamping: promiseSpan?.milliseconds ?? 0))
         bytes.appendChecksum()
         return bytes
     }
@@ -59,7 +70,7 @@ struct StateRecord: Hashable {
         guard copy.count == Self.size, copy.hasValidChecksum else { return nil }
         sequence = copy.number(at: 96)
         guard sequence < .max else { return nil }
-        let flags: UInt32 = copy.number(at: 152)
+        let flags: UInt16 = copy.number(at: 152)
         let position = LogPosition(
             term: Term(copy.number(at: 128)), index: LogIndex(copy.number(at: 136)))
         state = DurableState(
@@ -68,6 +79,8 @@ struct StateRecord: Hashable {
             votingRights: flags & 2 == 0
                 ? nil : VotingRights(floor: Term(copy.number(at: 120)), log: position))
         isDrained = flags & 4 != 0
+        let span: UInt16 = copy.number(at: 154)
+        promiseSpan = span == 0 ? nil : .milliseconds(span)
         logEnd = Int(clamping: copy.number(at: 144) as UInt64)
     }
 }

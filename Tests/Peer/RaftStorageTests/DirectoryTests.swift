@@ -44,6 +44,22 @@ struct DirectoryTests {
         #expect(try life() == [false, false])
     }
 
+    @Test("the span of the promises survives votes and restarts")
+    func promiseSpan() throws {
+        let files = SimulatedFiles(disk: SimulatedDisk())
+        func life(saving changes: DurableChange...) throws -> Duration? {
+            var storage = try DataDirectory.open(path, of: owner, in: files)
+            let found = storage.promiseSpan
+            for change in changes { try storage.save(change) }
+            return found
+        }
+        let vote = RaftStorageTests.save(.unlimited, term: 7, vote: 2)
+        #expect(try life(saving: DurableChange(promiseSpan: .seconds(3)), vote) == nil)
+        #expect(try life() == .seconds(3))
+        #expect(try life(saving: DurableChange(promiseSpan: .milliseconds(300))) == .seconds(3))
+        #expect(try life() == .milliseconds(300))
+    }
+
     @Test("creating a directory is reported once")
     func made() throws {
         #expect(try open(DiskImage()) == [.made(directory: path)])

@@ -43,6 +43,18 @@ struct FormatTests {
         #expect(StateRecord(copy: bytes[...])?.state == state)
     }
 
+    @Test("the span of the promises follows the flags, and zero means that none is saved")
+    func promiseSpan() {
+        var record = StateRecord(sequence: 0, state: .empty, logEnd: 96)
+        for (span, bytes) in [(nil, [0, 0]), (.milliseconds(0x0B04), [4, 11])]
+            as [(Duration?, [UInt8])]
+        {
+            record.promiseSpan = span
+            #expect(Array(record.encoded(for: owner)[154..<156]) == bytes)
+            #expect(StateRecord(copy: record.encoded(for: owner)[...]) == record)
+        }
+    }
+
     @Test("the drained flag is one bit, and zero means not drained")
     func drained() {
         for isDrained in [false, true] {
