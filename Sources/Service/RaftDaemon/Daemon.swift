@@ -205,6 +205,7 @@ package struct Daemon: ~Copyable {
             isDrained: storage.isDrained, keys: keys,
             command: options.command, hasHook: options.onChange != nil, version: options.version)
         settings.memory = storage.memory
+        settings.promiseSpan = storage.promiseSpan
         return settings
     }
 }

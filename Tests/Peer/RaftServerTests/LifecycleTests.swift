@@ -81,6 +81,41 @@ struct LifecycleTests {
         #expect(starts == 1)
     }
 
+    @Test("the command runs on if the followers cannot take over, because they save nothing")
+    func transferToFullDisk() {
+        var rig = leader()
+        rig.take(.event(.proposed(command: [0])))
+        rig.run(for: .milliseconds(400)) { rig in
+            for sent in rig.sent {
+                let reply = AppendEntries.Reply(term: Term(5), isSuccess: false, match: .zero)
+                rig.hear(.appendEntriesReply(reply), from: sent.to, sequence: sent.sequence)
+            }
+        }
+        for (target, who) in [(NodeID(3), "peer 3"), (nil, "every willing follower")] {
+            guard case .transfer(let report)? = rig.ask(.transfer(to: target)) else {
+                Issue.record("no answer")
+                return
+            }
+            #expect(report.reason == "\(who) lags behind the log; its disk may be full or slow")
+        }
+        #expect(!rig.orders.contains { if case .stop = $0 { true } else { false } })
+    }
+
+    @Test("a follower whose disk is full asks not to be preferred for its priority")
+    func fullFollower() {
+        var rig = Rig()
+        rig.take(.diskFull("no room"))
+        rig.heartbeat(from: 2)
+        let flags = rig.sent.compactMap { sent in
+            if case .appendEntriesReply(let reply) = sent.message {
+                reply.hasFailedLately
+            } else {
+                nil
+            }
+        }
+        #expect(flags == [true])
+    }
+
     @Test("a second SIGTERM kills the command, and the hook still runs for the last change")
     func second() {
         var rig = leader(hasHook: true)

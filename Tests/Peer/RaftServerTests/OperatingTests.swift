@@ -48,13 +48,12 @@ struct OperatingTests {
         var rig = Rig()
         #expect(rig.state()?.isDrained == false)
         #expect(drain(&rig)?.isAccepted == true)
-        #expect(rig.actions.isDrained == true)
         #expect(drain(&rig)?.isAccepted == true)
-        #expect(rig.actions.isDrained == nil)
+        #expect(rig.saved.map(\.isDrained) == [true])
         #expect(rig.state()?.isDrained == true)
         #expect(rig.metric("raft_drained") == "1")
         #expect(drain(&rig, .undrain)?.isAccepted == true)
-        #expect(rig.actions.isDrained == false)
+        #expect(rig.saved.map(\.isDrained) == [true, false])
         #expect(rig.state()?.isDrained == false)
         #expect(rig.log.map(\.event) == ["drained", "undrained"])
     }
@@ -66,7 +65,7 @@ struct OperatingTests {
             let report = drain(&rig, query, from: Self.elsewhere)
             #expect(report?.isAccepted == false)
             #expect(report?.reason?.contains("loopback") == true)
-            #expect(rig.actions.isDrained == nil)
+            #expect(rig.saved == [])
             #expect(!rig.server.node.isDrained)
         }
     }

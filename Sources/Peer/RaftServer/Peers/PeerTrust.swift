@@ -161,3 +161,17 @@ struct PeerTrust: Hashable, Sendable {
         return .unsignedBelieved(due.count)
     }
 }
+
+/// The generator of a server's shell, lent to a step for the names of sessions.
+///
+/// Each name comes straight from the shell: from the system in a real peer, and from the seed in
+/// the simulator.
+struct SecretGenerator: RandomNumberGenerator {
+    /// The shell's generator; `nil` without keys, when there are no sessions.
+    var source: (any RandomNumberGenerator)?
+
+    mutating func next() -> UInt64 {
+        guard let number = source?.next() else { preconditionFailure("only keys need secrets") }
+        return number
+    }
+}

@@ -32,6 +32,20 @@ extension LogRecord {
                 + "goes on as if the directory were empty, and votes when all others have answered")
     }
 
+    /// The peer waits until a promise of this span has run out; `nil` if it assumes the longest.
+    static func earlierPromise(_ saved: Duration?) -> LogRecord {
+        let span = (saved ?? Timing.longestPromise).milliseconds
+        let reason =
+            saved == nil
+            ? "an earlier version wrote the data directory. It votes sooner if it hears a leader, "
+                + "or all other peers"
+            : "its configuration had that timeout before"
+        return LogRecord(
+            .info, "earlierPromise", [],
+            "does not vote for \(span) ms, because a leader may rely on a longer election timeout: "
+                + "\(reason)")
+    }
+
     /// Two leaderships had the same fencing token.
     static func termLedTwice(_ term: Term, by first: NodeID, and second: NodeID) -> LogRecord {
         LogRecord(

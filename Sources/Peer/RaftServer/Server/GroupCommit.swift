@@ -81,5 +81,5 @@ extension ServerOutput {
 }
 
 extension DurableChange {
-    fileprivate var holdsActions: Bool { state != nil || isDrained != nil }
+    fileprivate var holdsActions: Bool { changesStateRecord }
 }

@@ -62,6 +62,7 @@ extension RaftServer {
         if node.isDoubtingMembers, let doubt = settings.memory.doubt(about: node.membership) {
             turn.note(.otherMembers(settings.memory.members, node, doubt))
         }
+        if node.keepsEarlierPromise { turn.note(.earlierPromise(settings.promiseSpan)) }
         requestMemory(&turn)
         if settings.isDrained {
             step(.willingness(false), &turn)

@@ -37,7 +37,7 @@ extension RaftServer {
     ) throws(DropReason) -> Proof? {
         guard
             let reception = trust.authenticator?.receive(
-                datagram.bytes, from: speaker.number, at: turn.now - .zero, using: &turn.generator)
+                datagram.bytes, from: speaker.number, at: turn.now - .zero, using: &turn.secrets)
         else { return nil }
         for reply in reception.replies {
             let known = peers.isConfigured(datagram.source)
@@ -90,7 +90,7 @@ extension RaftServer {
     mutating func challenge(_ asker: Asker, _ turn: inout Turn) throws(DropReason) -> [UInt8] {
         guard
             let bytes = trust.authenticator?.challenge(
-                asker, at: turn.now - .zero, using: &turn.generator)
+                asker, at: turn.now - .zero, using: &turn.secrets)
         else { throw .replayed }
         return bytes
     }

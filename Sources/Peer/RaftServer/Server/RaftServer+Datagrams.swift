@@ -148,9 +148,9 @@ extension RaftServer {
         memory.noteSent(message, to: peer)
         switch message {
         case .probeReply(let reply): return .probeReply(memory.complete(reply, to: peer, at: now))
-        case .appendEntriesReply(var reply) where now < unpreferredUntil:
+        case .appendEntriesReply(var reply) where now < unpreferredUntil || disk.isFull:
             // Otherwise, a leader might stop a working service for a machine on which the service
-            // fails each time.
+            // fails each time, or which cannot save the service's last changes.
             reply.hasFailedLately = true
             return .appendEntriesReply(reply)
         case .timeoutNow(let order)

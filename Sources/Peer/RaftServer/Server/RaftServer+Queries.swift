@@ -90,6 +90,11 @@ extension RaftServer {
         if target == node.id, node.isLeader { return "it leads already" }
         switch node.transferRefusal(to: target, at: turn.now) {
         case nil:
+            // The command runs on unless a successor can be expected to take over.
+            guard node.hasReadySuccessor(target, at: turn.now) else {
+                let who = target.map { "peer \($0)" } ?? "every willing follower"
+                return "\(who) lags behind the log; its disk may be full or slow"
+            }
             lifecycle = .transferring(to: target)
             command?.stop(&turn)
         case .underWay: break
@@ -103,7 +108,6 @@ extension RaftServer {
         guard isDrained != node.isDrained else { return nil }
         step(.willingness(!isDrained), &turn)
         turn.save(DurableChange(state: nil, log: nil, isDrained: isDrained))
-        turn.output.actions.isDrained = isDrained
         turn.note(isDrained ? .drained : .undrained)
         return nil
     }

@@ -33,6 +33,7 @@ package struct RaftServer: Hashable, Sendable {
     var drops = DropSummary()
     var heartbeatDelay = HeartbeatDelay()
     var memory: MemoryKeeper
+    var promise: SavedPromise
     var disk = DiskHealth()
 
     /// Until when no leader should hand over to this peer for its priority alone.
@@ -65,6 +66,8 @@ package struct RaftServer: Hashable, Sendable {
         strangers = StrangerBudget(at: now)
         command = settings.command.map { LeaderCommand($0, at: now) }
         memory = MemoryKeeper(settings.memory, restoring: durable, others: node.others, at: now)
+        promise = SavedPromise(settings.promiseSpan)
+        node.keepEarlierPromises(of: settings.promiseSpan, at: now)
         if let doubt = settings.memory.doubt(about: node.membership) {
             node.doubtMembers(doubt, at: now)
         }
@@ -87,10 +90,18 @@ package struct RaftServer: Hashable, Sendable {
     ) -> ServerOutput { handle([input], at: now, using: &generator) }
 
     /// Takes one step with these inputs in order; `now` is never earlier than in the previous step.
-    package mutating func handle(
-        _ inputs: [ServerInput], at now: Instant, using generator: inout some RandomNumberGenerator
+    ///
+    /// With keys, the generator must be the system's source of randomness.
+    package mutating func handle<Generator: RandomNumberGenerator>(
+        _ inputs: [ServerInput], at now: Instant, using generator: inout Generator
     ) -> ServerOutput {
         var turn = Turn(at: now, seed: generator.next())
+        if trust.hasKeys { turn.secrets.source = generator }
+        defer {
+            if let advanced = turn.secrets.source {
+                generator = advanced as? Generator ?? generator
+            }
+        }
         turn.note(disk.advance(to: now))
         for input in inputs {
             take(input, &turn)
@@ -109,6 +120,7 @@ package struct RaftServer: Hashable, Sendable {
         if let action = notifier.advance(at: now) { turn.output.actions.hook.append(action) }
         updateWill(&turn)
         health.update(node, peers, &turn)
+        if let change = promise.update(for: node) { turn.save(change) }
         turn.output.actions.memory = memory.keep(node, at: now)
         return turn.output
     }
@@ -150,7 +162,7 @@ package struct RaftServer: Hashable, Sendable {
             turn.note(.configurationRead(change))
             turn.output.actions.logLevel = change.logLevel
         case .configurationRefused(let reason): turn.note(.configurationRefused(reason))
-        case .keysRead(let ring): turn.note(trust.replaceKeys(ring, using: &turn.generator))
+        case .keysRead(let ring): turn.note(trust.replaceKeys(ring, using: &turn.secrets))
         case .keysRefused(let reason): turn.note(.keysRefused(reason, trust.signingKey))
         case .resolved(let id, let endpoints):
             if peers.resolve(id, to: endpoints, at: turn.now) {

@@ -41,9 +41,6 @@ package struct NodeStep: Hashable, Sendable {
 
 /// The actions after a step, to be done in the order of the properties.
 package struct ServerActions: Hashable, Sendable {
-    /// Whether the peer is drained, if that changed; the change is already saved.
-    package internal(set) var isDrained: Bool?
-
     /// The orders to the guard, which must know of a lease before anybody relies on that lease.
     package internal(set) var guardOrders: [GuardOrder] = []
 
@@ -123,7 +120,10 @@ struct Turn {
     /// The peer's clock, read once for the whole step.
     let now: Instant
 
+    /// The randomness of timeouts, which anybody may guess.
     var generator: SplitMix64
+
+    var secrets = SecretGenerator()
 
     /// How many inputs were handled.
     var input = 0

@@ -41,6 +41,11 @@ package struct ServerSettings: Hashable, Sendable {
     package var isDrained: Bool
     package var memory = ClusterMemory()
 
+    /// For how long the peer's earlier acknowledgements bind it, as saved; `nil` if no span is.
+    ///
+    /// The default suits a peer whose timing never changes. Any other peer must set it.
+    package var promiseSpan: Duration?
+
     /// The keys for signatures; `nil` if nothing is signed.
     package var keys: KeySettings?
 
@@ -78,6 +83,7 @@ package struct ServerSettings: Hashable, Sendable {
         self.timing = timing
         self.isPreempting = isPreempting
         self.isDrained = isDrained
+        promiseSpan = timing.electionTimeout.lowerBound
         self.keys = keys
         self.command = command
         self.hasHook = hasHook

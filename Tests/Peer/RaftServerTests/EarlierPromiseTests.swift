@@ -1,0 +1,142 @@
+import Raft
+import RaftWire
+import Testing
+
+@testable import RaftServer
+
+@Suite("A peer keeps the promises that it made under a longer election timeout")
+struct EarlierPromiseTests {
+    /// A peer with a timeout of 300 ms that has just started with this span on its disk.
+    private func started(
+        _ milliseconds: Int?, restoring state: DurableState = Rig.voter, peers: UInt64 = 3
+    ) -> Rig {
+        var settings = Rig.settings(peers: (1...peers).map { Rig.peer($0) })
+        settings.promiseSpan = milliseconds.map { .milliseconds($0) }
+        var rig = Rig(settings, restoring: state)
+        rig.take([.started(Startup(at: Rig.endpoint(1))), .tick])
+        return rig
+    }
+
+    /// Whether the peer would now grant a pre-vote and a vote, and obey an order to stand.
+    private func rights(_ rig: Rig) -> [Bool] {
+        let term = rig.server.node.durable.term
+        let messages: [Message] = [
+            .requestVote(
+                RequestVote(term: term.next, candidate: NodeID(2), lastLog: .zero, isPreVote: true)),
+            .requestVote(RequestVote(term: term.next, candidate: NodeID(2), lastLog: .zero)),
+            .timeoutNow(TimeoutNow(term: term, leader: NodeID(2), lease: nil)),
+        ]
+        return messages.map { message in
+            var rig = rig
+            rig.hear(message, from: 2)
+            return rig.server.node.durable.vote != nil
+                || rig.sent.contains { $0.message.grantsPreVote }
+        }
+    }
+
+    private func answer(
+        _ rig: inout Rig, as peer: UInt64, isEmpty: Bool = false, asked: Instant? = nil
+    ) {
+        let reply = Probe.Reply(
+            term: Term(isEmpty ? 0 : 4), isLeader: false, isEmpty: isEmpty, lastLog: .zero,
+            isLeaderless: true)
+        rig.hear(
+            .probeReply(reply), from: peer, sequence: rig.server.node.sequence(at: asked ?? rig.now)
+        )
+    }
+
+    private func spans(_ rig: Rig) -> [Int64] { rig.saved.compactMap(\.promiseSpan?.milliseconds) }
+
+    private let all = [true, true, true], none = [false, false, false]
+
+    @Test(
+        "it neither votes nor stands until the saved span, or else the longest one, has run out",
+        arguments: [(3_000, 3_000), (nil, 3_333)] as [(Int?, Int)])
+    func waits(saved: Int?, wait: Int) {
+        var rig = started(saved)
+        #expect(
+            rig.messages(of: "earlierPromise").first?.hasPrefix("does not vote for \(wait) ms")
+                == true)
+        rig.run(for: .milliseconds(wait - 1)) { rig in
+            #expect(rig.sent.allSatisfy { $0.message == .probe(Probe(term: Term(4))) })
+        }
+        #expect(rights(rig) == none)
+        #expect(spans(rig) == [], "after a crash, it must wait again")
+        rig.run(for: .milliseconds(1))
+        #expect(rights(rig) == all)
+        #expect(spans(rig) == [300])
+    }
+
+    @Test("no answer and no leader shortens a saved span, and meanwhile the peer answers no probe")
+    func savedSpanStays() {
+        var rig = started(3_000)
+        for peer in UInt64(2)...3 { answer(&rig, as: peer) }
+        rig.heartbeat(from: 2)
+        #expect(rig.sent.contains { $0.message.isReply }, "it follows")
+        rig.run(for: .seconds(1))
+        #expect(rights(rig) == none)
+        rig.hear(.probe(Probe(term: Term(5))), from: 3)
+        #expect(!rig.sent.contains { $0.message.isReply })
+    }
+
+    @Test("without a saved span, a leader ends the wait only if it has the same timing")
+    func leader() {
+        var rig = started(nil)
+        let slow = Timing(electionTimeout: .seconds(3) ... .seconds(5))
+        rig.heartbeat(from: 2, configuration: Rig.settings(timing: slow).digest)
+        rig.heartbeat(from: 2, term: 3)
+        rig.run(for: .seconds(1))
+        #expect(rights(rig) == none)
+        rig.heartbeat(from: 2)
+        #expect(spans(rig) == [300])
+        rig.run(for: .milliseconds(300))
+        #expect(rights(rig) == all)
+    }
+
+    @Test("without a saved span, the wait ends when all others have answered this life")
+    func answers() {
+        var rig = started(nil)
+        answer(&rig, as: 3, asked: rig.now - .milliseconds(1))
+        answer(&rig, as: 2)
+        var asked: Set<UInt64> = []
+        rig.run(for: .milliseconds(400))
+        rig.run(for: .milliseconds(200)) { asked.formUnion($0.sent.map(\.to)) }
+        #expect(asked == [3])
+        #expect(rights(rig) == none)
+        answer(&rig, as: 3)
+        #expect(rights(rig) == all)
+        #expect(spans(rig) == [300])
+    }
+
+    @Test("a longer span is saved in the first step, and holds back the replies")
+    func lengthening() {
+        let rig = started(200)
+        #expect(spans(rig) == [300])
+        var commit = GroupCommit()
+        let output = ServerOutput(durableChange: rig.saved.first)
+        #expect(commit.take(output) == nil)
+        _ = commit.beginWrite()
+        #expect(commit.endWriteWithoutLog().persisted.promiseSpan == .milliseconds(300))
+    }
+
+    @Test("an ordinary restart neither waits nor writes")
+    func ordinaryRestart() {
+        var rig = started(300)
+        for peer in UInt64(2)...3 { answer(&rig, as: peer) }
+        #expect(rights(rig) == all)
+        #expect(rig.saved == [])
+    }
+
+    @Test("a new cluster does not wait, and saves the span together with its first term")
+    func firstStart() {
+        var rig = started(nil, restoring: .empty)
+        answer(&rig, as: 2, isEmpty: true)
+        #expect(rights(rig) == all)
+        #expect(rig.saved == [])
+        rig.heartbeat(from: 2, term: 1)
+        #expect(rig.saved.map { $0.state != nil } == [true] && spans(rig) == [300])
+    }
+
+    @Test("a single peer without a saved span does not wait")
+    func single() { #expect(spans(started(nil, peers: 1)) == [300]) }
+}
