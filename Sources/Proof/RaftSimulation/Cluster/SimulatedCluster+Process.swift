@@ -74,6 +74,7 @@ extension SimulatedCluster {
         checker.noteDeath(of: peers[index])
         (peers[index].inbox, peers[index].reading, peers[index].isInTurn) = ([], [], false)
         (peers[index].written, peers[index].writeOutcome) = (nil, nil)
+        (peers[index].unwrittenMemory, peers[index].isRepeatingWrite) = (nil, false)
         peers[index].hook = nil
         peers[index].crashPoint = nil
         closeSocket(of: index)
@@ -138,10 +139,15 @@ extension SimulatedCluster {
         guard peer.guardian == nil else { return }
         peers[index].hasStarted = true
         keyFiles.read(by: index)
+        let earlierTiming = peer.node.timing
         peers[index].loop = EventLoop(
             newServer(at: index, peer.clock, peer.disk, peer.staleConfiguration))
         peers[index].process = .running
         peers[index].wakeTime = .never
+        // Without a saved span, nobody can know of a longer lease that the dead process had.
+        if peer.disk.promiseSpan == nil, peers[index].node.timing != earlierTiming {
+            checker.leases.noteEnd(of: index, at: now)
+        }
         report(checker.noteStart(of: peers[index], at: now), by: index)
         record(.started(isEmpty: peer.disk.state.isEmpty), at: index)
         begin(index)
@@ -171,7 +177,8 @@ extension SimulatedCluster {
     /// The peer is excused if its count of hindrances has grown beyond `hindrances`.
     mutating func expectExit(of index: Int, after span: Int64, _ hindrances: Int) {
         let cleanup = guardPlan.hasCleanup ? 2 * guardPlan.longestEnd.microseconds : 0
-        let patience = settings.longestTimeout * 2 + cleanup + 3_000_000
+        let timeout = peers[index].node.timing.electionTimeout.upperBound.microseconds
+        let patience = max(settings.longestTimeout, timeout) * 2 + cleanup + 3_000_000
         plan(inLifeOf: index, after: span + patience) { cluster in
             guard cluster.peers[index].hindrances == hindrances, cluster.peers[index].isRunning
             else { return }

@@ -71,6 +71,7 @@ extension SimulatedCluster {
                     trace.add(observation, by: index, at: now)
                 }
                 report(checker.note(step, of: index, at: clock(index), now), by: index)
+                report(peers[index].disk.contradictions(of: step.new), by: index)
             }
             if input.isAboutFiles, inputs.count == 1 {
                 report(checker.noteReload(steps, output.log), by: index)
@@ -85,85 +86,19 @@ extension SimulatedCluster {
         if !sendAll(output.requests, from: index) { tearStep(of: index) }
     }
 
-    /// Begins a write: a slow disk delays it, and a crash or failure can leave it partial.
-    private mutating func beginWrite(of change: DurableChange, at index: Int) {
-        if case .writing(let extent)? = peers[index].crashPoint {
-            peers[index].disk.write(change, extent)
-            return tearStep(of: index)
-        }
-        guard let span = peers[index].nextFlush.take() ?? flushTime(of: change, at: index) else {
-            peers[index].disk.write(change, randomExtent())
-            return failDisk(of: index)
-        }
-        guard span > 0 else { return endWrite(of: change, at: index, after: 0) }
-        peers[index].written = change
-        if change.state != nil {
-            peers[index].hindrances += 1
-            excuseCommand(of: index)
-            checker.hooks[index].excuse()
-        }
-        plan(inLifeOf: index, after: span) {
-            $0.endWrite(of: change, at: index, after: span)
-            $0.alert(index)
-        }
-    }
-
-    /// Completes a write, which the process notices in its next turn.
-    private mutating func endWrite(of change: DurableChange, at index: Int, after span: Int64) {
-        let needsRoom = change.log != nil || change.snapshot != nil
-        let isFull = needsRoom && isFaulty && now < peers[index].fullUntil
-        save(isFull ? change.withoutLog : change, at: index)
-        peers[index].written = nil
-        peers[index].writeOutcome = isFull ? .full("no room") : .saved(.microseconds(span))
-    }
-
     private func isGoing(_ index: Int, in life: Int) -> Bool {
         peers[index].life == life && peers[index].isRunning
     }
 
     /// The process dies between two effects of a step.
-    private mutating func tearStep(of index: Int) {
+    mutating func tearStep(of index: Int) {
         statistics.faults[.tornStep] += 1
         restart(index)
     }
 
-    /// How many microseconds a write takes; `nil` if it fails.
-    private mutating func flushTime(of change: DurableChange, at index: Int) -> Int64? {
-        let flush = settings.flush + (change.state == nil ? 0 : settings.voteFlush)
-        if happensToDisk(.failingDisk, inTenThousand: 8) { return nil }
-        if happensToDisk(.fullDisk, inTenThousand: 2) {
-            peers[index].fullUntil = now + chance.disks.longTailed(from: 1_000, doublings: 14)
-        }
-        guard happensToDisk(.slowDisk, inTenThousand: 100) else { return flush }
-        return flush + chance.disks.longTailed(from: 500, doublings: 12)
-    }
-
-    private mutating func happensToDisk(_ kind: FaultKind, inTenThousand share: Int) -> Bool {
-        guard isFaulty, chance.disks.happens(inTenThousand: settings.mix[kind] * share)
-        else { return false }
-        statistics.faults[kind] += 1
-        return true
-    }
-
-    mutating func randomExtent() -> SimulatedDisk.Extent {
-        chance.disks.pick(SimulatedDisk.Extent.allCases)
-    }
-
-    private mutating func save(_ change: DurableChange, at index: Int) {
-        if let log = change.log {
-            let cut = DurableChange(
-                state: nil, snapshot: change.snapshot,
-                log: change.snapshot.map { _ in LogChange(start: log.start, entries: []) })
-            let before = peers[index].disk.log.saving(cut)
-            report(checker.entries.note(log, to: before), by: index)
-        }
-        peers[index].disk.write(change)
-    }
-
     /// Executes the actions of a persisted step; the process can die partway through.
     private mutating func perform(_ actions: ServerActions, at index: Int) {
-        if let isDrained = actions.isDrained { peers[index].disk.isDrained = isDrained }
-        if let memory = actions.memory { peers[index].disk.memory = memory }
+        if let memory = actions.memory { write(memory, at: index) }
         report(checker.noteSaved(index, peers, at: now), by: index)
         if settings.hasStateMachine || !clients.isEmpty {
             let machine = look(at: index) { $0.server.machine }

@@ -22,6 +22,9 @@ package struct SimulatedCluster: Sendable {
 
     var keyFiles: SimulatedKeyFiles
 
+    /// The `cluster.json` that the operator is putting on all machines; `nil` for the first one.
+    var wantedConfiguration: StaleConfiguration?
+
     /// The programs that use the store.
     var clients: [SimulatedClient] = []
 
@@ -109,6 +112,7 @@ package struct SimulatedCluster: Sendable {
             keys: settings.hasKeys ? KeySettings(keyFiles.ring(of: index)) : nil,
             command: settings.command, hasHook: settings.mix[.hook] > 0)
         server.memory = disk.memory
+        server.promiseSpan = disk.promiseSpan
         server.keepsSteps = true
         server.leastLogBytes = settings.leastLogBytes
         return RaftServer(

@@ -75,8 +75,10 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
     case staleConfiguration = "stale-configuration"
     /// An operator vouches for a peer that starts for the first time, later than others.
     case vouch
-    /// A disk has no room for the log for a while.
+    /// A disk has no room for the log for a while, or only none for a snapshot.
     case fullDisk = "full-disk"
+    /// All machines get another timing, one restart at a time; some ran an earlier release before.
+    case timingChange = "timing-change"
 
     package var description: String { rawValue }
 
@@ -86,7 +88,7 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
         case .cut, .oneWayCut, .partition, .clog, .flapping, .drift, .pause, .crash, .tornStep,
             .wipe, .forgottenVote, .forgedRefusal, .transfer, .cooldown,
             .guardCrash, .guardPause, .signal, .move, .query, .stranger,
-            .adversary, .reload, .drain, .staleConfiguration:
+            .adversary, .reload, .drain, .staleConfiguration, .timingChange:
             true
         case .loss, .delay, .duplication, .reordering, .staleReply, .slowDisk, .failingDisk,
             .commandEnd, .check, .priority, .hook, .vouch, .fullDisk:

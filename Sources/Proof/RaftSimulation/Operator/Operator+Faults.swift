@@ -46,6 +46,7 @@ extension Operator {
         case .reload where isRunning: askToReadFiles(victim)
         case .drain where isRunning: cluster.ask(chance.oneIn(2) ? .drain : .undrain, at: victim)
         case .staleConfiguration: return bringStaleConfiguration(to: victim)
+        case .timingChange: return changeTiming()
         case .partition, .pause, .crash, .tornStep, .forgottenVote, .wipe, .cooldown, .guardCrash,
             .signal, .move, .query, .stranger, .adversary, .reload, .drain:
             return false

@@ -23,13 +23,16 @@ extension Operator {
     ///
     /// Some settings add time. With host names, a peer that moved is found only by the next lookup.
     /// With the `resign` policy, every peer might have just resigned. With the `exit` policy, a
-    /// peer that is needed might be exiting and waiting for a hook that hangs.
+    /// peer that is needed might be exiting and waiting for a hook that hangs. After a change of
+    /// the timing, peers first keep their earlier promises.
     private var bound: Int64 {
         let elections = max(5_000_000, settings.longestTimeout * 10)
         let names: Int64 = settings.usesNames ? 6_000_000 : 0
         let policy = settings.command?.exitPolicy
         let isWaiting = policy == .resign || policy == .exit && settings.mix[.hook] > 0
-        return elections + names + (isWaiting ? 11_000_000 : 0) + 4 * settings.voteFlush
+        let isRetimed = settings.mix[.staleConfiguration] + settings.mix[.timingChange] > 0
+        let promises = isRetimed ? Timing.longestPromise.microseconds : 0
+        return elections + names + promises + (isWaiting ? 11_000_000 : 0) + 4 * settings.voteFlush
     }
 
     /// Heals a majority, and checks that it gets a leader with a lease in time and keeps both.
@@ -59,6 +62,7 @@ extension Operator {
         _ = awaitLeader(among: Array(peers.indices)) { cluster in
             let mayVote = cluster.peers.allSatisfy {
                 $0.node.mayVote && $0.node.durable.votingRights != nil
+                    && !$0.node.keepsEarlierPromise
             }
             return mayVote ? cluster.agreedLeader : nil
         }

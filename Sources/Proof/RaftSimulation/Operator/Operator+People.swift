@@ -127,6 +127,29 @@ extension Operator {
         return true
     }
 
+    /// Restarts some of the machines that lack the wanted timing, mostly the leader last.
+    ///
+    /// When all have it, the operator later wants another one; not too often, because each change
+    /// leaves the cluster without a leader for seconds.
+    mutating func changeTiming() -> Bool {
+        guard settings.timing.electionTimeout.lowerBound <= Timing.longestPromise else {
+            return false
+        }
+        let (wanted, leader) = (cluster.wantedConfiguration, cluster.leader)
+        var rest = peers.indices.filter { peers[$0].staleConfiguration != wanted }.shuffled(
+            using: &chance)
+        if rest.isEmpty, chance.oneIn(wanted == nil ? 4 * settings.pace : 2) {
+            cluster.wantedConfiguration = wanted == nil ? .timing(randomOtherTiming()) : nil
+        }
+        guard !rest.isEmpty else { return false }
+        if !chance.oneIn(4) { rest = rest.filter { $0 != leader } + rest.filter { $0 == leader } }
+        for index in rest.prefix(1 + chance.below(rest.count)) {
+            replaceConfiguration(of: index, by: wanted)
+            if chance.oneIn(4) { cluster.peers[index].disk.promiseSpan = nil }
+        }
+        return true
+    }
+
     mutating func replaceConfiguration(
         of index: Int, by stale: StaleConfiguration?, called words: String? = nil
     ) {

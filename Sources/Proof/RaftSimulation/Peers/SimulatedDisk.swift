@@ -12,8 +12,9 @@ struct SimulatedDisk: Hashable, Sendable {
     /// The log after it.
     private(set) var log = Log()
 
-    /// Whether the peer is drained; stored in a separate file.
+    /// Whether the peer is drained, and the span of its promises; saved together with the state.
     var isDrained = false
+    var promiseSpan: Duration?
 
     /// The peer's memory of the other peers; stored in a separate file that is not flushed.
     var memory = ClusterMemory()
@@ -27,10 +28,27 @@ struct SimulatedDisk: Hashable, Sendable {
     mutating func write(_ change: DurableChange, _ extent: Extent = .everything) {
         guard extent != .nothing else { return }
         if let state = change.state { self.state = state }
+        isDrained = change.isDrained ?? isDrained
+        promiseSpan = change.promiseSpan ?? promiseSpan
         guard extent == .everything else { return }
         snapshot = change.snapshot ?? snapshot
         if change.snapshot == nil, let change = change.log { return log.make(change) }
         log = log.saving(change)
+    }
+
+    /// What a node believes to be saved although this disk does not hold it.
+    func contradictions(of node: RaftNode) -> [String] {
+        var broken: [String] = []
+        if !node.isSavingState, node.durable != state {
+            broken.append("it believes that its term and its vote are saved, but they are not")
+        }
+        // A snapshot hides the terms of its entries, which are committed.
+        let last = node.persisted
+        let isHidden = last < log.base.index || last < node.log.base.index
+        if last > log.last.index || !isHidden && log.term(at: last) != node.log.term(at: last) {
+            broken.append("it believes that entry \(last) is saved, but it is not")
+        }
+        return broken
     }
 
     /// Whether a peer with this disk can vote in any majority.

@@ -44,6 +44,15 @@ struct SimulatedPeer: Sendable {
     /// Until when the disk has no room for the log.
     var fullUntil = TrueTime.zero
 
+    /// How many of the next snapshots find no room, although there is room for entries.
+    var refusedSnapshots = 0
+
+    /// Whether the last write found the disk full, so that the next one repeats it.
+    var isRepeatingWrite = false
+
+    /// The memory of the other peers that the disk has yet to write.
+    var unwrittenMemory: ClusterMemory?
+
     /// Where in its next step the process will die.
     var crashPoint: CrashPoint?
 
@@ -97,7 +106,7 @@ struct SimulatedPeer: Sendable {
 
     var isCleaningUp: Bool { guardian?.shell?.task == .cleanup }
 
-    /// Whether the term, vote and entries that this message acknowledges are on disk.
+    /// Whether the term, vote, promise and entries that this message acknowledges are on disk.
     func hasSaved(before message: Message, to receiver: NodeID) -> Bool {
         guard message.kind != .request, !message.grantsPreVote else { return true }
         guard disk.state.term >= message.term else { return false }
@@ -105,6 +114,8 @@ struct SimulatedPeer: Sendable {
         case .requestVoteReply(let reply) where reply.isGranted:
             return disk.state.term > reply.term || disk.state.vote == receiver
         case .appendEntriesReply(let reply):
+            let promised = node.timing.electionTimeout.lowerBound
+            guard disk.promiseSpan ?? Timing.longestPromise >= promised else { return false }
             return disk.state.term > reply.term || reply.match ?? .zero <= disk.log.last.index
         default: return true
         }
