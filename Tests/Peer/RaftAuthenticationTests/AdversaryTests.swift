@@ -22,7 +22,7 @@ struct AdversaryTests {
         }
     }
 
-    @Test("after any attack, a request gets through with at most one extra round trip")
+    @Test("after any attack, a request gets through with at most one extra round trip", .long)
     func recovery() {
         for seed in Self.seeds {
             var world = AdversaryWorld(seed: seed, peers: 2)
@@ -34,7 +34,7 @@ struct AdversaryTests {
         }
     }
 
-    @Test("replaying all past traffic does not lock out a restarted peer")
+    @Test("replaying all past traffic does not lock out a restarted peer", .long)
     func flood() {
         for seed in Self.seeds.prefix(20) {
             var world = AdversaryWorld(seed: seed, peers: 2)
@@ -49,7 +49,9 @@ struct AdversaryTests {
         }
     }
 
-    @Test("attacks do not disturb an established session: timely datagrams are accepted at once")
+    @Test(
+        "attacks do not disturb an established session: timely datagrams are accepted at once",
+        .long)
     func noDisturbance() {
         for seed in Self.seeds {
             var world = AdversaryWorld(seed: seed, peers: 2)

@@ -217,7 +217,7 @@ class Copy:
 
     def run(self, modules, limit, *words):
         """Runs `swift` until it ends, a test fails or the time is up; then kills everything that is left."""
-        environment = dict(os.environ, RAFT_ONLY=",".join(sorted(modules)))
+        environment = dict(os.environ, RAFT_LONG_TESTS="1", RAFT_ONLY=",".join(sorted(modules)))
         log = os.path.join(self.scratch, "swift.log")
         with open(log, "wb") as output, open(log, encoding="utf-8", errors="replace") as reader:
             process = subprocess.Popen(

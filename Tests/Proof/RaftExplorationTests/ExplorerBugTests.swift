@@ -2,7 +2,7 @@
 @testable import RaftExploration
 import Testing
 
-@Suite("The explorer finds planted bugs and reports the shortest trace for each")
+@Suite("The explorer finds planted bugs and reports the shortest trace for each", .long)
 struct ExplorerBugTests {
     /// The steps that lead to a violation, then the violation; empty if none is found.
     private func story(

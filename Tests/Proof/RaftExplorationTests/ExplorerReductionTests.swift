@@ -4,7 +4,7 @@ import Testing
 
 @Suite("The explorer's reductions hide nothing")
 struct ExplorerReductionTests {
-    @Test("the same combinations of peer states are reached with and without reductions")
+    @Test("the same combinations of peer states are reached with and without reductions", .long)
     func sameCombinations() {
         let bounds = Explorer.Bounds(peers: 2, terms: 1)
         let exploration = Exploration(bounds)
@@ -13,7 +13,9 @@ struct ExplorerReductionTests {
     }
 
     /// CI compares larger bounds with the release build.
-    @Test("sharing one date among instants that are due together gives the same number of states")
+    @Test(
+        "sharing one date among instants that are due together gives the same number of states",
+        .long)
     func commonDates() {
         let bounds = Explorer.Bounds(peers: 2, terms: 1, crashes: 1)
         var allDates = bounds

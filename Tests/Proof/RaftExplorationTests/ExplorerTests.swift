@@ -4,7 +4,7 @@ import Testing
 
 @Suite("The explorer goes through every order of events")
 struct ExplorerTests {
-    @Test("an exhaustive search of three peers and one term finds no violation")
+    @Test("an exhaustive search of three peers and one term finds no violation", .long)
     func smallBounds() {
         let report = Explorer.explore(Explorer.Bounds(peers: 3, terms: 1))
         #expect(report.end == .exhausted)
@@ -35,13 +35,13 @@ struct ExplorerTests {
         #expect(report.end == .exhausted)
     }
 
-    @Test("a dead leader's order never creates a second leader, whenever it arrives")
+    @Test("a dead leader's order never creates a second leader, whenever it arrives", .long)
     func will() {
         let report = Explorer.explore(Explorer.Bounds(peers: 2, terms: 2, crashes: 1))
         #expect(report.end == .exhausted)
     }
 
-    @Test("a peer never votes twice in a term, whenever it loses its disk")
+    @Test("a peer never votes twice in a term, whenever it loses its disk", .long)
     func lostDisk() {
         let report = Explorer.explore(Explorer.Bounds(peers: 2, terms: 1, wipes: 1))
         #expect(report.end == .exhausted)

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftSimulation
 
-@Suite("Machines that come back with old state")
+@Suite("Machines that come back with old state", .long)
 struct OldStateTests {
     private func settled(
         _ peers: Int, seed: UInt64, isProbing: Bool = true, hasKeys: Bool = false

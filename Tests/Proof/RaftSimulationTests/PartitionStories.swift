@@ -112,7 +112,7 @@ struct PartitionStories {
                 """)
     }
 
-    @Test("26: a peer that hears nobody for a minute unseats nobody")
+    @Test("26: a peer that hears nobody for a minute unseats nobody", .long)
     func deafPeer() {
         var cluster = threePeers()
         cluster.cut(from: 1, to: 3)
@@ -126,7 +126,7 @@ struct PartitionStories {
         #expect(cluster.node(1).isLeader)
     }
 
-    @Test("27: a leader in the middle of a chain stays")
+    @Test("27: a leader in the middle of a chain stays", .long)
     func chain() {
         var cluster = fivePeers()
         cluster.connectOnly([(1, 2), (1, 3), (2, 4), (3, 5)])

@@ -69,7 +69,7 @@ struct SwarmTests {
         }
     }
 
-    @Test("clients' proposals are committed, and nothing is lost")
+    @Test("clients' proposals are committed, and nothing is lost", .long)
     func commits() {
         var settings = Settings(peers: 5, seed: 1)
         settings.proposalsPerSecond = 50
@@ -79,7 +79,9 @@ struct SwarmTests {
         #expect(run.cluster.checker.entries.committed.count > 700)
     }
 
-    @Test("a process whose disk fails stops its command in time, even if its guard is suspended")
+    @Test(
+        "a process whose disk fails stops its command in time, even if its guard is suspended",
+        .long)
     func failedDiskBesideStoppedGuard() throws {
         for seed in UInt64(0)..<10 {
             var settings = Settings(peers: 3, seed: seed)

@@ -73,7 +73,7 @@ private final class Attack {
 extension RealProcesses {
     @Suite("An attacker on the wire of a cluster with keys")
     struct AttackTests {
-        @Test("forged terms, heartbeats, votes, orders and replies have no effect")
+        @Test("forged terms, heartbeats, votes, orders and replies have no effect", .long)
         func forged() throws {
             let attack = try Attack()
             let leadership = try attack.settle()
@@ -110,7 +110,8 @@ extension RealProcesses {
             try attack.send(changed, expecting: leadership)
         }
 
-        @Test("a replay has no effect: at once, after a failover, or after all peers restart")
+        @Test(
+            "a replay has no effect: at once, after a failover, or after all peers restart", .long)
         func replayed() throws {
             let attack = try Attack()
             let cluster = attack.cluster

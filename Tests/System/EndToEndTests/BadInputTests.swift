@@ -11,7 +11,7 @@ extension RealProcesses {
         /// The sequence number of all bad datagrams, which any reply to them would echo.
         private static let sequence: UInt64 = 42
 
-        @Test("10,000 bad datagrams change nothing, delay nothing, and are not answered")
+        @Test("10,000 bad datagrams change nothing, delay nothing, and are not answered", .long)
         func flood() throws {
             let cluster = try startedCluster(3, proxied: true)
             let proxy = try #require(cluster.proxy)

@@ -64,7 +64,9 @@ extension RealProcesses {
             #expect(try raftctl(cluster, "check").exit == .status(1))
         }
 
-        @Test("with an outdated peer list and a partition, only one side leads, and both log why")
+        @Test(
+            "with an outdated peer list and a partition, only one side leads, and both log why",
+            .long)
         func staleFile() throws {
             let cluster = try startedCluster(5, proxied: true)
             try cluster.waitForLeader()
@@ -107,6 +109,7 @@ extension RealProcesses {
 
         @Test(
             "a command that does not run is seen in the state, in the metrics, and by --running",
+            .long,
             arguments: [
                 (["/nowhere"], "cannot-start", "commandCannotStart"),
                 (["/bin/sh", "-c", "exit 3"], "backing-off", "commandEnded"),
@@ -148,7 +151,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("the logs report a silent peer, its return, and that there is no leader")
+        @Test("the logs report a silent peer, its return, and that there is no leader", .long)
         func silence() throws {
             let cluster = try startedCluster(3, proxied: true)
             let leadership = try cluster.waitForLeader()

@@ -36,7 +36,9 @@ extension RealProcesses {
             try cluster.expectUnchanged(second, for: .seconds(1))
         }
 
-        @Test("A frozen follower that resumes with a full inbox does not campaign (pitfall 17)")
+        @Test(
+            "A frozen follower that resumes with a full inbox does not campaign (pitfall 17)", .long
+        )
         func stoppedFollower() throws {
             let cluster = try startedCluster(3)
             let leadership = try cluster.waitForLeader()
@@ -50,7 +52,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("A follower that is killed and started again changes nothing (pitfall 16)")
+        @Test("A follower that is killed and started again changes nothing (pitfall 16)", .long)
         func restartedFollower() throws {
             let cluster = try startedCluster(3)
             let leadership = try cluster.waitForLeader()
@@ -105,12 +107,12 @@ extension RealProcesses {
             try expectNobodyUnseated { proxy, follower in proxy.isolate([follower]) }
         }
 
-        @Test("A follower that receives nothing does not unseat the leader (pitfall 26)")
+        @Test("A follower that receives nothing does not unseat the leader (pitfall 26)", .long)
         func deafFollower() throws {
             try expectNobodyUnseated { proxy, follower in proxy.cutIncoming(of: follower) }
         }
 
-        @Test("A follower that cannot send does not unseat the leader")
+        @Test("A follower that cannot send does not unseat the leader", .long)
         func muteFollower() throws {
             try expectNobodyUnseated { proxy, follower in proxy.cutOutgoing(of: follower) }
         }

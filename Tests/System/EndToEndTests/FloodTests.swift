@@ -34,7 +34,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("a stranger's flood of queries and garbage does not unseat the leader")
+        @Test("a stranger's flood of queries and garbage does not unseat the leader", .long)
         func stranger() throws {
             let cluster = try startedCluster(3)
             let leadership = try cluster.waitForLeader()

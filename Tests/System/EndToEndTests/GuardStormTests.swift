@@ -9,7 +9,8 @@ extension RealProcesses {
     /// `RAFT_GUARD_FAULTS=200 swift test --no-parallel --filter GuardStorm` is the long run.
     @Suite("GuardStorm")
     struct GuardStormTests {
-        @Test("Killing daemons, guards or commands never runs two commands or lowers the term")
+        @Test(
+            "Killing daemons, guards or commands never runs two commands or lowers the term", .long)
         func storm() throws {
             let storm = try GuardStorm()
             let count = parameter("RAFT_GUARD_FAULTS", default: 12)

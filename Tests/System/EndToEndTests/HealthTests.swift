@@ -26,6 +26,7 @@ extension RealProcesses {
 
         @Test(
             "a service that fails its check is treated like a crashed one, as --on-exit says",
+            .long,
             arguments: ["resign", "restart"])
         func failingCheck(policy: String) throws {
             let cluster = try cluster(

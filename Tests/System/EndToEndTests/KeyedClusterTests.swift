@@ -84,7 +84,8 @@ extension RealProcesses {
         }
 
         @Test(
-            "a key is rotated without a change of leader: add it, put it first, remove the old one")
+            "a key is rotated without a change of leader: add it, put it first, remove the old one",
+            .long)
         func rotation() throws {
             let (old, new) = (try generatedKey(), try generatedKey())
             let stage = try ServiceStage(peers: 3, timing: .patient, keys: [old])

@@ -11,7 +11,9 @@ extension RealProcesses {
     /// `RAFT_KILLS=1000 swift test --no-parallel --filter KillStorm` is the long run.
     @Suite("KillStorm")
     struct KillStormTests {
-        @Test("No promise is broken, however often peers are killed in the middle of elections")
+        @Test(
+            "No promise is broken, however often peers are killed in the middle of elections", .long
+        )
         func storm() throws {
             var storm = try KillStorm(kills: parameter("RAFT_KILLS", default: 30))
             try storm.run()

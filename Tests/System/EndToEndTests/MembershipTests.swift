@@ -17,7 +17,8 @@ extension RealProcesses {
         }
 
         @Test(
-            "a cluster grows from three peers to five and shrinks again, with one command at a time"
+            "a cluster grows from three peers to five and shrinks again, with one command at a time",
+            .long
         )
         func growAndShrink() throws {
             let sets = [1...3, 1...4, 1...5, 2...5, 3...5].map(ids)

@@ -10,7 +10,9 @@ extension RealProcesses {
         private let returning = [NodeID(1), NodeID(2)]
         private let three = [NodeID(1), NodeID(2), NodeID(3)]
 
-        @Test("two of five peers that return with an old three-peer file elect no second leader")
+        @Test(
+            "two of five peers that return with an old three-peer file elect no second leader",
+            .long)
         func oldFile() throws {
             let cluster = try startedCluster(5)
             try cluster.waitForLeader()

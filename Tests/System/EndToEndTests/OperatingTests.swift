@@ -50,7 +50,7 @@ extension RealProcesses {
         }
 
         @Test(
-            "a hand-over waits for the command to exit, unless --timeout is shorter",
+            "a hand-over waits for the command to exit, unless --timeout is shorter", .long,
             arguments: [["drain"], ["transfer"]])
         func slowService(command: [String]) throws {
             var plan = ClusterPlan(raftd, peers: 3)

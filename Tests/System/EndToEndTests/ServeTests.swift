@@ -73,7 +73,7 @@ extension RealProcesses {
             }
         }
 
-        @Test("a crowd keeps out no health check and no viewer", arguments: Crowd.allCases)
+        @Test("a crowd keeps out no health check and no viewer", .long, arguments: Crowd.allCases)
         func crowded(by crowd: Crowd) throws {
             let stage = try ServeStage(files: crowd == .beyondFileLimit ? 64 : 1_024)
             let first = try stage.send(get("/events"))

@@ -222,7 +222,8 @@ extension RealProcesses {
             #expect(Set(stage.accepted) == [first.term, second.term])
         }
 
-        @Test("Under random faults, the command always restarts and never runs twice at once")
+        @Test(
+            "Under random faults, the command always restarts and never runs twice at once", .long)
         func storm() throws {
             let faults = parameter("RAFT_FAULTS", default: 15)
             let stage = try ServiceStage(peers: 3, proxied: true)

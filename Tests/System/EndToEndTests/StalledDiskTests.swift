@@ -16,7 +16,7 @@ extension RealProcesses {
                 inject: "fdatasync:delay_enter=600s")
         }
 
-        @Test("a change is confirmed once any majority has flushed it, and the leader stays")
+        @Test("a change is confirmed once any majority has flushed it, and the leader stays", .long)
         func majority() throws {
             var plan = ClusterPlan(raftd, peers: 3)
             plan.timing = Timing(electionTimeout: .milliseconds(1_000) ... .milliseconds(1_500))

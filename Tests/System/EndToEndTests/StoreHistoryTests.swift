@@ -17,7 +17,8 @@ extension RealProcesses {
 
             """
 
-        @Test("Each key behaves like a single copy, and its terms only go up, whatever fails")
+        @Test(
+            "Each key behaves like a single copy, and its terms only go up, whatever fails", .long)
         func linearizable() throws {
             let stage = try ServiceStage(
                 peers: 3, proxied: true,
@@ -38,6 +39,7 @@ extension RealProcesses {
 
         @Test(
             "Full disks lose no confirmed change, and their peers resume once there is space",
+            .long,
             .enabled(if: SmallDisk.isAvailable, "needs the right to mount a tmpfs (root)"))
         func fullDisks() throws {
             var disks: [NodeID: SmallDisk] = [:]

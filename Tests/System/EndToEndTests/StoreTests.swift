@@ -78,7 +78,8 @@ extension RealProcesses {
         }
 
         @Test(
-            "on an unreliable network, each change is applied at most once and reported correctly")
+            "on an unreliable network, each change is applied at most once and reported correctly",
+            .long)
         func atMostOnce() throws {
             let cluster = try startedCluster(3)
             let leadership = try cluster.waitForLeader()
@@ -126,21 +127,26 @@ extension RealProcesses {
             #expect(counts[0] >= 10 && counts[1] >= 1, "done, refused, unknown: \(counts)")
         }
 
-        @Test("raftctl puts, gets, exports and imports 65,536 bytes, and needs the key file")
+        @Test("raftctl puts, gets, exports and imports 65,536 bytes, and needs the key file", .long)
         func program() throws {
             let cluster = try startedKeyedCluster(3, timing: .patient)
             _ = try cluster.waitForLeader()
+            // A debug build takes seconds of processor time to sign the datagrams of this value.
+            func patiently(_ line: String...) throws -> ProgramRun {
+                let flags = ["--timeout", "60s", "--config", cluster.configurationPath]
+                return try ProgramRun(raftctl, line + flags, upTo: .seconds(70))
+            }
             let value = String(repeating: "0123456789abcdef", count: 4_096)
-            #expect(try run(cluster, "put", "big", value).exit == .status(0))
-            #expect(try run(cluster, "get", "big").output == value)
-            #expect(try run(cluster, "put", "big", value + "0").exit == .status(64))
-            let export = try run(cluster, "export").output
+            #expect(try patiently("put", "big", value).exit == .status(0))
+            #expect(try patiently("get", "big").output == value)
+            #expect(try patiently("put", "big", value + "0").exit == .status(64))
+            let export = try patiently("export").output
             try cluster.directory.write(export, to: "store.jsonl")
             let file = cluster.directory.file("store.jsonl")
-            #expect(try run(cluster, "delete", "big").exit == .status(0))
-            let imported = try run(cluster, "import", file)
+            #expect(try patiently("delete", "big").exit == .status(0))
+            let imported = try patiently("import", file)
             #expect(imported.exit == .status(0), "\(imported.error)")
-            #expect(try run(cluster, "get", "big").output == value)
+            #expect(try patiently("get", "big").output == value)
             cluster.directory.remove("cluster.key")
             let refused = try run(cluster, "get", "big")
             #expect(refused.exit == .status(77) && refused.output.isEmpty)
@@ -174,7 +180,7 @@ extension RealProcesses {
             #expect(try run(cluster, "get", "cursor").output == "2")
         }
 
-        @Test("with keys, one client makes far more than 20 changes a second")
+        @Test("with keys, one client makes far more than 20 changes a second", .long)
         func rate() throws {
             let cluster = try startedKeyedCluster(3)
             _ = try cluster.waitForLeader()
