@@ -155,6 +155,15 @@ def conversation(stage):
             for number, (rpc, args) in enumerate(MESSAGES)]
 
 
+def wait_until_it_votes(stage):
+    """A directory of an earlier release has no span of its promises, so the peer waits for the longest."""
+    for number in range(100, 300):
+        if stage.ask(number, *MESSAGES[0])["voteGranted"]:
+            return
+        time.sleep(0.1)
+    raise AssertionError("the peer does not vote")
+
+
 def series(text):
     """The series in Prometheus's text format, each with its labels."""
     return [(name, set(re.findall(r'\w+="[^"]*"', labels)))
@@ -214,6 +223,8 @@ def understands_its_commands(programs, name):
 
 def answers_its_datagrams(programs, name):
     with Stage(programs, f"{HERE}/{name}/data", others=2) as stage:
+        if sample(name)["datagrams"][0]["reply"]["voteGranted"]:
+            wait_until_it_votes(stage)
         for before, now in zip(sample(name)["datagrams"], conversation(stage)):
             check(before["args"] == now["args"], f"{name} asked {before}")
             includes(now["reply"], before["reply"], before["rpc"])
