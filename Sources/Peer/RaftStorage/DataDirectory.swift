@@ -6,20 +6,25 @@ package typealias Storage = DataDirectory<LocalFiles>
 
 extension Storage {
     /// Holds the directory's lock, also for a process that gets a copy of the descriptor.
-    package var lockDescriptor: CInt { directory.lockDescriptor }
+    package var lockDescriptor: CInt { firstDirectory.lockDescriptor }
 }
 
 /// The durable state of one peer on a disk (see "Data files" in the manual).
 package struct DataDirectory<Files: FileSystem>: ~Copyable {
-    package var snapshot: Snapshot? { logFile.snapshot }
+    typealias OpenFile = Files.OpenDirectory.OpenFile
+
+    package var snapshot: Snapshot? { logFile?.snapshot }
 
     /// The size of the entries after the snapshot, in bytes, including replaced entries.
-    package var logBytes: Int { logFile.recordBytes }
+    package var logBytes: Int { logFile?.recordBytes ?? 0 }
 
-    package var log: Log { logFile.log }
+    package var log: Log { logFile?.log ?? Log() }
 
     /// The problems that were found and repaired when the directory was opened.
     package let repairs: [RepairNote]
+
+    /// Why the log cannot be read; the first change of the log sets it aside, and begins a new one.
+    package private(set) var damage: StorageError?
 
     package var state: DurableState { stateFile.newest.state }
 
@@ -31,27 +36,43 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// The peer's memory of the others; empty if the peer never heard a leader.
     package var memory: ClusterMemory { peersFile.newest.memory }
 
-    /// Holds the lock while this value lives.
-    let directory: Files.OpenDirectory
-    private let owner: Owner
-    private var stateFile: StateFile<Files.OpenDirectory.OpenFile>
-    private var logFile: LogFile<Files.OpenDirectory.OpenFile>
-    private var peersFile: PeersFile<Files.OpenDirectory>
-    private var failure: StorageError?
-
     /// Whether the disk had no room for the log when the last change was saved.
     ///
     /// The rest of the change is on the disk, and the whole change can be saved again.
     package private(set) var isFull = false
 
+    /// Why nothing can be saved at present; the last change can be saved again later.
+    package internal(set) var obstacle: StorageError?
+
+    /// The names of the files that were lost and written anew, until the caller clears them.
+    package var rewritten: [String] = []
+
+    /// The directory, which stays locked while this value lives.
+    var place: DirectoryOpener<Files>
+
+    /// The directory of the start, whose descriptor stays valid even if it has to be made anew.
+    let firstDirectory: Files.OpenDirectory
+
+    var stateFile: StateFile<OpenFile>
+
+    /// The log; `nil` from a start with a damaged log until there is a new one.
+    var logFile: LogFile<OpenFile>?
+
+    var peersFile: PeersFile<Files.OpenDirectory>
+
+    /// The files to write anew, because they are lost or a write to them was denied.
+    var stale: Set<FileName> = []
+
+    private var failure: StorageError?
+
     init(
-        _ directory: Files.OpenDirectory, of owner: Owner,
-        state: StateFile<Files.OpenDirectory.OpenFile>,
-        log: LogFile<Files.OpenDirectory.OpenFile>, repairs: [RepairNote]
+        _ place: DirectoryOpener<Files>, state: StateFile<OpenFile>, log: LogFile<OpenFile>?,
+        damage: StorageError?, repairs: [RepairNote]
     ) {
-        peersFile = PeersFile(in: directory, of: owner)
-        self.directory = directory
-        self.owner = owner
+        peersFile = PeersFile(in: place.directory, of: place.owner)
+        firstDirectory = place.directory
+        self.place = place
+        self.damage = damage
         self.repairs = repairs
         stateFile = state
         logFile = log
@@ -59,30 +80,34 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
 
     /// Opens the data directory at this path of a file system, and creates it if it is missing.
     ///
-    /// When this returns, everything that was read is certainly on the disk.
+    /// When this returns, everything that was read is certainly on the disk. But if the caller keeps
+    /// a damaged log, nothing is written (``damage``).
     package static func open(
-        _ path: String, of owner: Owner, in files: Files
+        _ path: String, of owner: Owner, in files: Files, keepingDamagedLog: Bool = false
     ) throws(StorageError) -> Self {
         let opener = try DirectoryOpener(path, of: owner, in: files)
         let isNew = try opener.read(.identity) == nil
         if isNew { try opener.make() }
-        return try opener.load(isNew: isNew)
+        return try opener.load(isNew: isNew, keepingDamagedLog: keepingDamagedLog)
     }
 
-    /// Saves everything that a step has to save, and returns when it is on the disk.
+    /// Saves everything that a step has to save, and returns when the next start would find it.
     ///
-    /// - Throws: ``StorageError/failed(_:)``, and the same error on every later call unless
-    /// ``isFull``. Only opening the directory again shows what is on the disk.
+    /// - Throws: ``StorageError``, and the same error on every later call, unless ``isFull`` or there
+    /// is an ``obstacle``. Only opening the directory again shows what is on the disk.
     package mutating func save(_ durableChange: DurableChange) throws(StorageError) {
         if let failure { throw failure }
+        isFull = false
+        if obstacle != nil { inspect() }
+        if let obstacle { throw obstacle }
         let lackOfRoom: SystemError?
-        do {
+        do throws(SystemError) {
             lackOfRoom = try write(durableChange)
         } catch {
-            let failure = StorageError.failed(error)
-            self.failure = failure
-            throw failure
+            throw note(error)
         }
+        restoreFiles()
+        if let obstacle { throw obstacle }
         isFull = lackOfRoom != nil
         if let lackOfRoom { throw .failed(lackOfRoom) }
     }
@@ -90,6 +115,18 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// Saves the peer's memory of the others; after a failure, votes can still be saved.
     package mutating func save(_ memory: ClusterMemory) throws(SystemError) {
         try peersFile.write(memory)
+    }
+
+    /// Notes that a write has failed, so that the contents of the files are unknown.
+    private mutating func note(_ error: SystemError) -> StorageError {
+        let failure = StorageError.failed(error)
+        if error.isDenial {
+            stale.formUnion([.state, .log])
+            obstacle = failure
+        } else {
+            self.failure = failure
+        }
+        return failure
     }
 
     /// Returns `nil`, or why the disk has no room for the log.
@@ -100,75 +137,66 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
             durableChange.state ?? state, durableChange.isDrained ?? isDrained
         )
         let span = durableChange.promiseSpan
-        if state != self.state || isDrained != self.isDrained || span != nil {
-            try stateFile.write(state, isDrained: isDrained, promiseSpan: span, logEnd: logFile.end)
+        let isRepair = damage != nil && durableChange.log != nil
+        if state != self.state || isDrained != self.isDrained || span != nil || isRepair {
+            try stateFile.write(state, isDrained: isDrained, promiseSpan: span, log: extent)
         }
-        if logFile.isOutgrown(by: durableChange) {
-            return try replaceLog(durableChange)
+        if isRepair { try setLogAside() }
+        let lackOfRoom = try writeLog(durableChange)
+        try promiseLog()
+        return lackOfRoom
+    }
+
+    /// Returns `nil`, or why the disk has no room for the log.
+    private mutating func writeLog(_ change: DurableChange) throws(SystemError) -> SystemError? {
+        if logFile?.isOutgrown(by: change) ?? (change.log != nil) {
+            return try replaceLog(with: change.snapshot ?? snapshot, log.saving(change))
         }
-        guard let change = durableChange.log else { return nil }
-        return try logFile.append(change)
+        guard let entries = change.log else { return nil }
+        let directory = place.directory
+        return try logFile?.append(entries, in: directory)
+    }
+
+    /// How much of the log is on the disk, or was there before it was damaged.
+    var extent: LogExtent { logFile?.extent ?? stateFile.newest.log }
+
+    /// Saves the size of the log file if its records have passed the last size that was saved.
+    ///
+    /// So a file that has lost any acknowledged record with its tail is shorter than `state` says.
+    mutating func promiseLog() throws(SystemError) {
+        guard extent.end > stateFile.newest.log.size else { return }
+        try stateFile.write(state, isDrained: isDrained, log: extent)
+    }
+
+    /// Renames the damaged log; after a crash, the missing log counts as damage too.
+    private mutating func setLogAside() throws(SystemError) {
+        if try place.directory.open(FileName.log.rawValue) != nil {
+            try place.directory.rename(FileName.log.rawValue, to: FileName.damagedLog.rawValue)
+        }
+        try place.directory.flush()
+        damage = nil
     }
 
     /// Replaces the log file when the new one is on the disk.
     ///
     /// Returns `nil`, or why the disk has no room for the new one.
-    private mutating func replaceLog(_ change: DurableChange) throws(SystemError) -> SystemError? {
-        let next: LogFile<Files.OpenDirectory.OpenFile>
+    mutating func replaceLog(
+        with snapshot: Snapshot?, _ log: Log
+    ) throws(SystemError) -> SystemError? {
+        let directory = place.directory
+        let next: LogFile<OpenFile>
         do throws(SystemError) {
             next = try LogFile(
-                filling: directory.create(FileName.unfinishedLog.rawValue),
-                with: change.snapshot ?? snapshot, log.saving(change), after: logFile.end,
-                of: owner)
+                filling: directory.create(FileName.log.unfinished), with: snapshot, log,
+                after: extent.size, of: place.owner, freeBytes: directory.freeBytes)
         } catch {
             guard error.isOutOfSpace else { throw error }
             // Nobody reads this file, so it is enough to give its room back.
-            try? directory.open(FileName.unfinishedLog.rawValue)?.truncate(to: 0)
+            try? directory.open(FileName.log.unfinished)?.truncate(to: 0)
             return error
         }
-        try directory.rename(FileName.unfinishedLog.rawValue, to: FileName.log.rawValue)
-        try directory.flush()
+        try directory.finish(.log)
         logFile = next
         return nil
-    }
-}
-
-/// The peer that owns a data directory, and is named in every record on the disk.
-package struct Owner: Hashable, Sendable, CustomStringConvertible {
-    /// The name of the cluster, from 1 to 64 bytes of UTF-8.
-    package let cluster: String
-
-    package let id: NodeID
-
-    package init(cluster: String, id: NodeID) {
-        precondition((1...64).contains(cluster.utf8.count), "a cluster's name has 1 to 64 bytes")
-        self.cluster = cluster
-        self.id = id
-    }
-
-    package var description: String { "peer \(id) of cluster \(cluster)" }
-}
-
-/// A problem that was found and repaired when a data directory was opened; the daemon logs it.
-package enum RepairNote: Hashable, Sendable, CustomStringConvertible {
-    /// There was no state. The directory is new, and the peer knows nothing.
-    case made(directory: String)
-
-    /// An interrupted write of entries was removed; the peer had not acknowledged them.
-    case tornTail(file: String, offset: Int, bytes: Int)
-
-    /// One of the two copies of a record is damaged, and the other one is used.
-    case damagedCopy(file: String, offset: Int)
-
-    /// One line with the place and the problem.
-    package var description: String {
-        switch self {
-        case .made(let directory): "\(directory): made a new data directory"
-        case .tornTail(let file, let offset, let bytes):
-            "\(file), byte \(offset): cut off \(bytes) bytes of a write that was interrupted"
-        case .damagedCopy(let file, let offset):
-            "\(file), byte \(offset): a copy of the record is damaged and the other one is used; "
-                + "check the disk"
-        }
     }
 }

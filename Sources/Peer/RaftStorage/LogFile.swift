@@ -1,20 +1,30 @@
 import RaftPOSIX
 import Raft
 
+/// How much of the log is on the disk, in bytes, including the files that the present one replaced.
+struct LogExtent: Hashable {
+    /// Where the last record ends.
+    let end: Int
+
+    /// Where the spare room after it ends.
+    let size: Int
+}
+
 struct LogFile<Handle: File> {
-    private let handle: Handle
+    let handle: Handle
     private let layout: LogLayout
     let snapshot: Snapshot?
     private(set) var log: Log
 
     /// Where the last record ends, and where the spare room after it ends.
-    private var size: Int
-    private var capacity: Int
+    private(set) var size: Int
+    private(set) var capacity: Int
 
     var recordBytes: Int { size - layout.start }
 
-    /// The size of the log on the disk, in bytes, including earlier files.
-    var end: Int { layout.precedingBytes + size }
+    var extent: LogExtent {
+        LogExtent(end: layout.precedingBytes + size, size: layout.precedingBytes + capacity)
+    }
 
     init(_ handle: Handle, _ recovery: LogImage.Recovery, capacity: Int) {
         self.handle = handle
@@ -26,27 +36,37 @@ struct LogFile<Handle: File> {
     }
 
     /// Fills an empty file with a snapshot and a log, and returns when they are on the disk.
+    ///
+    /// A peer that never had an entry keeps version 1, which earlier programs can read.
     init(
         filling handle: Handle, with snapshot: Snapshot?, _ log: Log, after precedingBytes: Int,
-        of owner: Owner
+        of owner: Owner, freeBytes: Int?
     ) throws(SystemError) {
         self.handle = handle
         self.snapshot = snapshot
         self.log = log
         var bytes: [UInt8]
-        (bytes, layout) = LogLayout.encode(snapshot, after: precedingBytes, of: owner)
+        (bytes, layout) =
+            log.last == .zero && precedingBytes <= FileHeader.size
+            ? (LogImage(owner: owner).blank, LogLayout(original: owner))
+            : LogLayout.encode(snapshot, after: precedingBytes, of: owner)
         for change in LogRecord.changes(making: log.entries) {
             bytes += LogRecord.encode(change, at: bytes.count, layout)
         }
         size = bytes.count
-        capacity = size + Self.room(behind: size)
+        capacity = size
+        if layout.hasRoom { capacity += Self.room(behind: size, (freeBytes ?? .max) - size) }
         bytes.pad(to: capacity)
         try handle.write(bytes, at: 0)
         try handle.flush()
     }
 
     /// The spare room after a log, in bytes: a flush is faster if the file does not grow.
-    private static func room(behind size: Int) -> Int { min(max(size / 4, 1 << 12), 1 << 20) }
+    ///
+    /// It takes only a small share of the free bytes, because the next snapshot needs them.
+    private static func room(behind size: Int, _ freeBytes: Int) -> Int {
+        max(min(size / 4, 1 << 20, freeBytes / 16), 1 << 12)
+    }
 
     /// Whether this change needs a new file: a file of version 1 has no room for entries, and no
     /// file has room for a second snapshot.
@@ -57,11 +77,16 @@ struct LogFile<Handle: File> {
     /// Appends a record, and returns when it is on the disk.
     ///
     /// - Returns: `nil`, or why the disk has no room for the record; then the file is as before.
-    mutating func append(_ change: LogChange) throws(SystemError) -> SystemError? {
+    mutating func append(
+        _ change: LogChange, in directory: some Directory
+    ) throws(SystemError) -> SystemError? {
         guard !(change.entries.isEmpty && change.start > log.last.index) else { return nil }
         var bytes = LogRecord.encode(change, at: size, layout)
         let end = size + bytes.count
-        if layout.hasRoom, end > capacity { bytes.pad(to: bytes.count + Self.room(behind: end)) }
+        if layout.hasRoom, end > capacity {
+            let room = Self.room(behind: end, (directory.freeBytes ?? .max) - bytes.count)
+            bytes.pad(to: bytes.count + room)
+        }
         do throws(SystemError) {
             try handle.write(bytes, at: size)
         } catch {

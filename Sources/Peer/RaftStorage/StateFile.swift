@@ -12,11 +12,12 @@ struct StateFile<Handle: File> {
     ///
     /// The record keeps the span of the promises, unless there is a new one.
     mutating func write(
-        _ state: DurableState, isDrained: Bool, promiseSpan: Duration? = nil, logEnd: Int
+        _ state: DurableState, isDrained: Bool, promiseSpan: Duration? = nil, log: LogExtent
     ) throws(SystemError) {
         var next = StateRecord(
-            sequence: newest.sequence + 1, state: state, isDrained: isDrained, logEnd: logEnd)
+            sequence: newest.sequence + 1, state: state, isDrained: isDrained, logEnd: log.end)
         next.promiseSpan = promiseSpan ?? newest.promiseSpan
+        next.logSize = log.size
         try handle.write(image.slot(with: next), at: StateImage.offset(of: next))
         try handle.flush()
         newest = next
@@ -25,10 +26,13 @@ struct StateFile<Handle: File> {
 
 /// A record of the file `state`: the term, the vote and the voting rights, saved as a whole.
 struct StateRecord: Hashable {
-    static let size = 160
+    static let size = 172
+
+    /// The size of the part that earlier programs read and write; they fill the rest with zeros.
+    private static let originalSize = 160
 
     /// How many records were written before this one.
-    let sequence: UInt64
+    var sequence: UInt64
 
     let state: DurableState
     let isDrained: Bool
@@ -40,6 +44,11 @@ struct StateRecord: Hashable {
 
     /// How many bytes of the log were flushed before; a shorter log has lost acknowledged entries.
     let logEnd: Int
+
+    /// The size of the log with its spare room, as it was flushed; zero from an earlier program.
+    var logSize = 0
+
+    var log: LogExtent { LogExtent(end: logEnd, size: max(logEnd, logSize)) }
 
     init(sequence: UInt64, state: DurableState, isDrained: Bool = false, logEnd: Int) {
         self.sequence = sequence
@@ -62,12 +71,19 @@ struct StateRecord: Hashable {
                 | (isDrained ? 4 : 0))
         bytes.append(number: UInt16(clamping: promiseSpan?.milliseconds ?? 0))
         bytes.appendChecksum()
-        return bytes
+        var addition: [UInt8] = []
+        addition.append(number: UInt64(logSize))
+        addition.appendChecksum()
+        return bytes + addition
     }
 
     /// Reads a copy; `nil` if it is damaged, or if no other record can follow it.
     init?(copy: ArraySlice<UInt8>) {
-        guard copy.count == Self.size, copy.hasValidChecksum else { return nil }
+        let addition = copy.dropFirst(Self.originalSize)
+        guard copy.count == Self.size, copy.prefix(Self.originalSize).hasValidChecksum,
+            addition.hasValidChecksum || addition.allSatisfy({ $0 == 0 })
+        else { return nil }
+        logSize = Int(clamping: addition.number(at: 0) as UInt64)
         sequence = copy.number(at: 96)
         guard sequence < .max else { return nil }
         let flags: UInt16 = copy.number(at: 152)
@@ -109,6 +125,13 @@ struct StateImage {
         [0, 1].flatMap { sequence in
             slot(with: StateRecord(sequence: sequence, state: .empty, logEnd: FileHeader.size))
         }
+    }
+
+    /// A whole file with this record, and with the same contents as the record before it.
+    func file(with record: StateRecord) -> [UInt8] {
+        var earlier = record
+        earlier.sequence -= 1
+        return [earlier, record].sorted { Self.offset(of: $0) < Self.offset(of: $1) }.flatMap(slot)
     }
 
     func slot(with record: StateRecord) -> [UInt8] {

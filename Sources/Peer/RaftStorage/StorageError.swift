@@ -11,6 +11,9 @@ package enum StorageError: Error, Hashable, Sendable {
 
     case locked(directory: String)
 
+    /// The directory was moved or unmounted while the peer used it.
+    case moved(directory: String)
+
     /// A system call failed; only reading the data back can tell whether it is on the disk.
     case failed(SystemError)
 
@@ -33,6 +36,9 @@ package enum StorageError: Error, Hashable, Sendable {
 
         /// The entries end here, although they were once flushed up to this later offset.
         case endsBefore(Int)
+
+        /// The file ends here, although it was once flushed with this greater size.
+        case truncated(from: Int)
     }
 }
 
@@ -40,7 +46,7 @@ extension StorageError {
     package var exitStatus: ExitStatus {
         switch self {
         case .damaged, .foreign, .newer: .badConfiguration
-        case .failed: .diskFailed
+        case .failed, .moved: .diskFailed
         case .locked: .systemCallFailed
         }
     }
@@ -48,21 +54,38 @@ extension StorageError {
 
 extension StorageError: CustomStringConvertible {
     /// One line with the problem, the place, and the remedy.
-    package var description: String {
+    package var description: String { "\(problem); \(remedy)" }
+
+    /// The problem and the place.
+    package var problem: String {
         switch self {
-        case .damaged(let file, let offset, let damage):
-            "\(file), byte \(offset): \(damage); move the data directory away and start again "
-                + "(the peer then asks the others before it votes); never restore an old copy"
+        case .damaged(let file, let offset, let damage): "\(file), byte \(offset): \(damage)"
         case .foreign(let file, let owner, let expected):
-            "\(file) belongs to \(owner), not to \(expected); give each peer a data directory of "
-                + "its own"
+            "\(file) belongs to \(owner), not to \(expected)"
         case .newer(let file, let version, let known):
-            "\(file) has format version \(version), and this program knows up to \(known); "
-                + "start the newer program"
-        case .locked(let directory):
-            "\(directory) is in use by another process; stop that one first, or give this peer "
-                + "another data directory"
-        case .failed(let error): "\(error); \(Self.advice(after: error.number))"
+            "\(file) has format version \(version), and this program knows up to \(known)"
+        case .locked(let directory): "\(directory) is in use by another process"
+        case .moved(let directory): "\(directory) was moved or unmounted"
+        case .failed(let error): "\(error)"
+        }
+    }
+
+    /// Whether the log is damaged or missing, which the other peers can repair.
+    package var isLogDamage: Bool {
+        guard case .damaged(let file, _, _) = self else { return false }
+        return file.hasSuffix("/\(FileName.log.rawValue)")
+    }
+
+    private var remedy: String {
+        switch self {
+        case .damaged:
+            "move the data directory away and start again (the peer then asks the others before it "
+                + "votes); never restore an old copy"
+        case .foreign: "give each peer a data directory of its own"
+        case .newer: "start the newer program"
+        case .locked: "stop that one first, or give this peer another data directory"
+        case .moved: "put it back"
+        case .failed(let error): Self.advice(after: error.number)
         }
     }
 
@@ -90,6 +113,7 @@ extension StorageError.Damage: CustomStringConvertible {
         case .snapshot: "the snapshot is damaged"
         case .entries: "the entries are damaged"
         case .endsBefore(let end): "the entries end here, but had been saved up to byte \(end)"
+        case .truncated(let size): "the file ends here, but had been saved with \(size) bytes"
         }
     }
 }
@@ -97,6 +121,11 @@ extension StorageError.Damage: CustomStringConvertible {
 extension SystemError {
     /// Whether the disk is full, or this user's share of it.
     var isOutOfSpace: Bool { number == .noSpace || number == .quotaExceeded }
+
+    /// Whether a person has taken the files or the right to write away, and can give them back.
+    var isDenial: Bool {
+        [.readOnlyFileSystem, .notFound, .accessDenied, .notPermitted].contains(number)
+    }
 }
 
 /// Runs system calls, and returns their result.

@@ -74,20 +74,6 @@ struct CrashTests {
         }
     }
 
-    /// The possible disk images after a power cut: all of them, or a sample of `limit`.
-    private func powerCuts(
-        of image: DiskImage, limit: Int, _ generator: inout SplitMix64
-    ) -> [DiskImage] {
-        var choices = Choices(limit == 1 ? generator.next() : 0)
-        var images = [image.afterPowerLoss(&choices)]
-        let isAll = choices.total <= UInt64(limit)
-        for number in 1..<(isAll ? max(choices.total, 1) : UInt64(limit)) {
-            choices = Choices(isAll ? number : generator.next())
-            images.append(image.afterPowerLoss(&choices))
-        }
-        return images
-    }
-
     /// Reads the state back, and again after a second power cut that loses all unflushed data.
     private func expectLegal(
         _ outcome: Outcome, on image: DiskImage, _ comment: Comment
@@ -99,4 +85,16 @@ struct CrashTests {
         let later = SimulatedDisk(disk.image.afterPowerLoss(&nothing))
         #expect(try later.readBack() == memory, comment)
     }
+}
+
+/// The possible disk images after a power cut: all of them, or a sample of `limit`.
+func powerCuts(of image: DiskImage, limit: Int, _ generator: inout SplitMix64) -> [DiskImage] {
+    var choices = Choices(limit == 1 ? generator.next() : 0)
+    var images = [image.afterPowerLoss(&choices)]
+    let isAll = choices.total <= UInt64(limit)
+    for number in 1..<(isAll ? max(choices.total, 1) : UInt64(limit)) {
+        choices = Choices(isAll ? number : generator.next())
+        images.append(image.afterPowerLoss(&choices))
+    }
+    return images
 }

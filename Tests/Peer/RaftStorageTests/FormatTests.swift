@@ -33,8 +33,15 @@ struct FormatTests {
             term: Term(3), vote: NodeID(4),
             votingRights: VotingRights(
                 floor: Term(5), log: LogPosition(term: Term(6), index: LogIndex(7))))
-        let bytes = StateRecord(sequence: 2, state: state, logEnd: 0x0809).encoded(for: owner)
-        #expect(bytes.count == 160)
+        var record = StateRecord(sequence: 2, state: state, logEnd: 0x0809)
+        record.logSize = 0x0A0B
+        let bytes = record.encoded(for: owner)
+        #expect(bytes.count == 172)
+        #expect(Array(bytes[160..<168]) == [0x0B, 0x0A, 0, 0, 0, 0, 0, 0])
+        #expect(bytes[168...].number(at: 0) == Checksum.of(bytes[160..<168]))
+        // An earlier program writes zeros after the first checksum.
+        let earlier = Array(bytes[..<160]) + [UInt8](repeating: 0, count: 12)
+        #expect(StateRecord(copy: earlier[...])?.log == LogExtent(end: 0x0809, size: 0x0809))
         #expect(Array(bytes[..<96]) == FileHeader(kind: .state, owner: owner).encoded)
         let numbers = stride(from: 96, to: 152, by: 8).map { bytes[...].number(at: $0) as UInt64 }
         #expect(numbers == [2, 3, 4, 5, 6, 7, 0x0809])

@@ -46,7 +46,7 @@ struct OrderTests {
         #expect(
             try calls(change) == [
                 "create log.new", "write log.new", "flush log.new", "rename log.new",
-                "flush directory",
+                "flush directory", "write state", "flush state",
             ])
     }
 
@@ -66,7 +66,7 @@ struct OrderTests {
                 "create identity.new", "write identity.new", "flush identity.new",
                 "rename identity.new", "open identity", "flush directory",
                 "open state", "open log", "write log", "flush log", "write state", "flush state",
-                "open peers",
+                "remove log.new", "open peers",
             ])
     }
 

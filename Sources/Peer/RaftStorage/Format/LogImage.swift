@@ -33,14 +33,18 @@ struct LogImage {
     /// Reads the log up to its last complete record, but at least the `promised` bytes that were
     /// flushed.
     ///
+    /// The file must also have the `size` that was flushed, because a record may have been written
+    /// into its spare room since. Both numbers include the files that this one replaced.
+    ///
     /// - Throws: ``StorageError`` if something is unreadable, unless an interrupted last write
     /// explains it.
     func recover(
-        _ bytes: [UInt8], of file: String, promised: Int
+        _ bytes: [UInt8], of file: String, promised: Int, size: Int = 0
     ) throws(StorageError) -> Recovery {
         let (layout, snapshot) = try LogLayout.decode(bytes, of: file, for: owner)
         // The last byte of a record is never zero, so the zeros after it are spare room.
         let writtenSize = layout.hasRoom ? (bytes.lastIndex { $0 != 0 } ?? 0) + 1 : bytes.count
+        let (fileSize, leastSize) = (bytes.count, size - layout.precedingBytes)
         let bytes = Array(bytes.prefix(max(writtenSize, layout.start)))
         var recovery = Recovery(layout, snapshot, writtenSize: bytes.count)
         while recovery.end < bytes.count, let record = try next(after: recovery, bytes, file) {
@@ -51,6 +55,9 @@ struct LogImage {
         guard layout.precedingBytes + recovery.end >= promised else {
             throw .damaged(
                 file: file, offset: recovery.end, .endsBefore(promised - layout.precedingBytes))
+        }
+        guard fileSize >= leastSize else {
+            throw .damaged(file: file, offset: fileSize, .truncated(from: leastSize))
         }
         return recovery
     }

@@ -6,40 +6,49 @@ extension DirectoryOpener {
     ///
     /// After a process was killed, or after a flush failed, some bytes can be read but are not on
     /// the disk. So the last record is written and flushed again.
-    func load(isNew: Bool) throws(StorageError) -> DataDirectory<Files> {
+    func load(isNew: Bool, keepingDamagedLog: Bool) throws(StorageError) -> DataDirectory<Files> {
         try checkIdentity()
         try asking(directory.flush)
-        let (state, log) = try recover()
+        var (stateFile, repairs) = try recoverState()
+        let newest = stateFile.newest
+        let log: (file: OpenFile, bytes: [UInt8], recovery: LogImage.Recovery)
+        do throws(StorageError) {
+            log = try recoverLog(newest)
+        } catch {
+            guard keepingDamagedLog, error.isLogDamage else { throw error }
+            return DataDirectory(self, state: stateFile, log: nil, damage: error, repairs: repairs)
+        }
         let recovery = log.recovery
-
         try seal(log.file, log.bytes, recovery)
         let logFile = LogFile(
             log.file, recovery, capacity: recovery.layout.hasRoom ? log.bytes.count : recovery.end)
-        var stateFile = StateFile(
-            handle: state.file, image: StateImage(owner: owner), newest: state.newest)
-        do {
-            try stateFile.write(
-                state.newest.state, isDrained: state.newest.isDrained, logEnd: logFile.end)
-        } catch {
-            throw .failed(error)
+        try asking { () throws(SystemError) in
+            try stateFile.write(newest.state, isDrained: newest.isDrained, log: logFile.extent)
+            // An interrupted snapshot would keep the room that the next one needs.
+            try directory.remove(FileName.log.unfinished)
         }
-        return DataDirectory(
-            directory, of: owner, state: stateFile, log: logFile,
-            repairs: repairs(isNew, state.unreadable, recovery))
+        repairs = (isNew ? [.made(directory: path)] : []) + repairs + tornTail(of: recovery)
+        return DataDirectory(self, state: stateFile, log: logFile, damage: nil, repairs: repairs)
     }
 
-    /// Reads the files as far as possible, and writes nothing.
-    func recover() throws(StorageError) -> (
-        state: (file: OpenFile, newest: StateRecord, unreadable: [Int]),
-        log: (file: OpenFile, bytes: [UInt8], recovery: LogImage.Recovery)
-    ) {
-        let state = try existing(.state)
+    /// Reads the state, and writes nothing.
+    func recoverState() throws(StorageError) -> (file: StateFile<OpenFile>, repairs: [RepairNote]) {
+        let (state, image) = (try existing(.state), StateImage(owner: owner))
+        let (newest, unreadable) = try image.recover(state.bytes, of: path(of: .state))
+        return (
+            StateFile(handle: state.file, image: image, newest: newest),
+            unreadable.map { .damagedCopy(file: path(of: .state), offset: $0) }
+        )
+    }
+
+    /// Reads the log that this record of the state promises, and writes nothing.
+    func recoverLog(
+        _ record: StateRecord
+    ) throws(StorageError) -> (file: OpenFile, bytes: [UInt8], recovery: LogImage.Recovery) {
         let log = try existing(.log)
-        let (newest, unreadable) = try StateImage(owner: owner).recover(
-            state.bytes, of: path(of: .state))
         let recovery = try LogImage(owner: owner).recover(
-            log.bytes, of: path(of: .log), promised: newest.logEnd)
-        return ((state.file, newest, unreadable), (log.file, log.bytes, recovery))
+            log.bytes, of: path(of: .log), promised: record.logEnd, size: record.logSize)
+        return (log.file, log.bytes, recovery)
     }
 
     /// Checks that the directory belongs to this owner.
@@ -81,15 +90,9 @@ extension DirectoryOpener {
         }
     }
 
-    private func repairs(
-        _ isNew: Bool, _ unreadable: [Int], _ recovery: LogImage.Recovery
-    ) -> [RepairNote] {
-        var repairs = isNew ? [RepairNote.made(directory: path)] : []
-        repairs += unreadable.map { .damagedCopy(file: path(of: .state), offset: $0) }
-        if recovery.end < recovery.writtenSize {
-            let bytes = recovery.writtenSize - recovery.end
-            repairs.append(.tornTail(file: path(of: .log), offset: recovery.end, bytes: bytes))
-        }
-        return repairs
+    private func tornTail(of recovery: LogImage.Recovery) -> [RepairNote] {
+        let bytes = recovery.writtenSize - recovery.end
+        return bytes > 0
+            ? [.tornTail(file: path(of: .log), offset: recovery.end, bytes: bytes)] : []
     }
 }

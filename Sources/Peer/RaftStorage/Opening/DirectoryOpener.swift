@@ -41,18 +41,34 @@ enum FileName: String {
     /// The owner of the directory; written last when the directory is created, and never again.
     case identity
 
-    /// The identity, until all of it is on the disk.
-    case unfinishedIdentity = "identity.new"
-
     case state
 
     case log
 
-    /// The next log file, until all of it is on the disk.
-    case unfinishedLog = "log.new"
+    /// The last log that could not be read, for a person to look at.
+    case damagedLog = "log.damaged"
 
     /// The peer's memory of the others; this file may be missing.
     case peers
+
+    /// The name of the file that replaces this one, until all of it is on the disk.
+    var unfinished: String { rawValue + ".new" }
+}
+
+extension Directory {
+    /// Writes a file, and returns when its bytes are on the disk.
+    func make(_ name: String, of bytes: [UInt8]) throws(SystemError) -> OpenFile {
+        let file = try create(name)
+        try file.write(bytes, at: 0)
+        try file.flush()
+        return file
+    }
+
+    /// Gives an unfinished file its name, and returns when that is on the disk.
+    func finish(_ name: FileName) throws(SystemError) {
+        try rename(name.unfinished, to: name.rawValue)
+        try flush()
+    }
 }
 
 extension DirectoryOpener {
@@ -63,13 +79,13 @@ extension DirectoryOpener {
     func make() throws(StorageError) {
         try refuseLostIdentity()
         try asking { () throws(SystemError) in
-            try make(.state, of: StateImage(owner: owner).blank)
-            try make(.log, of: LogImage(owner: owner).blank)
+            _ = try directory.make(FileName.state.rawValue, of: StateImage(owner: owner).blank)
+            _ = try directory.make(FileName.log.rawValue, of: LogImage(owner: owner).blank)
             try directory.flush()
             try Path(path).flushParents(in: files)
-            try make(.unfinishedIdentity, of: FileHeader(kind: .identity, owner: owner).encoded)
-            try directory.rename(
-                FileName.unfinishedIdentity.rawValue, to: FileName.identity.rawValue)
+            let identity = FileHeader(kind: .identity, owner: owner).encoded
+            _ = try directory.make(FileName.identity.unfinished, of: identity)
+            try directory.rename(FileName.identity.unfinished, to: FileName.identity.rawValue)
         }
     }
 
@@ -79,12 +95,6 @@ extension DirectoryOpener {
             try StateImage(owner: owner).holdsPromises(state.bytes, of: path(of: .state))
         else { return }
         throw .damaged(file: path(of: .identity), offset: 0, .missing)
-    }
-
-    private func make(_ name: FileName, of bytes: [UInt8]) throws(SystemError) {
-        let file = try directory.create(name.rawValue)
-        try file.write(bytes, at: 0)
-        try file.flush()
     }
 }
 
@@ -166,8 +176,17 @@ extension DataDirectory {
         }
         try opener.checkIdentity()
         guard isFree else { return .inUse }
-        _ = try opener.recover()
+        _ = try opener.recoverLog(opener.recoverState().file.newest)
         return .idle
+    }
+
+    /// How many bytes the log at this path can take, with those that it has; `nil` if unknown.
+    ///
+    /// The path may be that of a directory above one that does not exist yet.
+    package static func examineRoom(_ path: String, in files: Files) -> Int? {
+        guard let free = (try? files.openDirectory(path))?.freeBytes else { return nil }
+        let log = try? files.status(of: "\(path)/\(FileName.log.rawValue)")
+        return free + (log?.size ?? 0)
     }
 
     /// The owner's memory of the other peers, if the directory has one; another process may use it.

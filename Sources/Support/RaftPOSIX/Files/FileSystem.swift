@@ -10,6 +10,25 @@ package protocol FileSystem {
     func makeDirectory(_ path: String) throws(SystemError)
 
     func openDirectory(_ path: String) throws(SystemError) -> OpenDirectory
+
+    /// The status of the file or directory at this path; `nil` if there is none.
+    func status(of path: String) throws(SystemError) -> FileStatus?
+}
+
+/// What the kernel knows about a file or a directory, without reading it.
+package struct FileStatus: Hashable, Sendable {
+    /// The numbers of its device and of its inode, which no other file has while it is open.
+    package let id: [UInt64]
+
+    /// Its size in bytes.
+    package let size: Int
+
+    /// Whether any directory still has an entry for it.
+    package let hasName: Bool
+
+    package init(id: [UInt64], size: Int, hasName: Bool) {
+        (self.id, self.size, self.hasName) = (id, size, hasName)
+    }
 }
 
 /// An open directory, closed when the last reference to it is gone.
@@ -34,6 +53,14 @@ package protocol Directory {
     /// Renames a file in one step; a file that has the new name is replaced.
     func rename(_ name: String, to newName: String) throws(SystemError)
 
+    /// Removes a file, if there is one.
+    func remove(_ name: String) throws(SystemError)
+
+    func status() throws(SystemError) -> FileStatus
+
+    /// How many more bytes fit on its file system; `nil` if the system does not say.
+    var freeBytes: Int? { get }
+
     /// Returns when the entries of the directory are on the disk.
     func flush() throws(SystemError)
 }
@@ -47,6 +74,8 @@ package protocol File {
     ///
     /// If this fails, some of the bytes may have been written.
     func write(_ bytes: [UInt8], at offset: Int) throws(SystemError)
+
+    func status() throws(SystemError) -> FileStatus
 
     /// Truncates the file to this size.
     func truncate(to size: Int) throws(SystemError)

@@ -44,6 +44,10 @@ package final class LocalFile: File {
         }
     }
 
+    package func status() throws(SystemError) -> FileStatus {
+        try FileStatus(of: descriptor.rawValue, at: path)
+    }
+
     package func truncate(to size: Int) throws(SystemError) {
         try retrying("ftruncate", path) { ftruncate(descriptor.rawValue, size) }
     }
@@ -61,5 +65,19 @@ package final class LocalFile: File {
                 unsafe pwrite(descriptor.rawValue, buffer.baseAddress, buffer.count, offset)
             }
         }
+    }
+}
+
+extension FileStatus {
+    init(_ status: stat) {
+        self.init(
+            id: [UInt64(status.st_dev), UInt64(status.st_ino)], size: Int(status.st_size),
+            hasName: status.st_nlink > 0)
+    }
+
+    init(of descriptor: CInt, at path: String) throws(SystemError) {
+        var status = stat()
+        try retrying("fstat", path) { unsafe fstat(descriptor, &status) }
+        self.init(status)
     }
 }

@@ -19,6 +19,16 @@ package struct LocalFiles: FileSystem {
         }
         return LocalDirectory(descriptor, path: path)
     }
+
+    package func status(of path: String) throws(SystemError) -> FileStatus? {
+        var status = stat()
+        do {
+            try retrying("stat", path) { unsafe stat(path.systemString, &status) }
+        } catch let error where error.number == .notFound {
+            return nil
+        }
+        return FileStatus(status)
+    }
 }
 
 /// An open directory of this host; its files are opened relative to it, even after it is moved.
@@ -61,6 +71,28 @@ package final class LocalDirectory: Directory {
         try retrying("rename", file(newName)) {
             unsafe renameat(descriptor.rawValue, name, descriptor.rawValue, newName)
         }
+    }
+
+    package func remove(_ name: String) throws(SystemError) {
+        do {
+            try retrying("unlink", file(name)) { unsafe unlinkat(descriptor.rawValue, name, 0) }
+        } catch let error where error.number == .notFound {
+            return
+        }
+    }
+
+    package func status() throws(SystemError) -> FileStatus {
+        try FileStatus(of: descriptor.rawValue, at: path)
+    }
+
+    /// The free bytes that every user may take; a file system without a limit reports no blocks.
+    package var freeBytes: Int? {
+        var status = statvfs()
+        guard unsafe fstatvfs(descriptor.rawValue, &status) == 0, status.f_blocks > 0 else {
+            return nil
+        }
+        let (bytes, isTooMany) = status.f_bavail.multipliedReportingOverflow(by: status.f_frsize)
+        return isTooMany ? nil : Int(exactly: bytes)
     }
 
     package func flush() throws(SystemError) {

@@ -1,3 +1,5 @@
+import RaftPOSIX
+
 /// All files and directories of a simulated disk, by number; the root has number 0.
 ///
 /// As on many machines, the root is a read-only image that cannot be flushed. `/var` is a writable
@@ -25,6 +27,12 @@ struct DiskImage {
     /// What a process reads in the file at this path.
     func contents(of path: String) -> [UInt8]? {
         find(path).flatMap { files[$0]?.visible }
+    }
+
+    func status(of number: Int) -> FileStatus {
+        FileStatus(
+            id: [UInt64(number)], size: files[number]?.visible.count ?? 0,
+            hasName: directories.values.contains { $0.visible.values.contains(number) })
     }
 
     /// Puts a file on the disk as if it had always been like this.

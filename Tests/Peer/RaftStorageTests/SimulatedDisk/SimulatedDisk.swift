@@ -14,7 +14,13 @@ final class SimulatedDisk {
         case fail(ErrorNumber)
     }
 
-    private(set) var image: DiskImage
+    var image: DiskImage
+
+    /// The free bytes that the disk reports; it never runs out of them.
+    var freeBytes: Int?
+
+    /// Whether every call fails, except those that only read.
+    var isReadOnly = false
 
     /// The calls so far, by name.
     private(set) var calls: [String] = []
@@ -37,6 +43,9 @@ final class SimulatedDisk {
     ) throws(SystemError) -> Answer {
         guard !isStopped else { throw SystemError(call: "stopped", number: .interrupted) }
         calls.append(name)
+        if isReadOnly, !name.hasPrefix("read") {
+            throw SystemError(call: name, number: .readOnlyFileSystem)
+        }
         guard let fault, fault.call == calls.count - 1 else { return try body(&image) }
         switch fault.1 {
         case .stop, .stopHalfway:

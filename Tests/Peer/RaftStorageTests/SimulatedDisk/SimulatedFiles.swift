@@ -23,6 +23,8 @@ struct SimulatedFiles: FileSystem {
             return SimulatedDirectory(disk, number)
         }
     }
+
+    func status(of path: String) -> FileStatus? { disk.image.find(path).map(disk.image.status) }
 }
 
 final class SimulatedDirectory: Directory {
@@ -65,6 +67,14 @@ final class SimulatedDirectory: Directory {
         }
     }
 
+    func remove(_ name: String) throws(SystemError) {
+        try disk.call("remove \(name)") { image in image.directories[number]?.forget(name) }
+    }
+
+    func status() -> FileStatus { disk.image.status(of: number) }
+
+    var freeBytes: Int? { disk.freeBytes }
+
     func flush() throws(SystemError) {
         try disk.call("flush directory") { image throws(SystemError) in
             guard number != DiskImage.root else {
@@ -99,6 +109,8 @@ final class SimulatedFile: File {
             image.files[number]?.write(Array(bytes.prefix(bytes.count / 2)), at: offset)
         }
     }
+
+    func status() -> FileStatus { disk.image.status(of: number) }
 
     func truncate(to size: Int) throws(SystemError) {
         try disk.call("truncate \(name)") { image in image.files[number]?.truncate(to: size) }

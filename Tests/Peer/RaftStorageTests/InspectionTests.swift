@@ -1,0 +1,153 @@
+import FoundationEssentials
+import RaftPOSIX
+import Raft
+import Testing
+
+@testable import RaftStorage
+
+@Suite("Files that are taken from a running peer")
+final class InspectionTests {
+    private let root = FileManager.default.temporaryDirectory
+        .appending(path: "raft-inspection-\(UInt64.random(in: 0...UInt64.max))").path
+
+    deinit { try? FileManager.default.removeItem(atPath: root) }
+
+    /// The durable state after the script, a further change, and the state after that.
+    private static let before = script.reduce(Memory()) { $0.steps(of: $1)[1] }
+    private static let change = save(entries: [7], from: 12)
+    private static let after = before.steps(of: change)[1]
+
+    private func running(on disk: SimulatedDisk) throws -> DataDirectory<SimulatedFiles> {
+        var storage = try DataDirectory.open(path, of: owner, in: SimulatedFiles(disk: disk))
+        for change in script { try storage.save(change) }
+        return storage
+    }
+
+    /// The state that a start after a power cut finds.
+    private func readBack(_ disk: SimulatedDisk) throws -> Memory {
+        var nothing = Choices(0)
+        return try SimulatedDisk(disk.image.afterPowerLoss(&nothing)).readBack()
+    }
+
+    @Test("an inspection of whole files neither reads nor writes")
+    func idle() throws {
+        let disk = SimulatedDisk()
+        var storage = try running(on: disk)
+        let count = disk.calls.count
+        storage.inspect()
+        #expect(Array(disk.calls[count...]) == ["open state", "open log"])
+    }
+
+    @Test(
+        "removed files are written anew before a save ends, and by an inspection",
+        arguments: [["identity"], ["state"], ["log"], ["identity", "state", "log"]], [false, true])
+    func removed(names: [String], isIdle: Bool) throws {
+        let disk = SimulatedDisk()
+        var storage = try running(on: disk)
+        for name in names { disk.image.remove(name, from: path) }
+        if isIdle { storage.inspect() } else { try storage.save(Self.change) }
+        let rewritten = storage.rewritten
+        #expect(rewritten == names)
+        #expect(try readBack(disk) == (isIdle ? Self.before : Self.after))
+    }
+
+    @Test("a log that was emptied in place is written anew")
+    func emptied() throws {
+        let disk = SimulatedDisk()
+        var storage = try running(on: disk)
+        disk.image.replace("\(path)/log", with: [])
+        try storage.save(Self.change)
+        #expect(try readBack(disk) == Self.after)
+    }
+
+    @Test("a read-only disk saves nothing until it is writable", arguments: [false, true])
+    func readOnly(isIdle: Bool) throws {
+        let disk = SimulatedDisk()
+        var storage = try running(on: disk)
+        disk.isReadOnly = true
+        if isIdle { storage.inspect() }
+        for _ in 1...2 { #expect(throws: StorageError.self) { try storage.save(Self.change) } }
+        let obstacle = storage.obstacle
+        #expect(obstacle == .failed(SystemError(call: "open state", number: .readOnlyFileSystem)))
+        disk.isReadOnly = false
+        try storage.save(Self.change)
+        let rewritten = storage.rewritten
+        #expect(rewritten == [])
+        #expect(try readBack(disk) == Self.after)
+    }
+
+    @Test("a crash while the files are written anew leaves all of the state, none, or damage")
+    func crash() throws {
+        func lose(_ disk: SimulatedDisk) throws -> Int {
+            var storage = try running(on: disk)
+            for name in ["identity", "state", "log"] { disk.image.remove(name, from: path) }
+            let count = disk.calls.count
+            storage.inspect()
+            return count
+        }
+        let whole = SimulatedDisk()
+        var generator = SplitMix64(seed: 1)
+        for call in try lose(whole)..<whole.calls.count {
+            let disk = SimulatedDisk(DiskImage(), (call, .stopHalfway), chance: generator.next())
+            _ = try lose(disk)
+            for cut in powerCuts(of: disk.image, limit: 4, &generator) {
+                guard let memory = try? SimulatedDisk(cut).readBack() else { continue }
+                #expect(memory == (cut.find("\(path)/identity") == nil ? Memory() : Self.before))
+            }
+        }
+    }
+
+    @Test("a removed directory is made and locked anew, with the memory of the others")
+    func removedDirectory() throws {
+        let memory = ClusterMemory(members: [NodeID(0), NodeID(1)])
+        do {
+            var storage = try openStorage("\(root)/data")
+            for change in script { try storage.save(change) }
+            try storage.save(memory)
+            try FileManager.default.removeItem(atPath: root)
+            try storage.save(Self.change)
+            #expect(try Storage.examine("\(root)/data", of: owner, in: LocalFiles()) == .inUse)
+            storage.inspect()
+        }
+        let storage = try openStorage("\(root)/data")
+        #expect(Memory(storage) == Self.after)
+        #expect(storage.memory == memory)
+    }
+
+    @Test("a moved directory saves nothing until it is back")
+    func movedDirectory() throws {
+        var storage = try openStorage("\(root)/data")
+        try FileManager.default.moveItem(atPath: "\(root)/data", toPath: "\(root)/other")
+        #expect(throws: StorageError.moved(directory: "\(root)/data")) {
+            try storage.save(script[1])
+        }
+        try FileManager.default.moveItem(atPath: "\(root)/other", toPath: "\(root)/data")
+        try storage.save(script[1])
+    }
+
+    @Test("the directory of another peer is not overwritten")
+    func foreignDirectory() throws {
+        var storage = try openStorage("\(root)/data")
+        try FileManager.default.removeItem(atPath: root)
+        let other = Owner(cluster: "demo", id: NodeID(1))
+        _ = try Storage.open("\(root)/data", of: other, in: LocalFiles()).state
+        #expect(throws: StorageError.self) { try storage.save(script[1]) }
+        #expect(throws: Never.self) {
+            try Storage.examine("\(root)/data", of: other, in: LocalFiles())
+        }
+    }
+
+    @Test("the room is reported only when it is short, and the log then takes little spare room")
+    func room() throws {
+        let disk = SimulatedDisk()
+        var storage = try running(on: disk)
+        disk.freeBytes = 1 << 20
+        let plenty = storage.room
+        #expect(plenty == nil)
+        disk.freeBytes = 100_000
+        try storage.save(save(entries: [7], from: 12, bytes: 60_000))
+        let room = storage.room
+        #expect(room?.free == 100_000)
+        #expect(disk.image.contents(of: "\(path)/log")?.count == (room?.log ?? 0) + 4_096)
+    }
+}

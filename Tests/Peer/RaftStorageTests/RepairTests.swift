@@ -1,0 +1,114 @@
+import RaftPOSIX
+import Raft
+import Testing
+
+@testable import RaftStorage
+
+@Suite("A log that is damaged at the start")
+struct RepairTests {
+    private static let vote = save(.unlimited, term: 3, vote: 2)
+
+    /// A vote, and then entries that make the file grow, with or without a snapshot before them.
+    private func disk(hasSnapshot: Bool = true) -> DiskImage {
+        let disk = SimulatedDisk()
+        let entries = (1...12).map { save(entries: [3], from: UInt64($0), bytes: 900) }
+        let middle = hasSnapshot ? [save(snapshot(term: 3, index: 2, bytes: 50))] : []
+        #expect(disk.run([Self.vote] + entries[..<3] + middle + entries[3...]).error == nil)
+        return disk.image
+    }
+
+    private func damaged() throws -> (image: DiskImage, log: [UInt8]) {
+        var image = disk()
+        var log = try #require(image.contents(of: "\(path)/log"))
+        log[140] ^= 4
+        image.replace("\(path)/log", with: log)
+        return (image, log)
+    }
+
+    private func open(_ disk: SimulatedDisk) throws(StorageError) -> DataDirectory<SimulatedFiles> {
+        try DataDirectory.open(
+            path, of: owner, in: SimulatedFiles(disk: disk), keepingDamagedLog: true)
+    }
+
+    private static let repair = save(
+        VotingRights(floor: .zero, log: LogPosition(term: Term(3), index: LogIndex(12))), term: 3,
+        vote: 2, entries: [])
+
+    @Test("a log that has lost any part of its tail is damaged", arguments: [false, true])
+    func truncated(hasSnapshot: Bool) throws {
+        let whole = disk(hasSnapshot: hasSnapshot)
+        let log = try #require(whole.contents(of: "\(path)/log"))
+        let end = try LogImage(owner: owner).recover(log, of: "log", promised: 0).end
+        // The last two records have 945 bytes each.
+        let sizes =
+            Array(stride(from: 0, to: log.count, by: 331)) + [end - 945, end, log.count - 1]
+        for size in sizes {
+            var image = whole
+            image.replace("\(path)/log", with: Array(log[..<size]))
+            let error = SimulatedDisk(image).run([]).error
+            #expect(error?.isLogDamage == true, "cut at byte \(size)")
+        }
+    }
+
+    @Test("the state is written when the log file grows, and not for other entries")
+    func growth() throws {
+        let disk = SimulatedDisk(disk())
+        var storage = try open(disk)
+        var writes: [Bool] = []
+        for (index, bytes): (UInt64, Int) in [(13, 9_000), (14, 5), (15, 5), (16, 9_000)] {
+            let before = disk.calls.count
+            try storage.save(save(entries: [3], from: index, bytes: bytes))
+            writes.append(disk.calls[before...].contains("write state"))
+        }
+        #expect(writes == [true, false, false, true])
+    }
+
+    @Test("a damaged log is left untouched, and the term and the vote are read")
+    func untouched() throws {
+        let disk = SimulatedDisk(try damaged().image)
+        var storage = try open(disk)
+        storage.inspect()
+        let (damage, memory) = (storage.damage, Memory(storage))
+        #expect(damage == .damaged(file: "\(path)/log", offset: 132, .snapshot))
+        #expect(memory == Memory(state: try #require(Self.vote.state)))
+        let writes = ["write", "create", "rename", "truncate", "remove"]
+        #expect(disk.calls.filter { call in writes.contains { call.hasPrefix($0) } } == [])
+    }
+
+    @Test("the log of another peer is refused, and is no damage to repair")
+    func foreign() {
+        let other = Owner(cluster: "demo", id: NodeID(1))
+        var image = disk()
+        image.replace("\(path)/log", with: LogImage(owner: other).blank)
+        #expect(throws: StorageError.foreign(file: "\(path)/log", owner: other, expected: owner)) {
+            try open(SimulatedDisk(image)).state
+        }
+    }
+
+    @Test(
+        "after a crash at any instant of a repair, the log is still damaged or the votes are limited"
+    )
+    func crash() throws {
+        let (image, log) = try damaged()
+        func repair(_ disk: SimulatedDisk) throws(StorageError) {
+            var storage = try open(disk)
+            if storage.damage != nil { try storage.save(Self.repair) }
+        }
+        let whole = SimulatedDisk(image)
+        try repair(whole)
+        var generator = SplitMix64(seed: 1)
+        for call in whole.calls.indices {
+            for fault in [SimulatedDisk.Fault.stop, .stopHalfway, .fail(.noSpace)] {
+                let disk = SimulatedDisk(image, (call, fault), chance: generator.next())
+                try? repair(disk)
+                for cut in [disk.image] + powerCuts(of: disk.image, limit: 6, &generator) {
+                    let next = SimulatedDisk(cut)
+                    try repair(next)
+                    let memory = try SimulatedDisk(next.image).readBack()
+                    #expect(memory == Memory(state: try #require(Self.repair.state)))
+                    #expect(next.image.contents(of: "\(path)/log.damaged") == log)
+                }
+            }
+        }
+    }
+}
