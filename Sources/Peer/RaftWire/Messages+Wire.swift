@@ -201,11 +201,13 @@ extension Probe: WireObject {
     init(_ fields: FieldReader) throws(WireError) {
         self.init(
             term: try fields.number("term"), isLeaderLate: try fields.flagIfPresent("leaderLate"))
+        isLogDamaged = try fields.flagIfPresent("logDamaged")
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
         try fields.write(term, "term")
         fields.writeIfSet(isLeaderLate, "leaderLate")
+        fields.writeIfSet(isLogDamaged, "logDamaged")
     }
 }
 
@@ -219,6 +221,7 @@ extension Probe.Reply: WireObject {
             isLeaderless: try fields.flagIfPresent("leaderless"))
         rememberedTerm = try fields.numberIfPresent("remembered")
         rememberedSpan = try fields.millisecondsIfPresent("rememberedMilliseconds") ?? .zero
+        hasWholeLog = try fields.contains("wholeLog") ? fields.flag("wholeLog") : nil
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -229,5 +232,6 @@ extension Probe.Reply: WireObject {
         fields.writeIfSet(isLeaderless, "leaderless")
         try fields.writeIfPresent(rememberedTerm, "remembered")
         if rememberedSpan > .zero { try fields.write(rememberedSpan, "rememberedMilliseconds") }
+        if let hasWholeLog { fields.write(hasWholeLog, "wholeLog") }
     }
 }

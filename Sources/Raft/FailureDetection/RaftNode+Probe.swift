@@ -1,9 +1,10 @@
 extension RaftNode {
     mutating func handleProbe(_ probe: Probe, from peer: NodeID, _ step: inout Step) {
         guard !knowsEarlierPromise else { return }
-        let reply = Probe.Reply(
+        var reply = Probe.Reply(
             term: durable.term, isLeader: isLeader, isEmpty: durable.isEmpty, lastLog: log.last,
             isLeaderless: isLeaderless(at: step.now))
+        if probe.isLogDamaged { reply.hasWholeLog = hasWholeLog }
         step.answer(.probeReply(reply), to: peer)
         if recovery?.asksBack(peer, at: step.now) ?? false { self.probe(peer, &step) }
         if probe.isLeaderLate, probe.term == durable.term { verifyLeader(&step) }

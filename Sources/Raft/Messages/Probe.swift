@@ -8,6 +8,9 @@ public struct Probe: Hashable, Sendable {
     /// Whether the sender misses a heartbeat of the leader of that term.
     public let isLeaderLate: Bool
 
+    /// Whether the sender's log is damaged, so that it asks for ``Reply/hasWholeLog``.
+    public var isLogDamaged = false
+
     /// A probe by a peer in this term.
     public init(term: Term, isLeaderLate: Bool = false) {
         self.term = term
@@ -39,6 +42,11 @@ public struct Probe: Hashable, Sendable {
 
         /// The least time since the sender first answered in that term, by this peer's clock.
         public var rememberedSpan = Duration.zero
+
+        /// Whether that peer may vote, and its disk has every entry that it may have acknowledged.
+        ///
+        /// `nil` unless the sender's log is damaged, and from an earlier version.
+        public var hasWholeLog: Bool?
 
         /// A reply with these results.
         public init(

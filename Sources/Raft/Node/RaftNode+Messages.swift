@@ -5,6 +5,7 @@ extension RaftNode {
         guard peer != id, membership.contains(peer), message.claimedSender ?? peer == peer
         else { return }
         noteReception(&step)
+        if case .probe(let probe) = message { noteDamagedPeer(probe, &step) }
         if case .probeReply(let reply) = message {
             // This comes before the message's term. A higher term ends a bootstrap with unlimited
             // voting rights, but this reply may show that the cluster is not new.

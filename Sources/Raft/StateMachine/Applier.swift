@@ -15,6 +15,9 @@ public struct Applier: Hashable, Sendable {
     /// The first parts of a command whose last part is not committed yet.
     private var parts: [UInt8] = []
 
+    /// The last entry before those parts.
+    private var beforeParts = LogPosition.zero
+
     /// The size of the longest command, in bytes.
     public static let longestCommand = 160 << 10
 
@@ -37,6 +40,7 @@ public struct Applier: Hashable, Sendable {
     public mutating func apply(_ entry: LogEntry) -> AppliedCommand? {
         // If a leader dies before it has sent all parts of a command, the rest never comes.
         if entry.term != lastApplied.term { parts = [] }
+        if parts.isEmpty { beforeParts = lastApplied }
         lastApplied = entry.position
         bytes += entry.bytes
         switch entry.command.first.flatMap(EntryKind.init) {
@@ -52,11 +56,16 @@ public struct Applier: Hashable, Sendable {
         }
     }
 
-    /// Whether a snapshot is possible: it cannot hold a part of a command.
+    /// Whether every command that has begun is complete.
     public var isBetweenCommands: Bool { parts.isEmpty }
 
     /// A snapshot for ``Event/snapshotTaken(_:)``; a copy can take it on another thread.
-    public func snapshot() -> Snapshot { Snapshot(last: lastApplied, data: machine.snapshot()) }
+    ///
+    /// It cannot hold a part of a command, so it ends before a command that is not complete.
+    public func snapshot() -> Snapshot { Snapshot(last: snapshotEnd, data: machine.snapshot()) }
+
+    /// The last entry of a snapshot that is taken now.
+    package var snapshotEnd: LogPosition { parts.isEmpty ? lastApplied : beforeParts }
 
     /// Resets ``bytes``, because a snapshot is being taken.
     public mutating func noteSnapshot() { bytes = 0 }

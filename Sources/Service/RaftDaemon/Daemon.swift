@@ -37,7 +37,7 @@ package struct Daemon: ~Copyable {
         }
         let keys = try Self.readKeys(options.keyFile, configuration.unsigned)
         let owner = Owner(cluster: configuration.cluster, id: id)
-        let storage = try Self.open(options.directory, owner)
+        let storage = try Self.open(options.directory, owner, alone: configuration.peers.count == 1)
         self.id = id
         self.configuration = configuration
         self.options = options
@@ -57,15 +57,16 @@ package struct Daemon: ~Copyable {
         }
     }
 
+    /// Opens the data directory; a peer that is alone has nobody to replace a damaged log.
     private static func open(
-        _ directory: String, _ owner: Owner
+        _ directory: String, _ owner: Owner, alone: Bool
     ) throws(DaemonFailure) -> Storage {
         do throws(StorageError) {
             // After a kill, the old guard keeps the lock until the command has ended.
             return try Self.retrying(for: .seconds(2)) { error in
                 if case .locked = error { true } else { false }
             } _: { () throws(StorageError) in
-                try Storage.open(directory, of: owner, in: LocalFiles())
+                try Storage.open(directory, of: owner, in: LocalFiles(), keepingDamagedLog: !alone)
             }
         } catch {
             throw .storage(error)
@@ -206,6 +207,7 @@ package struct Daemon: ~Copyable {
             command: options.command, hasHook: options.onChange != nil, version: options.version)
         settings.memory = storage.memory
         settings.promiseSpan = storage.promiseSpan
+        settings.logDamage = storage.damage?.problem
         return settings
     }
 }

@@ -61,6 +61,7 @@ struct LimitTests {
             lease: .milliseconds(greatest), mayVote: false,
             configuration: digest)
         (report.isDrained, report.isDiskFull, report.isDiskHung) = (true, true, true)
+        report.diskFault = .rewritten
         let bytes = try crowded.encode(
             .reply(.state(report), from: id, sequence: greatest),
             maximumBytes: Limits.queryBytes)

@@ -72,28 +72,3 @@ struct ClusterHealth: Hashable, Sendable {
         turn.note(.leaderless(node, for: turn.now - state.since, answering: answering))
     }
 }
-
-/// Whether the disk is full or hangs; each change is worth one line in the log.
-struct DiskHealth: Hashable, Sendable {
-    /// When the write that is under way began.
-    var writingSince: Instant?
-
-    /// Whether the disk has no room for the log.
-    private(set) var isFull = false
-
-    /// Whether a write has been under way for longer than any candidate waits for a vote.
-    private(set) var isHung = false
-
-    /// Notes why the disk has no room; `nil` if it has.
-    mutating func noteFull(_ reason: String?) -> LogRecord? {
-        guard isFull != (reason != nil) else { return nil }
-        isFull.toggle()
-        return reason.map { .diskFull($0) } ?? .diskHasRoom
-    }
-
-    mutating func advance(to now: Instant) -> LogRecord? {
-        guard isHung != (now - (writingSince ?? now) >= Timing.longestTimeout) else { return nil }
-        isHung.toggle()
-        return isHung ? .diskHung : .diskRecovered
-    }
-}

@@ -21,7 +21,7 @@ extension RaftServer {
         text.gauge(
             "raft_lease_seconds", "What is left of the lease; 0 without one.",
             (node.lease(at: now) ?? .zero).inSeconds)
-        text.gauge("raft_may_vote", "Whether the peer may vote.", node.mayVote ? "1" : "0")
+        text.gauge("raft_may_vote", "Whether the peer may vote.", mayVote ? "1" : "0")
         text.gauge(
             "raft_drained", "Whether the peer is drained, and does not lead.",
             node.isDrained ? "1" : "0")
@@ -29,6 +29,9 @@ extension RaftServer {
             "raft_disk_full", "Whether the disk has no room for the log.", disk.isFull ? "1" : "0")
         text.gauge(
             "raft_disk_hung", "Whether a write to the disk hangs.", disk.isHung ? "1" : "0")
+        text.gauge(
+            "raft_disk_fault", "Whether the files are damaged, unwritable or recently lost.",
+            diskFault == nil ? "0" : "1")
         text.gauge(
             "raft_other_configurations", "Peers that have another cluster.json.",
             "\(foreign.count)")

@@ -64,29 +64,6 @@ extension LogRecord {
                 + "checks the token refuses every write")
     }
 
-    /// The peer cannot write new entries of the log.
-    static func diskFull(_ reason: String) -> LogRecord {
-        LogRecord(
-            .error, "diskFull", [.detail(reason)],
-            "the disk is full: make some room. Until then this peer votes, but saves no changes of "
-                + "the store: \(reason)")
-    }
-
-    static var diskHasRoom: LogRecord {
-        LogRecord(.info, "diskHasRoom", [], "the disk has room again; all changes are saved")
-    }
-
-    static var diskHung: LogRecord {
-        LogRecord(
-            .error, "diskHung", [],
-            "a write to the disk has not ended for 5 s: see dmesg. Until it does, this peer saves no "
-                + "change of the store and no vote, and falls silent in the next election")
-    }
-
-    static var diskRecovered: LogRecord {
-        LogRecord(.info, "diskRecovered", [], "the write to the disk has ended")
-    }
-
     /// The peer cannot write its memory of the others.
     package static func memoryUnsaved(_ reason: String) -> LogRecord {
         LogRecord(

@@ -81,6 +81,10 @@ package struct EventLoop: Sendable {
         defer { inputs = [] }
         let output = server.handle(inputs, at: now, using: &generator)
         if let actions = commit.take(output) { released.append(actions) }
+        if !server.disk.isWritable, let status = output.actions.exitStatus {
+            // The exit must not wait for a save that may never end.
+            released.append(ServerActions(exitStatus: status))
+        }
         return .step(inputs, output)
     }
 }

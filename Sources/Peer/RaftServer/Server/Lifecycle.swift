@@ -49,6 +49,7 @@ extension RaftServer {
     mutating func start(_ startup: Startup, _ turn: inout Turn) {
         turn.note(startup.repairs.map { .repaired($0) })
         turn.note(.listening(startup, settings, saved: node.durable))
+        turn.note(settings.logDamage.map { .logDamaged($0) })
         turn.note(startup.warnings.map { .misconfigured($0) })
         turn.note(node.membership.evenNumberAdvice.map { .evenNumber($0) })
         if let command = settings.command, let problem = startup.commandProblem {

@@ -35,10 +35,12 @@ extension RaftServer {
             try compare(configuration, of: from, &turn)
             peers.hear(from, from: datagram.source, at: turn.now)
             otherClusters.remove(from)
+            if case .probeReply(let reply) = message { repair?.note(reply, from: from, sequence) }
+            guard repair == nil, !mustIgnore(message) else { return }
             turn.note(memory.note(message, from: from, sequence, at: turn.now))
             guard !forgetPromises(&turn) else { return }
             // A follower that could not save its own vote does not offer to take over.
-            if case .appendEntries = message, disk.isHung {
+            if case .appendEntries = message, disk.isHung || !disk.isWritable {
                 step(.electionCooldown(for: node.timing.heartbeatInterval), &turn)
             }
             step(.received(message, from: from, sequence: sequence), &turn)
@@ -52,6 +54,12 @@ extension RaftServer {
             let page = query.asksForPage ? StrangerBudget.page : 0
             guard strangers.spend(look + page, at: turn.now) else { throw .tooMany }
             let reply = try answer(query, sequence, to: datagram, proof, &turn)
+            // A person must learn why the peer cannot save, and these replies promise nothing.
+            if !disk.isWritable, query == .state || query.asksForPage {
+                counters.datagramsSent += 1
+                return turn.output.requests.append(
+                    OutgoingDatagram(bytes: reply, destination: datagram.source, envelope: nil))
+            }
             post(reply, to: datagram.source, &turn)
         case .reply: throw .unasked
         }
@@ -147,7 +155,9 @@ extension RaftServer {
     ) -> Message {
         memory.noteSent(message, to: peer)
         switch message {
-        case .probeReply(let reply): return .probeReply(memory.complete(reply, to: peer, at: now))
+        case .probeReply(var reply):
+            reply.hasWholeLog = reply.hasWholeLog.map { $0 && disk.isWritable }
+            return .probeReply(memory.complete(reply, to: peer, at: now))
         case .appendEntriesReply(var reply) where now < unpreferredUntil || disk.isFull:
             // Otherwise, a leader might stop a working service for a machine on which the service
             // fails each time, or which cannot save the service's last changes.

@@ -106,6 +106,7 @@ extension RaftServer {
     /// Drains this peer, or ends that; the reply leaves when the change is saved.
     private mutating func drain(_ isDrained: Bool, _ turn: inout Turn) -> String? {
         guard isDrained != node.isDrained else { return nil }
+        guard canSave else { return "it cannot write its files" }
         step(.willingness(!isDrained), &turn)
         turn.save(DurableChange(state: nil, log: nil, isDrained: isDrained))
         turn.note(isDrained ? .drained : .undrained)
@@ -115,6 +116,7 @@ extension RaftServer {
     /// Takes the operator's word that no process has ever run under this id, or that the file is
     /// the current one; each settles one doubt.
     private mutating func vouch(_ isForFile: Bool, _ turn: inout Turn) -> String? {
+        guard canSave else { return "it cannot write its files" }
         guard node.mayVote || node.isDoubtingMembers == isForFile else {
             return isForFile
                 ? "its disk was empty or rolled back" : "it has run; see --current-file"
@@ -129,14 +131,15 @@ extension RaftServer {
             id: node.id, role: StateReport.Role(node.role), term: node.durable.term,
             leader: node.leader, votedFor: node.durable.vote, commitIndex: node.commitIndex,
             lastLog: node.log.last, cause: node.cause?.rawValue ?? history.loss,
-            mayVote: node.mayVote, configuration: digest,
+            mayVote: mayVote, configuration: digest,
             key: trust.signingKey.map { "\($0)" }, command: commandReport(at: now))
         report.holdsLease = node.lease(at: now) != nil
         report.electionTimer = node.electionDeadline.map { max(.zero, $0 - now) }
-        report.awaitedPeers = node.awaitedPeers
+        report.awaitedPeers = awaitedPeers
         report.refusingPeers = peers.refusing(at: now)
         report.isDrained = node.isDrained
         (report.isDiskFull, report.isDiskHung) = (disk.isFull, disk.isHung)
+        report.diskFault = diskFault
         report.priority = priority
         report.version = settings.version
         report.store = storeReport

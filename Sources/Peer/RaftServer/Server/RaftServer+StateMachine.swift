@@ -44,12 +44,7 @@ extension RaftServer {
             step(.proposed(command: [EntryKind.empty.rawValue]), &turn)
         }
         turn.output.actions.answers += requests.answers(of: node, at: turn.now)
-        guard !turn.output.actions.committed.isEmpty else { return }
-        // So the snapshots cost no more than a fraction of what was written anyway.
-        let interval = max(settings.leastLogBytes, 4 * (node.snapshot?.data.count ?? 0))
-        guard let applier, applier.isBetweenCommands, applier.bytes > interval else { return }
-        turn.output.actions.jobs.append(.snapshot(applier))
-        self.applier?.noteSnapshot()
+        planSnapshot(&turn)
     }
 
     mutating func apply(_ promises: Output.Promises, _ turn: inout Turn) {
@@ -65,6 +60,7 @@ extension RaftServer {
     private mutating func restore(_ snapshot: Snapshot, _ turn: inout Turn) {
         turn.output.actions.installed = snapshot
         turn.output.actions.applied = []
+        snapshots.noteInstalled()
         guard applier?.restore(snapshot) == false else { return }
         applier = nil
         turn.note(.snapshotUnreadable)

@@ -35,6 +35,8 @@ package struct RaftServer: Hashable, Sendable {
     var memory: MemoryKeeper
     var promise: SavedPromise
     var disk = DiskHealth()
+    var snapshots = SnapshotSchedule()
+    var repair: LogRepair?
 
     /// Until when no leader should hand over to this peer for its priority alone.
     var unpreferredUntil = Instant.zero
@@ -64,6 +66,7 @@ package struct RaftServer: Hashable, Sendable {
             settings.peers.filter { $0.id != settings.id }, family: family, at: now)
         trust = PeerTrust(settings, at: now, using: &generator)
         strangers = StrangerBudget(at: now)
+        repair = settings.logDamage.map { _ in LogRepair(at: now) }
         command = settings.command.map { LeaderCommand($0, at: now) }
         memory = MemoryKeeper(settings.memory, restoring: durable, others: node.others, at: now)
         promise = SavedPromise(settings.promiseSpan)
@@ -75,7 +78,7 @@ package struct RaftServer: Hashable, Sendable {
 
     /// When the server next needs ``ServerInput/tick``, if nothing else happens before.
     package var deadline: Instant {
-        node.deadline.orEarlier(command?.deadline(of: node))
+        (repair?.deadline ?? node.deadline).orEarlier(command?.deadline(of: node))
             .orEarlier(requests.deadline(of: node)).orEarlier(desk.deadline)
             .orEarlier(notifier.deadline).orEarlier(peers.deadline(isLed: node.leader != nil))
             .orEarlier(health.deadline).orEarlier(drops.deadline).orEarlier(trust.deadline)
@@ -107,6 +110,7 @@ package struct RaftServer: Hashable, Sendable {
             take(input, &turn)
             turn.input += 1
         }
+        advanceRepair(&turn)
         proposeCommands(&turn)
         command?.giveUpWaiting(&turn)
         planHandOver(&turn)
@@ -119,6 +123,7 @@ package struct RaftServer: Hashable, Sendable {
         answerDesk(&turn)
         if let action = notifier.advance(at: now) { turn.output.actions.hook.append(action) }
         updateWill(&turn)
+        guard repair == nil else { return turn.output }
         health.update(node, peers, &turn)
         if let change = promise.update(for: node) { turn.save(change) }
         turn.output.actions.memory = memory.keep(node, at: now)
@@ -132,12 +137,14 @@ package struct RaftServer: Hashable, Sendable {
         case .refused(let endpoint): noteRefusal(by: endpoint, &turn)
         case .undelivered(let failure): counters.unsent[failure, default: 0] += 1
         case .tick:
-            guard turn.now >= node.deadline else { return }
+            guard turn.now >= node.deadline, repair == nil else { return }
             if node.isLeader { turn.note(heartbeatDelay.note(due: node.deadline, at: turn.now)) }
             step(.clockAdvanced, &turn)
         case .signal(let signal): take(signal, &turn)
+        case .event(.snapshotTaken(let snapshot)): take(snapshot, &turn)
         case .event(let event): step(event, &turn)
         case .diskFull(let reason): turn.note(disk.noteFull(reason))
+        case .disk(let news): take(news, &turn)
         case .command(let command, let ticket): turn.commands.append((command, ticket))
         case .read(let ticket): requests.addRead(ticket, at: turn.now, in: node.durable.term)
         case .listed(let answer, let ticket): finishListing(answer, ticket, &turn)

@@ -27,6 +27,8 @@ package enum ServerInput: Hashable, Sendable {
     /// The disk has no room for the log, for this reason; `nil` if it has.
     case diskFull(String?)
 
+    case disk(DiskNews)
+
     /// A client wants a command applied; ``ServerActions/answers`` has the outcome.
     case command([UInt8], ticket: UInt64)
 

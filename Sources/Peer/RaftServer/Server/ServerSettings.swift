@@ -46,6 +46,9 @@ package struct ServerSettings: Hashable, Sendable {
     /// The default suits a peer whose timing never changes. Any other peer must set it.
     package var promiseSpan: Duration?
 
+    /// Why the saved log cannot be read; the server then starts without one, and asks the others.
+    package var logDamage: String?
+
     /// The keys for signatures; `nil` if nothing is signed.
     package var keys: KeySettings?
 

@@ -85,6 +85,9 @@ package struct StateReport: Hashable, Sendable {
     /// Whether the peer has been waiting for a write to its disk for seconds.
     package var isDiskHung = false
 
+    /// The trouble with the peer's files; `nil` if there is none, and from an earlier version.
+    package var diskFault: DiskFault?
+
     /// The peer's priority; `nil` if no peer has a configured one, and from an earlier version.
     package var priority: Int?
 
@@ -151,6 +154,7 @@ extension StateReport: Report {
         isDrained = try fields.flagIfPresent("drained")
         isDiskFull = try fields.flagIfPresent("diskFull")
         isDiskHung = try fields.flagIfPresent("diskHung")
+        diskFault = try fields.textIfPresent("diskFault").flatMap(DiskFault.init)
         let priority: UInt64? = try fields.numberIfPresent("priority")
         self.priority = priority.map { Int(clamping: $0) }
         awaitedPeers = try Self.peers(fields, "awaitedPeers")
@@ -199,6 +203,7 @@ extension StateReport: Report {
         fields.writeIfSet(isDrained, "drained")
         fields.writeIfSet(isDiskFull, "diskFull")
         fields.writeIfSet(isDiskHung, "diskHung")
+        fields.writeIfPresent(diskFault?.rawValue, "diskFault")
         try fields.writeIfPresent(priority.map { UInt64($0) }, "priority")
         fields.writeIfPresent(version, "version")
         if let command { try fields.write(command, "command") }

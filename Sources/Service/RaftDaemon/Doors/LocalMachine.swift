@@ -9,7 +9,7 @@ internal import RaftStorage
 struct LocalMachine: Machine, ~Copyable {
     var sockets: PeerSockets
     let signals: SignalPipe
-    let disk: Disk
+    var disk: Disk
     var guardDoor: GuardDoor
     var hook: Hook
     var lookups: NameLookups
@@ -56,7 +56,7 @@ struct LocalMachine: Machine, ~Copyable {
             inputs += guardDoor.advance(sparing: hook.process)
         }
         if inputs.contains(where: \.isEndOfCommand) { log.followsCommand = true }
-        inputs += lookups.answers()
+        inputs += lookups.answers() + disk.advance(to: now)
         if isDue || watched.isReady(storeDoor.descriptor) {
             inputs += storeDoor.receive { $0.isPrivileged || guardDoor.hasStarted($0) }
         }

@@ -1,0 +1,111 @@
+internal import Raft
+
+/// The room on a disk that is short of it, in bytes.
+package struct DiskRoom: Hashable, Sendable {
+    package let free: Int
+
+    /// What the file `log` holds; the next file needs room beside it until it replaces it.
+    package let log: Int
+
+    package init(free: Int, log: Int) { (self.free, self.log) = (free, log) }
+}
+
+/// Decides when a snapshot replaces the log: when the log is long, or before the room is gone.
+///
+/// Only taking a snapshot tells its size. So an early snapshot is a trial, which is dropped unless
+/// it fits and frees room.
+struct SnapshotSchedule: Hashable, Sendable {
+    var room: DiskRoom?
+
+    /// The last entry of the trial that is being taken.
+    private var trial: LogPosition?
+
+    /// The last trial, if it was dropped.
+    private var dropped: Dropped?
+
+    private struct Dropped: Hashable {
+        let size: Int
+
+        /// How many bytes of entries had been applied since the last snapshot.
+        let applied: Int
+
+        let nextTrial: Instant
+    }
+
+    /// The bytes that a file may take beyond its contents: spare room, headers and whole blocks.
+    private static let margin = 16 << 10
+
+    /// The pause after a trial that did not fit, because a full disk may stay full for days.
+    private static let pause = Duration.seconds(1)
+
+    /// Returns a copy of the state machine if it is time for a snapshot, and notes that.
+    mutating func begin(
+        _ applier: inout Applier, after last: Snapshot?, leastBytes: Int, at now: Instant
+    ) -> Applier? {
+        let lastSize = last?.data.count ?? 0
+        let copy = applier
+        // So the snapshots cost no more than a fraction of what was written anyway.
+        if applier.bytes > max(leastBytes, 4 * lastSize) {
+            noteSnapshot(&applier)
+            return copy
+        }
+        guard let room, trial == nil, now >= dropped?.nextTrial ?? now else { return nil }
+        // Each new byte takes room, and may make the snapshot larger too. A trial after a third of
+        // the spare bytes leaves at least another third for the changes that come meanwhile.
+        let growth = applier.bytes - (dropped?.applied ?? 0)
+        guard growth > 0, 2 * growth >= room.free - (dropped?.size ?? lastSize) else { return nil }
+        trial = applier.snapshotEnd
+        return copy
+    }
+
+    /// Whether to save a snapshot that was taken; the entries after it go into the new file too.
+    mutating func keeps(
+        _ snapshot: Snapshot, of applier: inout Applier, before log: Log, at now: Instant
+    ) -> Bool {
+        guard trial == snapshot.last else { return true }
+        trial = nil
+        guard let room else { return false }
+        let tail = log.suffix(after: snapshot.last.index)
+        let needed = tail.reduce(snapshot.data.count + Self.margin) { $0 + $1.command.count + 12 }
+        guard needed <= room.free, needed < room.log else {
+            dropped = Dropped(
+                size: snapshot.data.count, applied: applier.bytes,
+                nextTrial: needed <= room.free ? now : now + Self.pause)
+            return false
+        }
+        noteSnapshot(&applier)
+        return true
+    }
+
+    /// Forgets the last trial, because a snapshot of the leader has replaced the log.
+    mutating func noteInstalled() { dropped = nil }
+
+    private mutating func noteSnapshot(_ applier: inout Applier) {
+        applier.noteSnapshot()
+        dropped = nil
+    }
+}
+
+extension RaftServer {
+    /// Begins a snapshot if it is time for one.
+    mutating func planSnapshot(_ turn: inout Turn) {
+        guard snapshots.room != nil || !turn.output.actions.committed.isEmpty, var applier else {
+            return
+        }
+        let copy = snapshots.begin(
+            &applier, after: node.snapshot, leastBytes: settings.leastLogBytes, at: turn.now)
+        guard let copy else { return }
+        self.applier = applier
+        turn.output.actions.jobs.append(.snapshot(copy))
+    }
+
+    /// Replaces the log by a snapshot that was taken, unless it was a trial that failed.
+    mutating func take(_ snapshot: Snapshot, _ turn: inout Turn) {
+        if var applier {
+            let isKept = snapshots.keeps(snapshot, of: &applier, before: node.log, at: turn.now)
+            self.applier = applier
+            guard isKept else { return }
+        }
+        step(.snapshotTaken(snapshot), &turn)
+    }
+}

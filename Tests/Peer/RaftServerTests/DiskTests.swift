@@ -1,0 +1,140 @@
+import Raft
+import RaftWire
+import Testing
+
+@testable import RaftServer
+
+/// Keeps the last command, or all commands.
+private struct Shelf: StateMachine {
+    var bytes: [UInt8] = []
+
+    init() {}
+
+    init?(snapshot: [UInt8]) { bytes = snapshot }
+
+    /// A command that begins with 1 is added, and any other replaces everything.
+    mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
+        bytes = (command.first == 1 ? bytes : []) + command
+        return []
+    }
+
+    func snapshot() -> [UInt8] { bytes }
+}
+
+@Suite("A disk that is short of room")
+struct SnapshotScheduleTests {
+    /// Commits 40 kB in ten commands, reports the free bytes, and returns the snapshot, if any.
+    private func snapshot(afterCommands kind: UInt8, free: Int) -> Snapshot? {
+        var rig = Rig()
+        rig.server = RaftServer(
+            Rig.settings(), restoring: Rig.voter, machine: Shelf(), at: rig.now,
+            using: &rig.generator)
+        rig.lead()
+        for ticket in UInt64(1)...10 {
+            rig.take(.command([UInt8](repeating: kind, count: 4_000), ticket: ticket))
+            rig.oblige()
+            rig.leadOn(for: .milliseconds(200))
+        }
+        #expect(rig.jobs == [] && rig.server.node.commitIndex == rig.server.node.log.last.index)
+        rig.take(.disk(.room(DiskRoom(free: free, log: 41_000))))
+        for job in rig.jobs { rig.take(job.run()) }
+        rig.leadOn(for: .seconds(3))
+        #expect(rig.jobs.count <= 1, "nothing has changed since the trial")
+        return rig.server.node.snapshot
+    }
+
+    @Test("a snapshot is taken early if the room is short, it fits, and it frees room")
+    func early() {
+        #expect(snapshot(afterCommands: 0, free: 70_000)?.data.count == 4_000)
+        #expect(snapshot(afterCommands: 0, free: 150_000) == nil)
+        #expect(snapshot(afterCommands: 0, free: 3_000) == nil)
+        #expect(snapshot(afterCommands: 1, free: 70_000) == nil)
+    }
+
+    @Test("a snapshot is taken even if every commit ends in the middle of a large value")
+    func betweenLargeValues() {
+        var settings = Rig.settings()
+        settings.leastLogBytes = 0
+        var rig = Rig(settings)
+        rig.server = RaftServer(
+            settings, restoring: Rig.voter, machine: Shelf(), at: rig.now, using: &rig.generator)
+        let commands: [[UInt8]] = [[1, 7], [0, 8], [1, 9]]
+        let entries = zip(commands, UInt64(1)...).map {
+            LogEntry(term: Term(5), index: LogIndex($1), command: $0)
+        }
+        let request = AppendEntries(
+            term: Term(5), leader: NodeID(2), previous: .zero, entries: entries, commit: LogIndex(3)
+        )
+        rig.hear(.appendEntries(request), from: 2)
+        for job in rig.jobs { rig.take(job.run()) }
+        #expect(rig.server.node.snapshot == Snapshot(last: entries[1].position, data: [7, 8]))
+        #expect(rig.server.node.log.entries == [entries[2]])
+    }
+}
+
+@Suite("A data directory that cannot be written, or was lost")
+struct DiskFaultTests {
+    private static let readOnly = ServerInput.disk(.unwritable("open state", isReadOnly: true))
+
+    @Test("a read-only disk shows in the state, the metrics and the log until it is writable")
+    func shown() {
+        var rig = Rig()
+        rig.take([Self.readOnly, Self.readOnly])
+        #expect(rig.state()?.diskFault == .readOnly && rig.state()?.mayVote == false)
+        #expect(rig.metric("raft_disk_fault") == "1" && rig.metric("raft_may_vote") == "0")
+        rig.take(.disk(.writable))
+        #expect(rig.state()?.diskFault == nil && rig.state()?.mayVote == true)
+        #expect(rig.log.map(\.event) == ["diskUnwritable", "diskWritable"])
+    }
+
+    @Test("a peer that cannot write stays in its term, so nothing waits for a save")
+    func staysInTerm() {
+        var rig = Rig()
+        rig.heartbeat(from: 2)
+        let saved = rig.saved
+        rig.take(Self.readOnly)
+        rig.heartbeat(from: 2)
+        #expect(rig.sent.count == 1)
+        rig.heartbeat(from: 3, term: 6)
+        _ = rig.ask(.drain)
+        rig.run(for: .seconds(3)) { $0.oblige() }
+        #expect(rig.saved == saved)
+    }
+
+    @Test("a peer whose term waits for a disk that cannot be written still reports, and stops")
+    func heldBack() throws {
+        var rig = Rig()
+        var loop = EventLoop(rig.server)
+        func effects(of input: ServerInput) -> [EventLoop.Effect] {
+            loop.add(input)
+            var effects: [EventLoop.Effect] = []
+            while let next = loop.next(at: rig.now, using: &rig.generator) { effects.append(next) }
+            return effects
+        }
+        _ = effects(
+            of: .event(.received(.probe(Probe(term: Term(9))), from: NodeID(2), sequence: 1)))
+        _ = effects(of: Self.readOnly)
+        let query = try Rig.codec.encode(.query(.state, sequence: 9))
+        var receivers: [SocketAddress] = []
+        for case .step(_, let output) in effects(of: .datagram(.init(query, from: Rig.client))) {
+            receivers += output.requests.map(\.destination)
+        }
+        #expect(receivers == [Rig.client])
+        var statuses: [Int32?] = []
+        for case .perform(let actions) in effects(of: .signal(.terminate)) {
+            statuses.append(actions.exitStatus)
+        }
+        #expect(statuses == [0])
+    }
+
+    @Test("files that were written anew are reported for ten minutes, and the peer votes")
+    func rewritten() {
+        var rig = Rig()
+        rig.take(.disk(.rewritten(["state", "log"])))
+        rig.pass(.seconds(599))
+        #expect(rig.state()?.diskFault == .rewritten && rig.state()?.mayVote == true)
+        rig.pass(.seconds(1))
+        #expect(rig.state()?.diskFault == nil)
+        #expect(rig.messages(of: "filesRewritten").count == 1)
+    }
+}

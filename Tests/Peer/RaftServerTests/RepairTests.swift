@@ -1,0 +1,167 @@
+import Raft
+import RaftWire
+import Testing
+
+@testable import RaftServer
+
+@Suite("A peer whose log is damaged")
+struct RepairTests {
+    private static let voted = DurableState(
+        term: Term(4), vote: NodeID(3), votingRights: .unlimited)
+
+    private static func position(_ index: UInt64) -> LogPosition {
+        LogPosition(term: Term(4), index: LogIndex(index))
+    }
+
+    /// The reply of a peer whose log ends at this index; an earlier version has `isWhole: nil`.
+    private static func reply(
+        _ index: UInt64, isWhole: Bool? = true, isLeader: Bool = false, term: UInt64 = 4,
+        isEmpty: Bool = false, remembers: Bool = true
+    ) -> Probe.Reply {
+        var reply = Probe.Reply(
+            term: Term(term), isLeader: isLeader, isEmpty: isEmpty, lastLog: position(index))
+        reply.hasWholeLog = isWhole
+        reply.rememberedTerm = remembers ? Term(4) : nil
+        return reply
+    }
+
+    private func damaged(members: [UInt64] = [1, 2, 3]) -> Rig {
+        var settings = Rig.settings()
+        settings.logDamage = "log, byte 132: the snapshot is damaged"
+        settings.memory = ClusterMemory(
+            members: members.map(NodeID.init), answers: [.init(NodeID(2), in: Term(4))])
+        var rig = Rig(settings, restoring: Self.voted)
+        rig.take(.started(Startup(at: Rig.endpoint(1))))
+        return rig
+    }
+
+    /// Lets the others answer every question for this long; a missing reply is silence.
+    private func answer(_ replies: [UInt64: Probe.Reply], to rig: inout Rig, seconds: Int = 2) {
+        rig.run(for: .seconds(seconds)) { rig in
+            for sent in rig.sent {
+                guard case .probe(let probe) = sent.message, probe.isLogDamaged,
+                    let reply = replies[sent.to]
+                else { continue }
+                rig.hear(.probeReply(reply), from: sent.to, sequence: sent.sequence)
+            }
+        }
+    }
+
+    private func expectWait(
+        _ replies: [UInt64: Probe.Reply], for peers: [UInt64], _ reason: LogRepair.Wait,
+        members: [UInt64] = [1, 2, 3]
+    ) {
+        var rig = damaged(members: members)
+        answer(replies, to: &rig)
+        #expect(rig.saved == [])
+        let (state, ids) = (rig.state(), peers.map(NodeID.init))
+        #expect(state?.awaitedPeers == ids && state?.mayVote == false)
+        #expect(state?.diskFault == .damaged && rig.metric("raft_disk_fault") == "1")
+        #expect(
+            rig.messages(of: "repairWaits") == [
+                "cannot replace its damaged log yet: waits for \(ids.asPeers) (\(reason.rawValue))"
+            ])
+    }
+
+    @Test("it keeps its term and its vote, and votes only for the newest log of the others")
+    func repaired() {
+        var rig = damaged()
+        answer([2: Self.reply(9), 3: Self.reply(5)], to: &rig, seconds: 1)
+        let rights = VotingRights(floor: .zero, log: Self.position(9))
+        let state = DurableState(term: Term(4), vote: NodeID(3), votingRights: rights)
+        let emptied = LogChange(start: LogIndex(1), entries: [])
+        #expect(rig.saved == [DurableChange(state: state, log: emptied)])
+        #expect(rig.messages(of: "logReplaced").count == 1 && rig.state()?.diskFault == nil)
+        // Peer 2 has the only other copy of entry 9, and dies.
+        let request = RequestVote(term: Term(5), candidate: NodeID(3), lastLog: Self.position(5))
+        rig.hear(.requestVote(request), from: 3)
+        #expect(rig.server.node.durable.term == Term(5) && rig.server.node.durable.vote == nil)
+    }
+
+    @Test("it waits for a peer that is silent, empty or getting its log back, even under a leader")
+    func waits() {
+        let leader = Self.reply(9, isLeader: true)
+        expectWait([2: leader], for: [3], .silent)
+        expectWait([2: leader, 3: Self.reply(0, isWhole: false, isEmpty: true)], for: [3], .empty)
+        expectWait([2: leader, 3: Self.reply(9, isWhole: false)], for: [3], .incomplete)
+    }
+
+    @Test("a peer of an earlier version counts only with the log of a leader that is recent enough")
+    func earlierVersion() {
+        let (old, leader) = (Self.reply(9, isWhole: nil), Self.reply(9, isLeader: true))
+        expectWait([2: Self.reply(9), 3: old], for: [3], .leaderless)
+        expectWait([2: Self.reply(9, isLeader: true, term: 3), 3: old], for: [3], .leaderless)
+        expectWait([2: leader, 3: Self.reply(8, isWhole: nil)], for: [3], .incomplete)
+        var rig = damaged()
+        answer([2: leader, 3: old], to: &rig, seconds: 1)
+        #expect(rig.saved.count == 1)
+    }
+
+    @Test("it waits if the peers have changed and have no leader, or if they all began anew")
+    func otherCluster() {
+        expectWait(
+            [2: Self.reply(9), 3: Self.reply(9)], for: [2, 3], .leaderless, members: [1, 2, 3, 4])
+        let new = Self.reply(0, remembers: false)
+        expectWait([2: new, 3: new], for: [2, 3], .unacquainted)
+    }
+
+    @Test("a reply counts neither if it is old nor if it answers an earlier life")
+    func staleReplies() {
+        var rig = damaged()
+        answer([2: Self.reply(9)], to: &rig)
+        answer([:], to: &rig)
+        answer([3: Self.reply(9)], to: &rig)
+        rig.hear(.probeReply(Self.reply(9)), from: 2, sequence: 7)
+        #expect(rig.saved == [] && rig.state()?.awaitedPeers == [NodeID(2)])
+    }
+
+    @Test("while it waits, it answers no peer and saves nothing, and a signal still stops it")
+    func untouched() {
+        var rig = damaged()
+        let request = RequestVote(term: Term(9), candidate: NodeID(3), lastLog: Self.position(5))
+        for message in [Message.probe(Probe(term: Term(9))), .requestVote(request)] {
+            rig.hear(message, from: 3)
+            #expect(rig.sent == [])
+        }
+        rig.heartbeat(from: 2, term: 9)
+        _ = (rig.ask(.drain), rig.ask(.vouch))
+        #expect(rig.take(.signal(.terminate)).exitStatus == 0)
+        #expect(rig.saved == [])
+    }
+
+    private static var question: Message {
+        var probe = Probe(term: Term(4))
+        probe.isLogDamaged = true
+        return .probe(probe)
+    }
+
+    private func hasWholeLog(_ rig: inout Rig) -> Bool? {
+        rig.hear(Self.question, from: 2)
+        for case .probeReply(let reply) in rig.sent.map(\.message) { return reply.hasWholeLog }
+        return nil
+    }
+
+    @Test("another peer says that its log is whole only if it has rights, their log and its files")
+    func wholeLog() {
+        let behind = VotingRights(floor: .zero, log: Self.position(1))
+        for (rights, isWhole) in [(VotingRights?.none, false), (behind, false), (.unlimited, true)]
+        {
+            var rig = Rig(restoring: DurableState(term: Term(4), vote: nil, votingRights: rights))
+            #expect(hasWholeLog(&rig) == isWhole)
+            rig.take(.disk(.unwritable("gone", isReadOnly: false)))
+            #expect(hasWholeLog(&rig) == false)
+        }
+    }
+
+    @Test("two empty peers do not begin a new cluster while a damaged one asks them")
+    func noBootstrap() throws {
+        var rig = Rig(restoring: .empty)
+        rig.take(.tick)
+        let sequence = try #require(rig.sent.first).sequence
+        let empty = Probe.Reply(term: .zero, isLeader: false, isEmpty: true, lastLog: .zero)
+        rig.hear(.probeReply(empty), from: 3, sequence: sequence)
+        #expect(rig.server.node.mayVote)
+        rig.hear(Self.question, from: 2)
+        #expect(!rig.server.node.mayVote && rig.server.node.awaitedPeers == [NodeID(2)])
+    }
+}
