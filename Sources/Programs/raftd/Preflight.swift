@@ -25,6 +25,7 @@ struct Preflight {
         checkPriorities()
         checkKeys()
         let isRunning = checkDirectory()
+        checkRoom()
         checkAddresses(isRunning: isRunning)
         if let name = service.command.first {
             addProgram(name, called: "command")
@@ -112,9 +113,26 @@ struct Preflight {
             checkMembers(Storage.examineMemory(path, of: owner, in: LocalFiles()))
             return occupancy == .inUse
         } catch {
-            checklist.add(.bad, "data directory \("\(error)".printable)")
+            let isRepairable = error.isLogDamage && run.configuration.peers.count > 1
+            let repair = "\(error.problem); start the peer, and it gets a new log from the others"
+            checklist.add(.bad, "data directory \((isRepairable ? repair : "\(error)").printable)")
             return false
         }
+    }
+
+    /// The room that a full store can take, in MiB (see "Data files" in the manual).
+    private static let mebibytesNeeded = 48
+
+    private mutating func checkRoom() {
+        let path = run.options.directory
+        let existing = WholeFile.exists(path) ? path : path.nearestParent
+        guard let room = Storage.examineRoom(existing, in: LocalFiles()),
+            room >> 20 < Self.mebibytesNeeded
+        else { return }
+        checklist.add(
+            .doubtful,
+            "data directory \(path.printable): its disk has space for \(room >> 20) MiB, but a full "
+                + "store needs up to \(Self.mebibytesNeeded) MiB; free some, or use a larger disk")
     }
 
     /// Checks whether the configuration may be an old one.

@@ -124,6 +124,20 @@ struct StateTests {
         #expect(!checklist.isGood && view.tone == .warning)
     }
 
+    @Test(
+        "every fault of a peer's files is named, and fails the check", arguments: DiskFault.allCases
+    )
+    func diskFault(_ fault: DiskFault) throws {
+        let view = try changedView { $0[1].diskFault = fault }
+        let lines = view.table(Paint(isOn: false))
+        #expect(lines[2].contains("follower, \(fault.label)"))
+        #expect(try #require(lines.last).hasSuffix("; peer 2 \(fault.predicate)"))
+        #expect(view.json.contains(#""diskFault":"\#(fault.rawValue)""#))
+        var checklist = Checklist()
+        checklist.add(view.peers[1], roundTrip: nil, unknown: nil)
+        #expect(!checklist.isGood && view.isHealthy && view.tone == .warning)
+    }
+
     @Test("peers that give different reasons have a column for them")
     func reasons() throws {
         var peers = try view([.leads(4), .follows(1, 4)]).reports

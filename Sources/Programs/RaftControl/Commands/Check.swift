@@ -68,6 +68,9 @@ extension Checklist {
         let name = "peer \(peer.id) at \(peer.peer.address)"
         switch peer.status {
         case .answered(let report):
+            if let fault = report.diskFault {
+                return add(.bad, "\(name) answers, but \(fault.predicate)")
+            }
             guard !report.isDiskFull else {
                 return add(.bad, "\(name) answers, but its disk is full: make some room")
             }

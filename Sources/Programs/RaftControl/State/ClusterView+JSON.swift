@@ -54,6 +54,7 @@ extension StateReport {
         if isDrained { json.write(true, "drained") }
         if isDiskFull { json.write(true, "diskFull") }
         if isDiskHung { json.write(true, "diskHung") }
+        if let diskFault { json.write(diskFault.rawValue, "diskFault") }
         if let priority { json.write(UInt64(priority), "priority") }
         if let configuration {
             json.write("\(configuration.safety)-\(configuration.layout)", "configuration")

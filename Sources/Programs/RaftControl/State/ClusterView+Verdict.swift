@@ -36,7 +36,7 @@ extension ClusterView {
 
     /// Problems that exist although there is a leader.
     var warnings: [String] {
-        differentFiles
+        differentFiles + diskFaults
             + [withoutVote, withoutRoom, hung, drained, withoutService, uncleaned, fullStore]
             .compactMap(
                 \.self)
@@ -48,7 +48,9 @@ extension ClusterView {
     }
 
     private var withoutVote: String? {
-        let without = reports.filter { $0.mayVote == false }
+        let without = reports.filter { report in
+            report.mayVote == false && [nil, .rewritten, .damaged].contains(report.diskFault)
+        }
         let isSaid = without.contains { !$0.awaitedPeers.isEmpty }
         guard isSaid else {
             return without.isEmpty ? nil : "\(without.map(\.id).asPeers) may not vote yet"
@@ -65,6 +67,10 @@ extension ClusterView {
         guard !ids.isEmpty else { return nil }
         return "\(ids.count == 1 ? "the disk" : "the disks") of \(ids.asPeers) "
             + "\(ids.count == 1 ? "is" : "are") full: make some room"
+    }
+
+    private var diskFaults: [String] {
+        reports.compactMap { peer in peer.diskFault.map { "peer \(peer.id) \($0.predicate)" } }
     }
 
     var hung: String? {
