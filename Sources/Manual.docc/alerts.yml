@@ -88,6 +88,12 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: A write to the disk of peer {{ $labels.peer }} hangs.
+      - alert: RaftDiskFault
+        expr: max by (cluster, exported_cluster, peer) (raft_disk_fault) == 1
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: The files of peer {{ $labels.peer }} were lost, are damaged, or cannot be written.
       - alert: RaftStoreFull
         expr: max by (cluster, exported_cluster) (raft_store_bytes) > 0.9 * 4194304
         for: 5m

@@ -25,6 +25,8 @@ tests:
         values: '0x12 1x60'
       - series: 'raft_disk_hung{cluster="a",peer="3"}'
         values: '0x12 1x60'
+      - series: 'raft_disk_fault{cluster="a",peer="2"}'
+        values: '0x12 1x60'
       # Another cluster, which is well, hides nothing.
       - series: 'raft_role{cluster="b",peer="1",role="leader"}'
         values: '1x72'
@@ -47,6 +49,8 @@ tests:
       - { eval_time: 16m, alertname: RaftDatagramsDropped, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "2", reason: stranger}, exp_annotations: {summary: Peer 2 drops datagrams (stranger).} } ] }
       - { eval_time: 100s, alertname: RaftDiskFull, exp_alerts: [] }
       - { eval_time: 130s, alertname: RaftDiskFull, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "1"}, exp_annotations: {summary: The disk of peer 1 is full.} } ] }
+      - { eval_time: 100s, alertname: RaftDiskFault, exp_alerts: [] }
+      - { eval_time: 130s, alertname: RaftDiskFault, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "2"}, exp_annotations: {summary: "The files of peer 2 were lost, are damaged, or cannot be written."} } ] }
       - { eval_time: 100s, alertname: RaftDiskHung, exp_alerts: [] }
       - { eval_time: 130s, alertname: RaftDiskHung, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "3"}, exp_annotations: {summary: A write to the disk of peer 3 hangs.} } ] }
       - { eval_time: 16m, alertname: RaftDiskSlow, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "2"}, exp_annotations: {summary: A flush of the disk of peer 2 takes more than 100 ms.} } ] }
