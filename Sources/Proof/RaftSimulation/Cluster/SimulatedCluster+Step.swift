@@ -166,8 +166,7 @@ extension ServerInput {
             true
         case .started, .datagram, .refused, .undelivered, .tick, .signal, .event, .guardReport,
             .guardGone, .guardFailed, .socketFailed, .socketRestored, .hookEnded, .hookFailed,
-            .resolved, .lookupFailed,
-            .command, .read, .listed, .diskFull:
+            .resolved, .lookupFailed, .command, .read, .listed, .diskFull, .disk:
             false
         }
     }
