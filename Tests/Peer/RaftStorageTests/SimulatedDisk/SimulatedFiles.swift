@@ -106,7 +106,11 @@ final class SimulatedFile: File {
         try disk.call("write \(name)") { image in
             image.files[number]?.write(bytes, at: offset)
         } orHalf: { image, _ in
-            image.files[number]?.write(Array(bytes.prefix(bytes.count / 2)), at: offset)
+            // Erasing relies on whole sectors (see "Data files"); any other write may stop anywhere.
+            let isErasing = bytes.allSatisfy { $0 == 0 }
+            let excess = isErasing ? (offset + bytes.count / 2) % FileImage.sectorSize : 0
+            let half = bytes.prefix(max(0, bytes.count / 2 - excess))
+            image.files[number]?.write(Array(half), at: offset)
         }
     }
 
