@@ -58,16 +58,17 @@ struct SnapshotScheduleTests {
         var rig = Rig(settings)
         rig.server = RaftServer(
             settings, restoring: Rig.voter, machine: Shelf(), at: rig.now, using: &rig.generator)
-        let commands: [[UInt8]] = [[1, 7], [0, 8], [1, 9]]
+        let large = [UInt8](repeating: 7, count: Applier.longestCommand - 1)
+        let commands: [[UInt8]] = [[1] + large, [0, 8], [1, 9]]
         let entries = zip(commands, UInt64(1)...).map {
             LogEntry(term: Term(5), index: LogIndex($1), command: $0)
         }
         let request = AppendEntries(
             term: Term(5), leader: NodeID(2), previous: .zero, entries: entries, commit: LogIndex(3)
         )
-        rig.hear(.appendEntries(request), from: 2)
+        rig.take(.event(.received(.appendEntries(request), from: NodeID(2), sequence: 1)))
         for job in rig.jobs { rig.take(job.run()) }
-        #expect(rig.server.node.snapshot == Snapshot(last: entries[1].position, data: [7, 8]))
+        #expect(rig.server.node.snapshot == Snapshot(last: entries[1].position, data: large + [8]))
         #expect(rig.server.node.log.entries == [entries[2]])
     }
 }

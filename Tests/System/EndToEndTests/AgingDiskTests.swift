@@ -1,6 +1,7 @@
 import FoundationEssentials
 import RaftPOSIX
 import Raft
+import RaftClient
 import RaftTesting
 import RaftWire
 import Testing

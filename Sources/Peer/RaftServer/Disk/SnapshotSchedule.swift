@@ -45,7 +45,10 @@ struct SnapshotSchedule: Hashable, Sendable {
         let lastSize = last?.data.count ?? 0
         let copy = applier
         // So the snapshots cost no more than a fraction of what was written anyway.
-        if applier.bytes > max(leastBytes, 4 * lastSize) {
+        let interval = max(leastBytes, 4 * lastSize)
+        // A snapshot that finds the disk full would hold up the rest of a command that has begun.
+        let patience = applier.isBetweenCommands ? 0 : Applier.longestCommand
+        if applier.bytes - patience > interval {
             noteSnapshot(&applier)
             return copy
         }
