@@ -69,7 +69,7 @@ extension ClusterView {
             + "\(ids.count == 1 ? "is" : "are") full: make some room"
     }
 
-    private var diskFaults: [String] {
+    var diskFaults: [String] {
         reports.compactMap { peer in peer.diskFault.map { "peer \(peer.id) \($0.predicate)" } }
     }
 

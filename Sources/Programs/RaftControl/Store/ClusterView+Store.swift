@@ -29,8 +29,10 @@ extension ClusterView {
     ///
     /// A new leader answers no read before it has committed an entry of its own.
     var stalledStore: String? {
-        let working = reports.count { !$0.isDiskFull && !$0.isDiskHung }
-        let causes = [withoutRoom, hung].compactMap(\.self)
+        let able = reports.filter { $0.diskFault == nil || $0.diskFault == .rewritten }
+        let working = able.count { !$0.isDiskFull && !$0.isDiskHung }
+        let faults = able.count < reports.count ? diskFaults : []
+        let causes = faults + [withoutRoom, hung].compactMap(\.self)
         guard working < quorum, !causes.isEmpty else { return nil }
         return "the store waits until a majority can save entries, and "
             + causes.joined(separator: "; ")
