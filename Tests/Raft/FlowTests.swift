@@ -50,7 +50,7 @@ struct FlowTests {
         #expect(!leader.node.isLeader)
     }
 
-    @Test("a full datagram is sent at once, with at most 64 in flight")
+    @Test("a full datagram is sent at once, within a window that grows with each one that arrives")
     func window() {
         var leader = leader()
         let command = [UInt8](repeating: 7, count: 300)
@@ -58,12 +58,12 @@ struct FlowTests {
         #expect(outcomes[0] == [[1]])
         #expect(outcomes[1] == [])
         #expect(outcomes[2] == [[2]])
-        #expect(outcomes.joined().count == 64)
-        #expect(sent(acknowledge(10, to: &leader)).count == 10)
-        #expect(sent(leader.waitForDeadline()) == [[11]], "time brings no more")
+        #expect(outcomes.joined().count == 8)
+        #expect(sent(acknowledge(4, to: &leader)).count == 8)
+        #expect(sent(leader.waitForDeadline()) == [[5]], "time brings no more")
     }
 
-    @Test("after a loss, one request finds where to resume, and the window shrinks")
+    @Test("after a loss, one request finds where to resume; only a second loss halves the window")
     func loss() {
         var leader = leader()
         let command = [UInt8](repeating: 7, count: 300)
@@ -73,7 +73,9 @@ struct FlowTests {
         let refusal = Message.appended(false, 5, conflict: 4)
         #expect(sent(leader.receive(refusal, from: 1, asked: asked)) == [[4]])
         #expect(sent(leader.receive(refusal, from: 1, asked: asked)) == [], "that is known")
-        #expect(sent(acknowledge(4, to: &leader)).count == 32)
+        #expect(sent(acknowledge(4, to: &leader)).count == 8)
+        #expect(sent(leader.receive(.appended(false, 5, conflict: 5), from: 1)) == [[5]])
+        #expect(sent(acknowledge(5, to: &leader)).count == 4)
     }
 
     @Test("entries that are not acknowledged are sent again after 10 ms, once before the heartbeat")
@@ -161,25 +163,28 @@ struct AcknowledgementTests {
         #expect(saved?.log?.entries.map(\.index) == [2, 3, 4])
     }
 
-    @Test("a follower reports the missing entries if the same early request comes again")
-    func repeatedEarly() {
-        var follower = Scenario.following(1)
-        _ = hear(entries(1...1), &follower)
-        let replies = (0..<2).map { _ in
-            hear(entries(3...3, after: .at(2, term: 5)), &follower).messages.map(\.message)
-        }
-        #expect(replies == [[], [.appended(false, 5, conflict: 2)]])
-    }
-
-    @Test("after three out-of-order requests, a follower reports the missing entries")
+    @Test("a follower reports missing entries once they are late, however many came early")
     func lost() {
         var follower = Scenario.following(1)
         _ = hear(entries(1...1), &follower)
-        let replies = [3, 4, 5].map { (index: UInt64) -> [Message] in
-            hear(entries(index...index, after: .at(LogIndex(index - 1), term: 5)), &follower)
-                .messages.map(\.message)
+        for index in [3, 3, 4, 5, 6] as [UInt64] {
+            let early = entries(index...index, after: .at(LogIndex(index - 1), term: 5))
+            #expect(hear(early, &follower).messages.isEmpty)
         }
-        #expect(replies == [[], [], [.appended(false, 5, conflict: 2)]])
+        #expect(follower.patience == .milliseconds(2))
+        let refusal = AppendEntries.Reply(term: 5, isSuccess: false, conflict: 2)
+        #expect(
+            follower.waitForDeadline().messages.map(\.message) == [.appendEntriesReply(refusal)])
+        #expect(follower.patience > .milliseconds(50))
+    }
+
+    @Test("a heartbeat that overtakes entries is not refused")
+    func earlyHeartbeat() {
+        var follower = Scenario.following(1)
+        _ = hear(entries(1...1), &follower)
+        #expect(hear(.append(5, by: 1, after: .at(2, term: 5)), &follower).messages.isEmpty)
+        _ = hear(entries(2...2, after: .at(1, term: 5)), &follower)
+        #expect(follower.patience > .milliseconds(50))
     }
 
     @Test(

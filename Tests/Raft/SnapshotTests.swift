@@ -42,11 +42,11 @@ struct SnapshotTests {
         #expect(follower.step(.snapshotTaken(snapshot)) == .nothing, "an old one changes nothing")
     }
 
-    @Test("a follower accepts pieces only in order and reports how many bytes it has")
+    @Test("a follower keeps pieces that come early, and reports how many bytes it has in order")
     func pieces() {
         var follower = Scenario.following(1, log: Log(terms: [1, 1]))
-        let told = received([0..<400, 800..<1_000, 0..<400, 400..<800], by: &follower)
-        #expect(told == [400, 400, 400, 800])
+        let told = received([0..<400, 600..<800, 0..<400, 400..<600], by: &follower)
+        #expect(told == [400, nil, nil, 800])
         #expect(follower.node.log.terms == [1, 1])
         #expect(received([800..<1_000], by: &follower) == [1_000])
         #expect(follower.node.log == Log(after: snapshot.last))
@@ -119,7 +119,8 @@ struct SnapshotTests {
                 == [462..<924, 924..<1_000])
         #expect(
             tell(.init(term: 5, isSuccess: false, received: 462), 1, &leader)
-                == [462..<924, 924..<1_000], "the second piece was lost")
+                == [462..<924], "the second piece was lost")
+        #expect(tell(.init(term: 5, isSuccess: false, received: 924), 1, &leader) == [924..<1_000])
         #expect(tell(.init(term: 5, isSuccess: false, received: 1_000), 1, &leader) == [])
         #expect(tell(.init(term: 5, isSuccess: true, match: 3), 1, &leader) == [])
         #expect(leader.node.matchIndices.first == 3)

@@ -99,6 +99,7 @@ extension AppendEntries.Reply: WireObject {
             received: (try fields.numberIfPresent("received") as UInt64?).map { Int($0) },
             isAhead: try fields.flagIfPresent("ahead"))
         hasFailedLately = try fields.flagIfPresent("failedLately")
+        held = min(try fields.microsecondsIfPresent("heldMicroseconds") ?? .zero, Limits.roundTrip)
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -110,6 +111,7 @@ extension AppendEntries.Reply: WireObject {
         try fields.writeIfPresent(match, "matchIndex")
         try fields.writeIfPresent(received.map { UInt64($0) }, "received")
         fields.writeIfSet(isAhead, "ahead")
+        try fields.writeMicrosecondsIfPresent(held > .zero ? held : nil, "heldMicroseconds")
     }
 }
 

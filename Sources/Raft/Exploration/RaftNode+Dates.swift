@@ -52,6 +52,8 @@ extension Follower {
     fileprivate mutating func date(_ dating: Dating) {
         (roundTrip, jitter) = (nil, .zero)
         following?.cause = nil
+        following?.commit = .zero
+        following?.gap?.due.date(.deadline, dating)
         lastContact?.date(.lastContact, dating)
         timer.deadline.date(.stand, dating)
         failureDetector.date(dating)

@@ -73,6 +73,12 @@ public struct AppendEntries: Hashable, Sendable {
         /// Whether the leader's log is empty, and the follower has or acknowledged entries.
         public let isAhead: Bool
 
+        /// How long the follower held this reply, for example to wait for its disk.
+        ///
+        /// The leader does not take that time for a queue in the network. Less than a millisecond
+        /// counts as zero.
+        public var held = Duration.zero
+
         /// A reply with these results.
         public init(
             term: Term, isSuccess: Bool, conflict: LogIndex? = nil, isWilling: Bool = true,

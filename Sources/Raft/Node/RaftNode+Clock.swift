@@ -4,6 +4,7 @@ extension RaftNode {
         askForRecovery(&step)
         askAfterRestart(&step)
         watchEarlierPromise(&step)
+        reportGap(&step)
         switch role {
         case .follower(let follower): advanceFollower(follower, &step)
         case .candidate(let candidate): advanceCandidate(candidate, &step)

@@ -6,6 +6,9 @@ struct Step {
     /// The sequence number of the message that the step handles, or of the request that it answers.
     var sequence: UInt64 = 0
 
+    /// How long ago the request arrived that the step answers.
+    private(set) var held = Duration.zero
+
     var output = Output()
 
     /// The changes that the step must save.
@@ -36,6 +39,11 @@ struct Step {
     mutating func send(_ request: Message, to peer: NodeID) {
         let sequence = incarnation.sequence(at: now)
         output.requests.append(Envelope(to: peer, sequence: sequence, message: request))
+    }
+
+    /// Turns to a request that arrived in an earlier step.
+    mutating func resume(_ request: HeldRequest) {
+        (sequence, held) = (request.sequence, now - request.arrival)
     }
 
     mutating func answer(_ reply: Message, to peer: NodeID) {

@@ -10,25 +10,32 @@ extension Progress {
 
     /// Notes a reply to a request that was sent at `sent`.
     ///
-    /// A follower may be silent for `gap` without a break in ``steadySince``; `last` is the
-    /// leader's last entry.
+    /// `last` is the leader's last entry. `linkQueue` is the longest queue that the data for any
+    /// follower causes, in microseconds.
     mutating func note(
-        _ reply: AppendEntries.Reply, sentAt sent: Instant, at now: Instant, within gap: Duration,
-        _ last: LogIndex
+        _ reply: AppendEntries.Reply, sentAt sent: Instant, at now: Instant, _ last: LogIndex,
+        linkQueue: Int64, _ timing: Timing
     ) {
+        let isQuiet = window.isQuiet(inFlight: inFlight, at: now)
+        window.note(roundTrip: now - sent - reply.held, queueOfOthers: isQuiet ? linkQueue : nil)
         noteRoundTrip(now - sent, sentAt: sent)
-        noteContact(sent, reply.isWilling, within: gap)
+        noteContact(sent, reply.isWilling, within: timing.electionTimeout.lowerBound)
         if reply.hasFailedLately { steadySince = nil }
         isAhead = reply.isAhead
-        let before = match
+        let (before, awaited) = (match, inFlight)
         defer {
             if match != before { resendAt = nil }
             if case .replicate(let ends, _) = flow, !ends.isEmpty { scheduleResending(at: now) }
         }
         if let received = reply.received {
-            noteReceived(received, sentAt: sent, at: now)
+            guard case .snapshot(var transfer) = flow else { return }
+            let isLost = transfer.note(received: received, sentAt: sent, at: now)
+            flow = .snapshot(transfer)
+            guard !isLost else { return window.noteLoss() }
+            window.noteDelivered(awaited - inFlight, of: awaited, timing)
         } else if let match = reply.match {
             noteMatch(min(match, last), sentAt: sent)
+            window.noteDelivered(awaited - inFlight, of: awaited, timing)
         } else if reply.isSuccess {
             noteSuccess(sentAt: sent)
         } else {
@@ -37,6 +44,8 @@ extension Progress {
     }
 
     /// Learns from the newest reply that the follower is alive, and whether it would lead.
+    ///
+    /// It may be silent for `gap` without a break in ``steadySince``.
     private mutating func noteContact(_ sent: Instant, _ isWilling: Bool, within gap: Duration) {
         guard sent >= answered ?? sent else { return }
         let isBroken = sent >= (answered ?? .zero) + gap
@@ -56,7 +65,6 @@ extension Progress {
         case .replicate(let ends, let since) where sent >= since:
             match = max(match, index)
             next = max(next, match.next)
-            window = min(window + 1, Self.longestWindow)
             flow = .replicate(ends: ends.filter { $0 > index }, since: since)
         case .snapshot(let transfer):
             guard index >= transfer.snapshot.last.index else { return }
@@ -93,27 +101,11 @@ extension Progress {
         case .probe(let request?) where sent >= request.since: previous = request.previous
         case .replicate(_, let since) where sent >= since:
             previous = next.previous
-            window = max(1, window / 2)
+            window.noteLoss()
         case .probe, .replicate, .snapshot: return
         }
         next = max(LogIndex(1), min(previous, conflict ?? previous))
         match = min(match, next.previous)
         flow = .probe(nil)
-    }
-
-    /// Notes how many bytes of the snapshot the follower has, and sends lost pieces again.
-    private mutating func noteReceived(_ bytes: Int, sentAt sent: Instant, at now: Instant) {
-        guard case .snapshot(var transfer) = flow, sent >= transfer.since,
-            bytes <= transfer.snapshot.data.count
-        else { return }
-        if bytes > transfer.received {
-            transfer.received = bytes
-            transfer.sent = max(transfer.sent, bytes)
-            window = min(window + 1, Self.longestWindow)
-        } else if bytes < transfer.sent {
-            (transfer.received, transfer.sent, transfer.since) = (bytes, bytes, now)
-            window = max(1, window / 2)
-        }
-        flow = .snapshot(transfer)
     }
 }

@@ -10,8 +10,8 @@ struct Progress: Hashable, Sendable {
 
     var flow = Flow.probe(nil)
 
-    /// How many requests may be under way to the follower; fewer while datagrams are lost.
-    var window = Progress.longestWindow
+    /// How many requests may be in flight to the follower.
+    var window: CongestionWindow
 
     /// Whether this leader's log is empty, and the follower has or acknowledged entries.
     var isAhead = false
@@ -40,9 +40,6 @@ struct Progress: Hashable, Sendable {
     /// When the last request left.
     var lastSent: Instant?
 
-    /// A socket's buffer holds about 90 datagrams.
-    static let longestWindow = 64
-
     /// How the leader sends what the follower lacks.
     enum Flow: Hashable, Sendable {
         /// One request at a time, because the leader does not know where the logs part.
@@ -68,9 +65,19 @@ struct Progress: Hashable, Sendable {
     }
 
     /// A follower that is assumed to have everything: "initialized to leader last log index + 1".
-    init(of peer: NodeID, after last: LogIndex) {
+    init(of peer: NodeID, oneOf followers: Int, after last: LogIndex) {
         self.peer = peer
         next = last.next
+        window = CongestionWindow(oneOf: followers)
+    }
+
+    /// How many requests count against the window.
+    var inFlight: Int {
+        switch flow {
+        case .probe: 0
+        case .replicate(let ends, _): ends.count
+        case .snapshot(let transfer): transfer.inFlight
+        }
     }
 }
 
@@ -99,12 +106,14 @@ extension Progress {
             if request.last > previous { scheduleResending(at: now) }
             return request
         case .replicate(var ends, let since):
-            let entries = ends.count < window ? limits.fitting(log.suffix(after: previous)) : []
+            let hasRoom = window.hasRoom(inFlight: ends.count, at: now)
+            let entries = hasRoom ? limits.fitting(log.suffix(after: previous)) : []
             let isFull = entries.last.map { $0.index < log.last.index } ?? false
             guard asHeartbeat || isFull || ends.isEmpty && !entries.isEmpty else { return nil }
             let request = request(entries)
             if request.last > previous {
                 ends.append(request.last)
+                window.noteSent(inFlight: ends.count, at: now)
                 scheduleResending(at: now)
             }
             next = request.last.next
@@ -129,33 +138,14 @@ extension Progress {
         }
     }
 
-    /// The next pieces of the snapshot, which count as sent; the second follows the first reply,
-    /// because a follower of an earlier version never sends one.
+    /// The next pieces of the snapshot, which count as sent.
     mutating func nextPieces(
         of snapshot: Snapshot, bytes: Int, asHeartbeat: Bool, at now: Instant
     ) -> [SnapshotPiece] {
-        var transfer = SnapshotTransfer(snapshot: snapshot, since: now)
+        var transfer = SnapshotTransfer(of: snapshot, at: now)
         if case .snapshot(let current) = flow { transfer = current }
-        let data = snapshot.data
-        let room = bytes * (transfer.received == 0 ? 1 : window)
-        func piece(at offset: Int) -> SnapshotPiece {
-            let bytes = Array(data[offset...].prefix(bytes))
-            return SnapshotPiece(offset: offset, total: data.count, bytes: bytes)
-        }
-        var pieces: [SnapshotPiece] = []
-        while transfer.sent < data.count, transfer.sent - transfer.received < room {
-            pieces.append(piece(at: transfer.sent))
-            transfer.sent = min(transfer.sent + bytes, data.count)
-        }
-        if pieces.isEmpty, asHeartbeat {
-            pieces = [piece(at: transfer.received)]
-            // No later piece can show that the last ones were lost, so they follow this one's reply.
-            if transfer.sent == data.count {
-                transfer.sent = min(transfer.received + bytes, data.count)
-            }
-        }
-        flow = .snapshot(transfer)
-        return pieces
+        defer { flow = .snapshot(transfer) }
+        return transfer.nextPieces(bytes: bytes, asHeartbeat: asHeartbeat, within: &window, at: now)
     }
 
     /// The last entry that this follower most likely no longer needs.
@@ -168,23 +158,11 @@ extension Progress {
     }
 }
 
-/// A snapshot on its way to a follower; it stays the same even if there is a newer one.
-struct SnapshotTransfer: Hashable, Sendable {
-    let snapshot: Snapshot
-
-    /// Since when the leader has been sending its pieces, or sending them again.
-    var since: Instant
-
-    var sent = 0
-
-    /// How many bytes the follower has.
-    var received = 0
-}
-
 extension Progress {
     /// Replaces each instant by another date, and forgets how long anything takes.
     mutating func date(_ dating: Dating) {
-        (roundTrip, steadySince, window) = (nil, nil, Self.longestWindow)
+        (roundTrip, steadySince) = (nil, nil)
+        window.reset()
         (resendAt, resentAfter, lastSent, backlog) = (nil, nil, nil, nil)
         answered = answered.map { dating(.contact, $0) }
         switch flow {
@@ -195,7 +173,7 @@ extension Progress {
         case .replicate(let ends, let since):
             flow = .replicate(ends: ends, since: dating(.request, since))
         case .snapshot(var transfer):
-            transfer.since = dating(.request, transfer.since)
+            transfer.date(dating)
             flow = .snapshot(transfer)
         }
     }

@@ -12,6 +12,7 @@ extension RaftNode {
         }
         follow(peer, request.cause, &step)
         noteRoundTrip(request.roundTrip)
+        role.follower?.following?.commit = request.commit
         // A peer that has forgotten its votes must not acknowledge anything: it could prolong the
         // lease of a leader that it helped to replace.
         guard votingRights != nil else { return }
@@ -22,7 +23,7 @@ extension RaftNode {
             if let piece = request.snapshot {
                 return take(piece, of: request.previous, from: peer, &step)
             }
-            guard !awaitsGap(before: request) else { return }
+            guard !keepsEarly(request) else { return noteGap(isInSnapshot: false, &step) }
             let conflict = log.firstConflict(before: request.previous.index, committed: commitIndex)
             return answer(false, conflict: conflict, to: peer, &step)
         }
@@ -35,22 +36,24 @@ extension RaftNode {
         let settled = min(request.commit, request.last)
         if settled > commitIndex { commit(upTo: settled, &step) }
         if isNew {
+            // The leader has found another way than the snapshot that it began to send.
+            incoming = nil
+            closeGap(isAnotherOpen: role.follower?.following?.early.isEmpty == false, &step)
             oweReply(upTo: request.last, &step)
         } else {
             acknowledge(upTo: request.last, to: peer, &step)
         }
     }
 
-    /// Keeps a request that overtook the entries before its own; the third in a row is refused, and
-    /// so is a repeated one, because those entries are lost and not late.
-    private mutating func awaitsGap(before request: AppendEntries) -> Bool {
+    /// Keeps a request that may have overtaken the entries before its own.
+    private mutating func keepsEarly(_ request: AppendEntries) -> Bool {
         guard let following = role.follower?.following, following.agreed > .zero,
-            following.agreed == log.last.index, request.previous.index > log.last.index,
-            !request.entries.isEmpty, following.early[request.previous] == nil,
-            following.early.count < Progress.longestWindow
+            following.agreed == log.last.index, request.previous.index > log.last.index
         else { return false }
-        role.follower?.following?.early[request.previous] = request.entries
-        return following.early.count < 2
+        if !request.entries.isEmpty, following.early.count < CongestionWindow.largest {
+            role.follower?.following?.early[request.previous] = request.entries
+        }
+        return true
     }
 
     /// The request with the entries of those that came before it and continue it.
@@ -68,9 +71,10 @@ extension RaftNode {
         _ isSuccess: Bool, conflict: LogIndex? = nil, match: LogIndex? = nil, received: Int? = nil,
         isAhead: Bool = false, to peer: NodeID, _ step: inout Step
     ) {
-        let reply = AppendEntries.Reply(
+        var reply = AppendEntries.Reply(
             term: durable.term, isSuccess: isSuccess, conflict: conflict,
             isWilling: isWilling(at: step.now), match: match, received: received, isAhead: isAhead)
+        if step.held >= .milliseconds(1) { reply.held = step.held }
         step.answer(.appendEntriesReply(reply), to: peer)
     }
 

@@ -7,7 +7,9 @@ extension RaftNode {
             Leader(
                 since: step.now, cause: candidate.campaign.cause,
                 leaseFreeFrom: leaseFreeFrom(of: candidate, at: step.now),
-                followers: others.map { Progress(of: $0, after: log.last.index) },
+                followers: others.map {
+                    Progress(of: $0, oneOf: others.count, after: log.last.index)
+                },
                 isCaretaker: !wantsToLead, failureDetector: trust(from: step.now)))
         step.observe(
             .leadershipWon(
@@ -77,9 +79,11 @@ extension RaftNode {
             let asked = step.asked, asked >= leader.since
         else { return }
         let before = answeredByMajority(leader, at: step.now)
+        let linkQueue = leader.followers.reduce(Int64(0)) {
+            max($0, $1.window.ownQueue(inFlight: $1.inFlight, at: step.now))
+        }
         role.leader?[peer]?.note(
-            reply, sentAt: asked, at: step.now, within: timing.electionTimeout.lowerBound,
-            log.last.index)
+            reply, sentAt: asked, at: step.now, log.last.index, linkQueue: linkQueue, timing)
         watchDistance(since: before, &step)
         advanceCommit(&step)
         replicate(to: peer, &step)

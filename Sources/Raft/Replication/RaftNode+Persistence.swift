@@ -1,7 +1,7 @@
 /// A reply of a follower that has to wait until the acknowledged entries are on its disk.
 struct OwedReply: Hashable, Sendable {
-    /// The sequence number of the newest request.
-    let sequence: UInt64
+    /// The newest request.
+    let request: HeldRequest
 
     /// The last entry that the reply will acknowledge.
     let last: LogIndex
@@ -78,7 +78,7 @@ extension RaftNode {
         let since = following.owed?.since ?? step.now
         let isLate = step.now - since >= timing.heartbeatInterval / 2
         role.follower?.following?.owed = OwedReply(
-            sequence: step.sequence, last: max(last, following.owed?.last ?? last),
+            request: HeldRequest(of: step), last: max(last, following.owed?.last ?? last),
             since: isLate ? step.now : since)
         if isLate { acknowledge(upTo: last, to: following.leader, &step) }
     }
@@ -86,7 +86,7 @@ extension RaftNode {
     private mutating func sendOwedReply(_ step: inout Step) {
         guard let following = role.follower?.following, let owed = following.owed else { return }
         if persisted >= owed.last { role.follower?.following?.owed = nil }
-        step.sequence = owed.sequence
+        step.resume(owed.request)
         acknowledge(upTo: owed.last, to: following.leader, &step)
     }
 

@@ -1,7 +1,27 @@
 /// A snapshot that arrives piece by piece.
 struct IncomingSnapshot: Hashable, Sendable {
     let last: LogPosition
-    var data: [UInt8] = []
+    let total: Int
+    private(set) var data: [UInt8] = []
+
+    /// Pieces that overtook earlier ones, by their offsets.
+    private(set) var early: [Int: [UInt8]] = [:]
+
+    init(last: LogPosition, total: Int) { (self.last, self.total) = (last, total) }
+
+    /// Adds a piece, and returns whether it was the next one in order.
+    mutating func add(_ piece: SnapshotPiece) -> Bool {
+        guard piece.offset == data.count else {
+            let isUseful = piece.offset > data.count && !piece.bytes.isEmpty
+            if isUseful, early.count < CongestionWindow.largest {
+                early[piece.offset] = piece.bytes
+            }
+            return false
+        }
+        data += piece.bytes
+        while let next = early.removeValue(forKey: data.count) { data += next }
+        return true
+    }
 }
 
 // The leader's side.
@@ -32,16 +52,17 @@ extension RaftNode {
 
 // The follower's side.
 extension RaftNode {
-    /// InstallSnapshot, receiver implementation (Figure 13): only the next piece in order counts,
-    /// and the reply says how many bytes have arrived.
+    /// InstallSnapshot, receiver implementation (Figure 13); the reply says how many bytes have
+    /// arrived without a gap.
     mutating func take(
         _ piece: SnapshotPiece, of last: LogPosition, from peer: NodeID, _ step: inout Step
     ) {
         if incoming?.last != last {
             guard piece.offset == 0 else { return answer(false, received: 0, to: peer, &step) }
-            incoming = IncomingSnapshot(last: last)
+            incoming = IncomingSnapshot(last: last, total: piece.total)
         }
-        if incoming?.data.count == piece.offset { incoming?.data += piece.bytes }
+        guard incoming?.add(piece) == true else { return noteGap(isInSnapshot: true, &step) }
+        closeGap(isAnotherOpen: incoming?.early.isEmpty == false, &step)
         let count = incoming?.data.count ?? 0
         answer(false, received: count, to: peer, &step)
         guard count == piece.total, let data = incoming?.data else { return }
@@ -55,6 +76,8 @@ extension RaftNode {
         self.snapshot = snapshot
         log = Log(after: snapshot.last)
         commitIndex = snapshot.last.index
+        role.follower?.following?.agreed = snapshot.last.index
+        role.follower?.following?.early = [:]
         step.install(snapshot)
         step.observe(.committed(commitIndex))
     }

@@ -99,7 +99,7 @@ public struct Follower: Hashable, Sendable {
     /// The next instant at which there is something to do.
     var deadline: Instant {
         timer.standsAt.orEarlier(failureDetector.deadline).orEarlier(preVote?.requests.next)
-            .orEarlier(inquiry?.requests.next)
+            .orEarlier(inquiry?.requests.next).orEarlier(following?.gap?.due)
     }
 }
 
@@ -116,6 +116,12 @@ struct Following: Hashable, Sendable {
 
     /// Entries that overtook earlier ones, by the position that they follow.
     var early: [LogPosition: [LogEntry]] = [:]
+
+    /// What this follower waits for, because later requests have arrived.
+    var gap: Gap?
+
+    /// The last entry that the leader has called committed.
+    var commit = LogIndex.zero
 
     /// The reply to the leader that waits for the disk.
     var owed: OwedReply?

@@ -1,0 +1,155 @@
+import Raft
+
+/// Peers whose datagrams leave through a link with a bandwidth and a queue; peer 0 leads.
+struct LinkedCluster {
+    /// The network, with all spans in microseconds.
+    struct Network: Sendable {
+        var roundTrip: Int64 = 200
+        /// Each datagram takes up to this much longer, so that it can be overtaken.
+        var jitter: Int64 = 0
+        var kilobitsPerSecond: Int64 = 1_000_000
+        /// A datagram is dropped if it would wait longer.
+        var longestQueue: Int64 = 2_000_000
+        var lostPerMille: UInt64 = 0
+        var duplicatedPerMille: UInt64 = 0
+        var flush: Int64 = 500
+    }
+
+    var network: Network
+    private(set) var nodes: [RaftNode] = []
+    private(set) var now = Instant(microseconds: 1_000_000)
+
+    /// The least that was left of the lease, beyond the notice, since the election.
+    private(set) var leastLease = Duration.seconds(1)
+
+    /// How many requests with entries or a piece were sent.
+    private(set) var dataRequests = 0
+
+    /// The peers that hear nothing.
+    var deaf: Set<Int> = []
+
+    /// The future events, the next one last.
+    private var events: [(at: Instant, peer: Int, event: Event)] = []
+    private var linkFree: [Instant]
+    private var flushes: [(start: Instant, end: Instant)]
+    private var chance: SplitMix64
+
+    /// The limits of real datagrams.
+    private static let limits = ReplicationLimits(requestBytes: 480, entryBytes: 50)
+
+    init(_ count: Int = 3, _ network: Network, seed: UInt64 = 1) {
+        self.network = network
+        chance = SplitMix64(seed: seed)
+        linkFree = Array(repeating: .zero, count: count)
+        flushes = Array(repeating: (.zero, .zero), count: count)
+        var timing = Timing()
+        timing.leaseNotice = .milliseconds(60)
+        let membership = Membership((0..<UInt64(count)).map { NodeID($0) })
+        for id in membership.members {
+            let node = RaftNode(
+                id, in: membership, timing: timing, limits: Self.limits, restoring: .remembering(1),
+                log: Log(), at: now, using: &chance)
+            nodes.append(node)
+        }
+        for peer in 1..<count { handle(.electionCooldown(for: .seconds(1_000)), at: peer) }
+        run(for: .seconds(5)) { $0.nodes[0].lease(at: $0.now) != nil }
+        propose(1)
+        run(for: .seconds(1))
+        (leastLease, dataRequests) = (.seconds(1), 0)
+    }
+
+    /// Proposes commands that fill a datagram each; a value of 64 KiB takes 153.
+    mutating func propose(_ count: Int) {
+        let command = [UInt8](repeating: 7, count: Self.limits.commandBytes)
+        handle(.proposedTogether(Array(repeating: command, count: count)), at: 0)
+    }
+
+    /// Proposes commands, and returns the time until they are committed.
+    @discardableResult
+    mutating func commit(_ count: Int) -> Duration {
+        propose(count)
+        return run(for: .seconds(60)) { $0.nodes[0].commitIndex == $0.nodes[0].log.last.index }
+    }
+
+    /// Leaves peer 1 behind a snapshot of this size, and returns the snapshot.
+    mutating func leaveBehindSnapshot(bytes: Int) -> Snapshot {
+        deaf = [1]
+        commit(1)
+        run(for: .seconds(1))
+        let page = (0..<251).map { UInt8($0) }
+        var data: [UInt8] = []
+        while data.count < bytes { data += page }
+        let snapshot = Snapshot(last: nodes[0].log.last, data: Array(data[..<bytes]))
+        handle(.snapshotTaken(snapshot), at: 0)
+        (deaf, dataRequests) = ([], 0)
+        return snapshot
+    }
+
+    /// Runs until the condition holds, at most for this span, and returns the time that has passed.
+    @discardableResult
+    mutating func run(for span: Duration, until isDone: (Self) -> Bool = { _ in false }) -> Duration
+    {
+        let start = now
+        while !isDone(self), now < start + span {
+            let deadlines = nodes.map(\.deadline)
+            let due = deadlines.reduce(start + span, min)
+            now = max(now, min(due, events.last?.at ?? due))
+            let lease = nodes[0].lease(at: now) ?? .zero
+            leastLease = min(leastLease, lease - nodes[0].timing.leaseNotice)
+            if let next = events.last, next.at <= now {
+                events.removeLast()
+                handle(next.event, at: next.peer)
+            } else if let peer = deadlines.firstIndex(where: { $0 <= now }) {
+                handle(.clockAdvanced, at: peer)
+            }
+        }
+        return now - start
+    }
+
+    private mutating func handle(_ event: Event, at peer: Int) {
+        let output = nodes[peer].handle(event, at: now, using: &chance)
+        var change: DurableChange?
+        let replies = output.release { change = $0 }.replies
+        for envelope in output.requests + replies { send(envelope, from: peer) }
+        guard let change else { return }
+        // A change joins the next flush that has not begun.
+        if flushes[peer].start < now {
+            let start = max(now, flushes[peer].end)
+            flushes[peer] = (start, start + .microseconds(network.flush))
+        }
+        plan(.persisted(change), for: peer, at: flushes[peer].end)
+    }
+
+    private mutating func send(_ envelope: Envelope, from peer: Int) {
+        var payload = 0
+        if case .appendEntries(let request) = envelope.message {
+            payload = request.entries.reduce(request.snapshot?.bytes.count ?? 0) {
+                $0 + $1.command.count
+            }
+        }
+        if payload > 0 { dataRequests += 1 }
+        let start = max(now, linkFree[peer])
+        guard (start - now).microseconds <= network.longestQueue else { return }
+        let bits = Int64(280 + payload * 4 / 3) * 8
+        linkFree[peer] = start + .microseconds(bits * 1_000 / network.kilobitsPerSecond)
+        let receiver = Int(envelope.to.number)
+        guard !deaf.contains(receiver), chance.next() % 1_000 >= network.lostPerMille else {
+            return
+        }
+        for _ in 0..<(chance.next() % 1_000 < network.duplicatedPerMille ? 2 : 1) {
+            let way = network.roundTrip / 2 + Int64(chance.next() % UInt64(network.jitter + 1))
+            plan(
+                .received(envelope.message, from: nodes[peer].id, sequence: envelope.sequence),
+                for: receiver, at: linkFree[peer] + .microseconds(way))
+        }
+    }
+
+    private mutating func plan(_ event: Event, for peer: Int, at time: Instant) {
+        var (low, high) = (0, events.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if events[middle].at > time { low = middle + 1 } else { high = middle }
+        }
+        events.insert((time, peer, event), at: low)
+    }
+}
