@@ -13,6 +13,9 @@ package struct StoreClient {
     /// The index of the peer that answered last.
     private var leader: Int?
 
+    /// The window of the last exchange, because an export consists of many.
+    private var window = CongestionWindow.ofClient
+
     /// As a local variable, this empty value would have no address, and crash the thread sanitizer.
     private var generator = SystemRandomNumberGenerator()
 
@@ -38,7 +41,8 @@ package struct StoreClient {
         var exchange = StoreExchange(
             goal, of: client.configuration.peers.count, leader: leader, patience: patience,
             at: .now, using: &generator)
-        defer { leader = exchange.leader }
+        if !window.isStale(at: .now) { exchange.window = window }
+        defer { (leader, window) = (exchange.leader, exchange.window) }
         while true {
             for request in exchange.requests(at: .now) { try client.transport.send(request) }
             if let end = exchange.end { return try end.get() }

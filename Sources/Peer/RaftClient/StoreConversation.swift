@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 internal import RaftWire
 
 /// The state machine of one store question: it schedules datagrams and handles replies.
@@ -19,16 +19,27 @@ struct StoreConversation: Sendable {
         let peer: Int
         let content: StoreInquiry.Part
         var attempt = 0
+        var firstSent = Instant.zero
         var next = Instant.zero
         /// The last reply, if it was a rejection.
         var refusal: StoreReply?
     }
 
     /// The most datagrams in flight at a time: a third of what fits into a socket's buffer.
-    private static let window = 32
+    private static let mostInFlight = 32
+
+    /// The longest round trip that delays a retry; a retry must come before the client gives up.
+    private static let longestRoundTrip = Duration.milliseconds(200)
 
     /// How long to wait before a peer that does not lead is asked again.
     private static let pause = Duration.milliseconds(25)
+
+    /// The client leaves 100 ms of a default lease to the service, and to the followers' data.
+    private static let timing = {
+        var timing = Timing()
+        timing.leaseNotice = .milliseconds(100)
+        return timing
+    }()
 
     private let number: UInt64
     /// Whether several peers are asked, to find the leader.
@@ -38,6 +49,12 @@ struct StoreConversation: Sendable {
     private var underWay: [Int] = []
     private var unsent = 0
     private var answer: JoinedPieces?
+
+    /// The round trip of the last piece that arrived.
+    private var roundTrip = Duration.zero
+
+    /// Keeps a long question or answer from delaying the heartbeats on a slow link.
+    var window = CongestionWindow.ofClient
 
     /// The result; `nil` while in progress.
     private(set) var end: End?
@@ -78,18 +95,36 @@ struct StoreConversation: Sendable {
 
     /// The requests that are due.
     mutating func requests(at now: Instant) -> [PeerQuery.Request] {
-        while underWay.count < Self.window, unsent < parts.count {
+        while unsent < parts.count, hasRoom(at: now) {
             underWay.append(unsent)
+            parts[unsent].firstSent = now
+            window.noteSent(inFlight: underWay.count, at: now)
             unsent += 1
         }
         return underWay.filter { parts[$0].next <= now }.map { index in
             let query = Query.store(StoreInquiry(number: number, parts[index].content))
-            parts[index].next = now + RetryPolicy.once.retry(after: parts[index].attempt)
+            parts[index].next =
+                now + roundTrip + RetryPolicy.once.retry(after: parts[index].attempt)
             parts[index].attempt += 1
             return PeerQuery.Request(
                 peerIndex: parts[index].peer, query: query, sequence: firstSequence + UInt64(index),
                 bytes: query.datagramBytes)
         }
+    }
+
+    /// Whether another datagram may leave; a search asks all peers at once.
+    private mutating func hasRoom(at now: Instant) -> Bool {
+        if isSearching, answer == nil { return true }
+        return underWay.count < Self.mostInFlight
+            && window.hasRoom(inFlight: underWay.count, at: now)
+    }
+
+    /// Notes a reply for which the peer had no work to do, so that it shows the link's delay.
+    private mutating func measure(_ place: Int, _ now: Instant) {
+        let span = now - parts[underWay[place]].firstSent
+        roundTrip = min(span, Self.longestRoundTrip)
+        window.note(roundTrip: span)
+        window.noteDelivered(1, of: underWay.count, Self.timing)
     }
 
     /// Handles an event; a reply that is not awaited is ignored.
@@ -112,10 +147,12 @@ struct StoreConversation: Sendable {
         let peer = parts[underWay[place]].peer
         switch report {
         case .answer(let piece):
+            if answer != nil { measure(place, now) }
             progressAt = now
             underWay.remove(at: place)
             take(piece, from: peer)
         case .incomplete:
+            measure(place, now)
             progressAt = now
             underWay.remove(at: place)
             // Every piece was acknowledged, yet the question is incomplete: the peer evicted some.
@@ -152,4 +189,9 @@ struct StoreConversation: Sendable {
             end = .refused(report)
         }
     }
+}
+
+extension CongestionWindow {
+    /// The first window of a client, which shares the leader's link with its followers.
+    package static let ofClient = CongestionWindow(oneOf: 4)
 }

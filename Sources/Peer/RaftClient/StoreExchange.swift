@@ -66,6 +66,12 @@ package struct StoreExchange: Sendable {
             about: goal, request, leader, peers, using: &self.generator)
     }
 
+    /// What this exchange knows about the link; the next exchange can begin with that.
+    package var window: CongestionWindow {
+        get { conversation.window }
+        set { conversation.window = newValue }
+    }
+
     /// When to call ``requests(at:)`` next, if nothing comes in before.
     package var deadline: Instant { min(conversation.deadline ?? patienceEnd, patienceEnd) }
 

@@ -62,6 +62,33 @@ struct StoreConversationTests {
         #expect(conversation.end.map { $0 == .answer(answer) } == true)
     }
 
+    @Test(
+        "a long answer fills a link of 2 Mbit/s, and keeps its queue short",
+        arguments: [0, 60] as [UInt64])
+    mutating func slowLink(roundTrip: UInt64) {
+        var conversation = conversation(10, to: [0])
+        let answer = [UInt8](repeating: 3, count: 200 * Limits.pieceBytes)
+        var replies: [(at: UInt64, event: PeerQuery.Event)] = []
+        var (now, linkFree, longestQueue): (UInt64, UInt64, UInt64) = (0, 0, 0)
+        while conversation.end == nil, now < 60_000 {
+            now += 1
+            while let first = replies.first, first.at <= now {
+                conversation.handle(replies.removeFirst().event, at: instant(now))
+            }
+            for request in conversation.requests(at: instant(now)) {
+                guard case .store(let inquiry) = request.query else { continue }
+                let offset = if case .answer(let from) = inquiry.part { from } else { 0 }
+                linkFree = max(linkFree, now) + 5
+                longestQueue = max(longestQueue, linkFree - now)
+                let event = reply(.answer(Piece(of: answer, at: offset)), to: request)
+                replies.append((linkFree + roundTrip, event))
+            }
+        }
+        #expect(conversation.end.map { $0 == .answer(answer) } == true)
+        #expect(longestQueue <= 60)
+        #expect(now < 200 * 5 * 3 / 2)
+    }
+
     @Test("a conversation with one peer ends when that peer declines")
     mutating func declined() {
         for (report, attempts) in [
