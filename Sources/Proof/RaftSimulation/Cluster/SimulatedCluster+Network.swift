@@ -58,8 +58,11 @@ extension SimulatedCluster {
         if suffers(.adversary), settings.hasKeys { network.adversary.heard.keep(flight) }
         let isReply = envelope?.message.isReplyAboutVotes == true
         if suffers(.staleReply), isReply { network.replies[receiver].keep(flight) }
-        var times = network.arrivals(
-            from: sender, to: receiver, isReply: isReply, at: now, &statistics.faults)
+        var times: [TrueTime] = []
+        if let departure = network.departure(of: bytes.count, from: sender, at: now) {
+            times = network.arrivals(
+                from: sender, to: receiver, isReply: isReply, at: departure, &statistics.faults)
+        }
         times = network.applyRules(to: flight, times)
         if times.isEmpty {
             statistics[.lost] += 1

@@ -8,6 +8,9 @@ struct SimulatedNetwork: Sendable {
     private var links: [Link]
     private var chance: SeededGenerator
 
+    /// The uplink of each host; empty if the bandwidth has no limit.
+    private var uplinks: [Uplink]
+
     /// The peers that are sure to hear each other when the network is healed: a majority.
     private(set) var core: [Int]
 
@@ -28,6 +31,7 @@ struct SimulatedNetwork: Sendable {
         size = settings.peers
         mix = settings.mix
         self.chance = chance
+        uplinks = settings.uplink.map { Array(repeating: $0, count: settings.peers) } ?? []
         addresses = SimulatedAddresses(peers: settings.peers, areNames: settings.usesNames)
         replies = Array(repeating: Archive(capacity: 8), count: size)
         core = Array(0..<settings.peers)
@@ -72,6 +76,11 @@ struct SimulatedNetwork: Sendable {
     mutating func heal() {
         isFaulty = false
         links = links.map { Link(latency: $0.latency, isSevered: $0.isSevered) }
+    }
+
+    /// When a datagram of this size has left its host; `nil` if the host's queue is full.
+    mutating func departure(of bytes: Int, from sender: Int, at now: TrueTime) -> TrueTime? {
+        uplinks.isEmpty ? now : uplinks[sender].departure(of: bytes, at: now)
     }
 
     /// When a datagram that is sent now arrives: never, once or twice.

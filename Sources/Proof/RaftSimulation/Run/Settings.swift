@@ -27,6 +27,9 @@ package struct Settings: Hashable, Sendable {
     /// The time that a host needs to send or receive one datagram, in microseconds.
     var datagramCost: Int64 = 0
 
+    /// The bandwidth and the queue that each host has for sending; `nil` for no limit.
+    var uplink: Uplink?
+
     /// Whether some pairs of peers are nearer to each other than ``latency`` says, each pair at a
     /// distance of its own.
     var hasNeighbours = false

@@ -1,0 +1,49 @@
+import Raft
+import Testing
+
+@testable import RaftSimulation
+
+@Suite("No load costs a lease that an idle cluster keeps")
+struct LoadTests {
+    /// A cluster without faults, whose links, disks and processors are as slow as this seed draws.
+    private func settings(seed: UInt64) -> Settings {
+        var chance = SeededGenerator(seed: seed)
+        var settings = Settings(peers: chance.pick([2, 3, 3, 5, 7]), seed: seed)
+        settings.uplink = Uplink(
+            kilobitsPerSecond: chance.pick([1_000, 2_000, 4_000]),
+            longestQueue: chance.pick([40_000, 2_000_000, 2_000_000]))
+        let latency: Int64 = chance.pick([100, 5_000, 30_000])
+        settings.latency = latency...latency + chance.pick([0, 2_000])
+        settings.flush = chance.pick([0, 2_000, 30_000])
+        settings.datagramCost = chance.pick([0, 50])
+        settings.hasKeys = chance.oneIn(3)
+        settings.longestCommand = chance.pick([400, 65_536])
+        return settings
+    }
+
+    /// Runs for a second, and returns whether the leader always had time to stop a service.
+    private func keepsLease(_ cluster: inout SimulatedCluster, of leader: Int) -> Bool {
+        !cluster.run(within: 1_000_000) { cluster in
+            cluster.peers[leader].lease(at: cluster.now) ?? .zero < .milliseconds(60)
+        }
+    }
+
+    @Test("clients propose more than the leader's link carries", arguments: 0..<8 as Range<UInt64>)
+    func overload(seed: UInt64) throws {
+        let settings = settings(seed: seed)
+        var cluster = SimulatedCluster(settings)
+        cluster.run(for: .seconds(3))
+        let leader = try #require(cluster.agreedLeader).peer
+        let isKeptIdle = keepsLease(&cluster, of: leader)
+        try #require(isKeptIdle, "the idle cluster keeps its lease")
+        for second in 0..<3 {
+            let before = cluster.peers[leader].node.commitIndex
+            cluster.propose(settings.longestCommand > 400 ? 8 : 400, at: leader)
+            let isKept = keepsLease(&cluster, of: leader)
+            #expect(isKept, "in second \(second)")
+            let node = cluster.peers[leader].node
+            #expect(node.commitIndex > before)
+        }
+        #expect(cluster.violations == [])
+    }
+}
