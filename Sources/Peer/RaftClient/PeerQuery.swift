@@ -34,7 +34,7 @@ package struct PeerQuery: Sendable {
         {
             if attempt == 0 { asked = now }
             // Some paths lose only long datagrams, so a long request is repeated as a short one.
-            if query.datagramBytes > Limits.queryBytes, attempt > 0 { isNarrow = true }
+            if query.asksForPage, attempt > 0, policy.shortens { isNarrow = true }
             let bytes = isNarrow ? min(query.datagramBytes, Limits.queryBytes) : query.datagramBytes
             next = now + policy.retry(after: attempt)
             attempt += 1
@@ -191,6 +191,9 @@ package struct RetryPolicy: Hashable, Sendable {
 
     /// How long after a reply to ask again; `nil` to ask for one reply only.
     package let repetition: Duration?
+
+    /// Whether a long request without a reply is repeated as a short one.
+    var shortens = true
 
     /// - Precondition: there is at least one span to wait for a reply.
     package init(retries: [Duration], repetition: Duration?) {

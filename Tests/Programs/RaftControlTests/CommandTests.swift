@@ -135,6 +135,17 @@ struct CommandTests {
         }
     }
 
+    @Test("check names a path that loses long datagrams")
+    func narrowPath() throws {
+        try with { peers in
+            peers.change { $0.narrow = [2] }
+            let outcome = peers.run("check")
+            let lines = outcome.text.split(separator: "\n").filter { $0.contains("MTU") }
+            #expect(outcome.status == .no)
+            #expect(lines.map { $0.contains("the path to peer 2 at ") } == [true])
+        }
+    }
+
     @Test("watch dates each leader from its election")
     func watch() throws {
         try with { peers in

@@ -21,6 +21,8 @@ final class FakePeers: Sendable {
         var silent: Set<UInt64> = []
         /// Whether all queries are lost on their way.
         var isCutOff = false
+        /// The peers whose path loses datagrams of more than 1,000 bytes.
+        var narrow: Set<UInt64> = []
         var drained: Set<UInt64> = []
         /// Whether a leader that is asked to hand over does so.
         var handsOver = true
@@ -102,6 +104,8 @@ final class FakePeers: Sendable {
                 while let datagram = try? peer.socket.receive(maximumBytes: Limits.datagramBytes) {
                     guard case .query(let query, let sequence)? = try? codec.decode(datagram.bytes)
                     else { continue }
+                    let isNarrow = change { $0.narrow.contains(peer.id) }
+                    if isNarrow, datagram.bytes.count > 1_000 { continue }
                     let question = Question(
                         peer: peer.id, client: datagram.source, query: query, sequence: sequence)
                     if answers[question] == nil,

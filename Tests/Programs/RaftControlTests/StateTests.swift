@@ -138,6 +138,23 @@ struct StateTests {
         #expect(!checklist.isGood && view.isHealthy && view.tone == .warning)
     }
 
+    @Test(
+        "a peer that catches up is named, with how far it is",
+        arguments: [
+            (CatchUp.entries(missing: 900), "lacks 900 entries", #"{"entries":900}"#),
+            (
+                .snapshot(received: 12_500, of: 40_000), "has 12 of 40 kB of a snapshot",
+                #"{"received":12500,"bytes":40000}"#
+            ),
+        ])
+    func catchingUp(catchUp: CatchUp, words: String, json: String) throws {
+        let view = try changedView { $0[1].catchUp = catchUp }
+        #expect(view.table(Paint(isOn: false))[2].contains("follower, catching up"))
+        #expect(view.verdict.hasSuffix("; peer 2 catches up, and \(words)"))
+        #expect(view.json.contains(#""catchUp":\#(json)"#))
+        #expect(view.isHealthy && view.tone == .warning)
+    }
+
     @Test("peers that give different reasons have a column for them")
     func reasons() throws {
         var peers = try view([.leads(4), .follows(1, 4)]).reports

@@ -138,6 +138,7 @@ extension RaftServer {
         report.awaitedPeers = awaitedPeers
         report.refusingPeers = peers.refusing(at: now)
         report.isDrained = node.isDrained
+        report.catchUp = node.catchUp
         (report.isDiskFull, report.isDiskHung) = (disk.isFull, disk.isHung)
         report.diskFault = diskFault
         report.priority = priority
@@ -178,7 +179,7 @@ extension StateReport {
         { $0.store = nil },
         { $0.version = nil },
         { $0.command = nil },
-        { $0.key = nil },
+        { ($0.key, $0.catchUp) = (nil, nil) },
         { ($0.priority, $0.cause, $0.awaitedPeers) = (nil, nil, []) },
         // The lease itself says the same.
         { $0.holdsLease = $0.holdsLease && $0.lease == nil },

@@ -88,6 +88,9 @@ package struct StateReport: Hashable, Sendable {
     /// The trouble with the peer's files; `nil` if there is none, and from an earlier version.
     package var diskFault: DiskFault?
 
+    /// How far the peer is while it catches up with its leader; `nil` from an earlier version.
+    package var catchUp: CatchUp?
+
     /// The peer's priority; `nil` if no peer has a configured one, and from an earlier version.
     package var priority: Int?
 
@@ -161,6 +164,7 @@ extension StateReport: Report {
         refusingPeers = try Self.peers(fields, "refusingPeers")
         version = try fields.textIfPresent("version")
         store = try fields.contains("store") ? StoreReport(fields.object("store")) : nil
+        catchUp = try fields.contains("catchUp") ? CatchUp(fields.object("catchUp")) : nil
         let isLeader = try fields.flag("isLeader")
         guard isLeader == self.isLeader else { throw fields.malformed("isLeader") }
     }
@@ -208,5 +212,26 @@ extension StateReport: Report {
         fields.writeIfPresent(version, "version")
         if let command { try fields.write(command, "command") }
         if let store { try fields.write(store, "store") }
+        if let catchUp { try fields.write(catchUp, "catchUp") }
+    }
+}
+
+extension CatchUp: WireObject {
+    init(_ fields: FieldReader) throws(WireError) {
+        if let missing: UInt64 = try fields.numberIfPresent("entries") {
+            self = .entries(missing: missing)
+        } else {
+            self = .snapshot(
+                received: try fields.number("received"), of: try fields.number("bytes"))
+        }
+    }
+
+    func write(to fields: inout FieldWriter) throws(WireError) {
+        switch self {
+        case .entries(let missing): try fields.write(missing, "entries")
+        case .snapshot(let received, let bytes):
+            try fields.write(received, "received")
+            try fields.write(bytes, "bytes")
+        }
     }
 }

@@ -12,8 +12,9 @@ extension Command {
             "check", "check the configuration, the names, the peers and the round trips",
             explanation: """
                 Checks whether the configuration is valid, whether all names can be looked up,
-                whether all peers answer and agree, whether the round trips from this machine fit the
-                timing, and whether the store has room. Exits with 0 if everything is in order.
+                whether all peers answer and agree, whether the paths from this machine carry
+                long datagrams and fit the timing, and whether the store has room.
+                Exits with 0 if everything is in order.
 
                 With --all, it also looks for clusters with the same name or port, and for priorities that
                 pile the services on one machine if another fails.
@@ -41,6 +42,11 @@ extension Command {
         for (index, peer) in view.peers.enumerated() {
             checklist.add(peer, roundTrip: query.targets[index].roundTrip, unknown: unknown[index])
         }
+        // Ten attempts at least, so that random losses do not look like a narrow path.
+        let narrow = try client.peersBehindNarrowPath(
+            among: view.peers.indices.filter { view.peers[$0].report != nil },
+            patience: max(context.timeout, .seconds(1)))
+        for index in narrow { checklist.add(narrowPathTo: view.peers[index]) }
         checklist.add(
             roundTrips: query.targets.compactMap(\.roundTrip), client.configuration.timing, in: view
         )
@@ -85,6 +91,14 @@ extension Checklist {
             add(.good, "\(name) answers\(span): \(report.role.rawValue) in term \(report.term)")
         case .unreachable(let reason): add(.bad, "\(name): \(unknown ?? reason)")
         }
+    }
+
+    fileprivate mutating func add(narrowPathTo peer: PeerView) {
+        add(
+            .bad,
+            "the path to peer \(peer.id) at \(peer.peer.address) carries datagrams of "
+                + "\(Limits.queryBytes) bytes, but loses those of \(Limits.datagramBytes), so a long "
+                + "value would stop the store: give the path an MTU of 1280 or more")
     }
 
     /// Checks whether the leader can renew its lease in time with these round trips.

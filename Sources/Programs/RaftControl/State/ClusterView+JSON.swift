@@ -55,6 +55,7 @@ extension StateReport {
         if isDiskFull { json.write(true, "diskFull") }
         if isDiskHung { json.write(true, "diskHung") }
         if let diskFault { json.write(diskFault.rawValue, "diskFault") }
+        if let catchUp { json.writeObject("catchUp") { catchUp.write(to: &$0) } }
         if let priority { json.write(UInt64(priority), "priority") }
         if let configuration {
             json.write("\(configuration.safety)-\(configuration.layout)", "configuration")
@@ -100,5 +101,16 @@ extension JSONWriter {
     /// Adds whole milliseconds, or a null if there is no duration.
     mutating func write(milliseconds span: Duration?, _ key: String) {
         write(span.map { UInt64(max(0, $0.milliseconds)) }, key)
+    }
+}
+
+extension CatchUp {
+    fileprivate func write(to json: inout JSONWriter) {
+        switch self {
+        case .entries(let missing): json.write(missing, "entries")
+        case .snapshot(let received, let bytes):
+            json.write(received, "received")
+            json.write(bytes, "bytes")
+        }
     }
 }

@@ -73,12 +73,13 @@ extension PeerView {
 }
 
 extension StateReport {
-    /// The role, and whether the peer may not vote, has a bad disk or is drained.
+    /// The role, and whether the peer may not vote, has a bad disk, catches up or is drained.
     var roleCell: Table.Cell {
         if let diskFault { return .init("\(role.rawValue), \(diskFault.label)", .bad) }
         if mayVote == false { return .init("\(role.rawValue), no vote yet", .doubtful) }
         if isDiskHung { return .init("\(role.rawValue), disk hung", .bad) }
         if isDiskFull { return .init("\(role.rawValue), disk full", .bad) }
+        if catchUp != nil { return .init("\(role.rawValue), catching up", .doubtful) }
         if isDrained { return .init("\(role.rawValue), drained", .doubtful) }
         return .init(role.rawValue, role.colour)
     }

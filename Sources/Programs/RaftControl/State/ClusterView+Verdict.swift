@@ -36,7 +36,7 @@ extension ClusterView {
 
     /// Problems that exist although there is a leader.
     var warnings: [String] {
-        differentFiles + diskFaults
+        differentFiles + diskFaults + catchingUp
             + [withoutVote, withoutRoom, hung, drained, withoutService, uncleaned, fullStore]
             .compactMap(
                 \.self)
@@ -71,6 +71,18 @@ extension ClusterView {
 
     var diskFaults: [String] {
         reports.compactMap { peer in peer.diskFault.map { "peer \(peer.id) \($0.predicate)" } }
+    }
+
+    private var catchingUp: [String] {
+        reports.compactMap { report in
+            switch report.catchUp {
+            case nil: nil
+            case .entries(let missing): "peer \(report.id) catches up, and lacks \(missing) entries"
+            case .snapshot(let received, let bytes):
+                "peer \(report.id) catches up, and has \(received / 1_000) of \(bytes / 1_000) kB "
+                    + "of a snapshot"
+            }
+        }
     }
 
     var hung: String? {
