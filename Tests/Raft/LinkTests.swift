@@ -57,7 +57,7 @@ struct LinkTests {
     }
 
     @Test(
-        "large values and a catch-up fill a slow link, and the lease holds",
+        "large values and a catch-up fill a slow link, and the lease holds", .long,
         arguments: [3, 5],
         [
             Network(kilobitsPerSecond: 2_000), Network(kilobitsPerSecond: 1_000, flush: 20_000),

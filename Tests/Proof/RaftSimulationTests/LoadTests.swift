@@ -28,7 +28,9 @@ struct LoadTests {
         }
     }
 
-    @Test("clients propose more than the leader's link carries", arguments: 0..<8 as Range<UInt64>)
+    @Test(
+        "clients propose more than the leader's link carries", .long,
+        arguments: 0..<8 as Range<UInt64>)
     func overload(seed: UInt64) throws {
         let settings = settings(seed: seed)
         var cluster = SimulatedCluster(settings)
