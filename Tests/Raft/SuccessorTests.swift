@@ -69,6 +69,20 @@ struct SuccessorTests {
         #expect(ready == [2])
     }
 
+    @Test("a leader drops its own choice if that follower's disk fills up just before the transfer")
+    mutating func justFilled() {
+        run(rounds: 2, saving: [1, 2])
+        run(rounds: 1, saving: [2])
+        var named = self
+        #expect(
+            leader.step(.transferRequested(to: nil)).observations == [.transferStarted(to: 1, 5)])
+        run(rounds: 2, proposing: false, saving: [2])
+        #expect(leader.node.transferRefusal(to: nil, at: leader.now) == .underWay(to: 2))
+        named.leader.step(.transferRequested(to: 1))
+        named.run(rounds: 2, proposing: false, saving: [2])
+        #expect(named.leader.node.transferRefusal(to: nil, at: leader.now) == .underWay(to: 1))
+    }
+
     @Test("a higher priority takes over only after its disk has kept up for 30 s")
     mutating func preemption() {
         run(rounds: 2, saving: [1, 2])

@@ -1,6 +1,6 @@
 internal import RaftAuthentication
-internal import RaftPOSIX
-internal import Raft
+package import RaftPOSIX
+package import Raft
 internal import RaftConfiguration
 internal import RaftWire
 
@@ -17,7 +17,7 @@ private final class UDPSocketOwner {
 ///
 /// For each version of the internet protocol, it has one socket for remote peers, and one for the
 /// peers of this machine.
-struct ClientTransport: ~Copyable {
+package struct ClientTransport: ~Copyable {
     private let codec: DatagramCodec
     private let ids: [NodeID]
     var peerAddresses: PeerAddresses
@@ -42,7 +42,7 @@ struct ClientTransport: ~Copyable {
     }
 
     /// Sends a request as soon as the address of its peer is known.
-    mutating func send(_ request: PeerQuery.Request) throws(SystemError) {
+    package mutating func send(_ request: PeerQuery.Request) throws(SystemError) {
         let query = RaftWire.Datagram.query(request.query, sequence: request.sequence)
         guard let bytes = try? codec.encode(query, maximumBytes: request.bytes) else {
             preconditionFailure("every request fits a datagram")
@@ -92,7 +92,7 @@ extension ClientTransport {
     var descriptors: [CInt] { sockets.map { $0.socket.descriptor } + peerAddresses.descriptors }
 
     /// Waits for events, and returns them in their order; empty at the deadline.
-    mutating func receive(
+    package mutating func receive(
         until deadline: Instant?, or descriptors: [CInt] = [], hangUpOf output: CInt? = nil
     ) throws(SystemError) -> [PeerQuery.Event] {
         if events.isEmpty {

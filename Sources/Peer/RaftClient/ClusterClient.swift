@@ -13,7 +13,7 @@ package final class ClusterClient {
 
     package let isSigning: Bool
 
-    var transport: ClientTransport
+    package var transport: ClientTransport
 
     /// The index of the peer that the caller has named as this machine's.
     private var expected: Int?

@@ -56,6 +56,12 @@ package struct PeerQuery: Sendable {
         package let sequence: UInt64
         /// The length of the datagram, and the greatest length of the reply.
         package let bytes: Int
+
+        package init(peerIndex: Int, query: Query, sequence: UInt64, bytes: Int) {
+            (self.peerIndex, self.query, self.sequence, self.bytes) = (
+                peerIndex, query, sequence, bytes
+            )
+        }
     }
 
     /// An event that concerns the peer with this index in the file.
@@ -217,5 +223,5 @@ package struct RetryPolicy: Hashable, Sendable {
     package var longest: Duration { (retries + [repetition ?? .zero]).max() ?? .zero }
 
     /// How long to wait after this attempt; the first one is 0.
-    func retry(after attempt: Int) -> Duration { retries[min(attempt, retries.count - 1)] }
+    package func retry(after attempt: Int) -> Duration { retries[min(attempt, retries.count - 1)] }
 }

@@ -41,7 +41,7 @@ package enum Limits {
     static let otherBytes = 560
 
     /// The size limit of a snapshot, in bytes, so that a wrong number costs no memory.
-    static let snapshotBytes: UInt64 = 1 << 26
+    package static let snapshotBytes: UInt64 = 1 << 26
 
     /// The size limit of an entry without its command, in bytes: names, punctuation, two numbers of
     /// 16 digits, and the comma before the next entry.

@@ -35,7 +35,7 @@ package enum Query: Hashable, Sendable {
 
     /// Sends a part of a question to the leader's store, or asks for a part of the answer
     /// (`Store`).
-    case store(StoreInquiry)
+    case store(StoreDatagram)
 
     /// The size of the query, in bytes; its reply may have the same size.
     package var datagramBytes: Int { rpc.queryBytes }

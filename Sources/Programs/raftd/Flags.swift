@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftService
 import Raft
 import RaftDaemon
 import RaftServer

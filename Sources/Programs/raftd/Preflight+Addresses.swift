@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftHost
 import RaftPOSIX
 import RaftConfiguration
 import RaftDaemon

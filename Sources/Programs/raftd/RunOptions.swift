@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftService
 import RaftPOSIX
 import Raft
 import RaftConfiguration

@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftHost
 import RaftPOSIX
 import Raft
 import RaftConfiguration
@@ -20,7 +21,7 @@ func status(after error: any Error) -> ExitStatus {
     switch error {
     case is ConfigurationError: .badConfiguration
     case let error as UnclearPeer: error.exitStatus
-    case let error as DaemonFailure: error.exitStatus
+    case let error as HostFailure: error.exitStatus
     case _: .systemCallFailed
     }
 }

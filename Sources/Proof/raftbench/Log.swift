@@ -5,6 +5,7 @@ import RaftPOSIX
 import Raft
 import RaftClient
 import RaftStore
+import RaftStoreClient
 import RaftTesting
 import RaftWire
 

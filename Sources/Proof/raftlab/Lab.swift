@@ -7,13 +7,16 @@ import RaftStorage
 /// One peer whose network and service are the program that started it.
 struct Lab: ~Copyable {
     private let peers: [NodeID]
-    private var server: RaftServer
+    private var loop: EventLoop<EmbeddedServer<Service>>
     private var storage: Storage
     private var generator = SystemRandomNumberGenerator()
 
     /// How many commands the last snapshot has, and where those after it stand in the log.
     private var snapshotCount: UInt64 = 0
     private var positions: [LogPosition] = []
+
+    /// The actions of this turn, whose commands and snapshots are reported after its writes.
+    private var news: [ServerActions] = []
 
     init(_ options: Options) throws {
         peers = options.peers
@@ -29,10 +32,13 @@ struct Lab: ~Copyable {
         settings.datagramBytes = options.datagramBytes
         // The program outside decides when a snapshot is taken, and how much it proposes.
         (settings.leastLogBytes, settings.waitingBytes) = (.max, .max)
-        server = RaftServer(
+        let peer = RaftServer(
             settings, restoring: storage.state, log: storage.log, snapshot: storage.snapshot,
             machine: Service(), at: .now, using: &generator)
+        loop = EventLoop(EmbeddedServer(peer))
     }
+
+    private var server: RaftServer<Service> { loop.server.peer }
 
     /// The address that stands for a peer: the network is outside, and knows only ids.
     private static func endpoint(at place: Int) -> SocketAddress {
@@ -48,14 +54,14 @@ struct Lab: ~Copyable {
         try take(.started(Startup(at: Self.endpoint(at: place))))
         while true {
             let states = try Poll.wait(
-                for: [input.rawValue], until: server.deadline)
+                for: [input.rawValue], until: loop.deadline)
             if states.first?.isEmpty == false {
                 guard case .bytes(let bytes) = try input.read(maximumBytes: 1 << 16) else { return }
                 let hasLine = bytes.contains(UInt8(ascii: "\n"))
                 buffer += bytes
                 if hasLine { try takeLines(&buffer) }
             }
-            if Instant.now >= server.deadline { try take(.tick) }
+            try turn()
         }
     }
 
@@ -86,10 +92,11 @@ struct Lab: ~Copyable {
         }
     }
 
-    /// Answers before anything else comes of the command.
     private mutating func propose(_ command: [UInt8]) throws {
         let last = server.node.log.last
-        let output = server.handle(.command(command, ticket: 0), at: .now, using: &generator)
+        loop.add([.command(command, ticket: 0)])
+        // The answer comes before anything else that follows from the command.
+        let step = loop.next(at: .now, using: &generator)
         let (node, index) = (server.node, commandsInLog)
         write("proposed") {
             if node.log.last != last {
@@ -101,7 +108,8 @@ struct Lab: ~Copyable {
             }
             $0.write(node.durable.term.number, "term")
         }
-        try perform(output)
+        if let step { try carryOut(step) }
+        try turn()
     }
 
     /// How many commands there are in all, with those that are not committed.
@@ -125,17 +133,31 @@ struct Lab: ~Copyable {
     }
 
     private mutating func take(_ input: ServerInput) throws {
-        try perform(server.handle(input, at: .now, using: &generator))
+        loop.add(input)
+        try turn()
     }
 
-    /// Requests leave at once; all else rests on what is on the disk by then.
-    private mutating func perform(_ output: ServerOutput) throws {
-        send(output.requests)
-        let actions = try output.release { change throws(StorageError) in try storage.save(change) }
-        send(actions.datagrams)
-        if let snapshot = actions.installed { tell(installed: snapshot) }
-        for applied in actions.applied { tell(applied) }
-        if let change = actions.persisted { try take(.event(.persisted(change))) }
+    /// Runs the peer's loop until it has nothing left to do.
+    private mutating func turn() throws {
+        while let effect = loop.next(at: .now, using: &generator) { try carryOut(effect) }
+        for actions in news {
+            if let snapshot = actions.installed { tell(installed: snapshot) }
+            for applied in actions.applied { tell(applied) }
+        }
+        news = []
+    }
+
+    private mutating func carryOut(_ effect: EventLoop<EmbeddedServer<Service>>.Effect) throws {
+        switch effect {
+        case .step(_, let output): send(output.requests)
+        case .perform(let actions):
+            send(actions.peer.datagrams)
+            news.append(actions.peer)
+        case .save(let change):
+            let start = Instant.now
+            try storage.save(change)
+            loop.endWrite(.saved(Instant.now - start), at: .now)
+        }
     }
 
     // MARK: What it writes

@@ -102,7 +102,7 @@ extension RaftNode {
         if !leader.isDeaf, step.now >= end { passOver(&step) }
         role.leader?.transfer?.nextRequest = step.now + Timing.transferPause
         guard let target = role.leader?.transfer?.target else { return }
-        step.send(.timeoutNow(transfer.order), to: target)
+        step.send(.timeoutNow(order(of: transfer, at: step.now)), to: target)
     }
 
     /// Turns to a follower that has the whole log, if the one that this leader chose falls behind

@@ -1,4 +1,23 @@
+/// How long a lease stays in use outside the node, which cannot take it back by handing over.
+package enum LeaseUse: Hashable, Sendable {
+    /// A client was told of the lease, and may rely on it until this instant.
+    case until(Instant)
+    /// Work that began under the lease cannot be ended, so the next leader waits as after a death.
+    case unbounded
+}
+
 extension RaftNode {
+    /// The order to take over; it says that no lease is running only if none is in use.
+    func order(of transfer: LeadershipTransfer, at now: Instant) -> TimeoutNow {
+        guard transfer.order.isLeaseFree else { return transfer.order }
+        let lease: Duration? =
+            switch leaseUse {
+            case .until(let end): max(.zero, end - now)
+            case .unbounded: nil
+            }
+        return TimeoutNow(term: transfer.order.term, leader: id, lease: lease)
+    }
+
     /// How long a lease that this peer acknowledged may still run (see <doc:Safety>).
     func acknowledgedLease(at now: Instant) -> Duration {
         guard let lastAcknowledged else { return .zero }

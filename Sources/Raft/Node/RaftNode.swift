@@ -73,6 +73,9 @@ public struct RaftNode: Hashable, Sendable {
     /// The current life of the process; replies count only if they answer its requests.
     var incarnation: Incarnation
 
+    /// How long a client or a service may still rely on a lease of this peer, whatever it does.
+    package var leaseUse = LeaseUse.until(.zero)
+
     /// How many elections in a row this peer has lost.
     var failedElections = 0
 
@@ -172,12 +175,10 @@ public struct RaftNode: Hashable, Sendable {
         case .snapshotTaken(let snapshot): takeSnapshot(snapshot, &step)
         }
         if durable != before || step.log != nil || step.snapshot != nil {
-            var change = DurableChange(
-                state: durable == before ? nil : durable, snapshot: step.snapshot, log: step.log)
-            changeCount += 1
-            change.number = changeCount
-            noteUnsaved(change)
-            step.output.durableChange = change
+            step.output.durableChange = beginSaving(
+                DurableChange(
+                    state: durable == before ? nil : durable, snapshot: step.snapshot, log: step.log
+                ))
         }
         return step.output
     }

@@ -29,6 +29,7 @@ extension RaftNode {
             VotingRights(floor: $0.floor, log: max($0.log, position))
         }
         durable.narrowVotingRights(to: narrowed)
-        return DurableChange(state: durable, log: LogChange(start: LogIndex(1), entries: []))
+        return beginSaving(
+            DurableChange(state: durable, log: LogChange(start: LogIndex(1), entries: [])))
     }
 }

@@ -37,6 +37,14 @@ extension RaftNode {
         unsaved.append(.outline(of: [unsaved.removeLast(), change], numbered: change.number))
     }
 
+    /// Gives a change a number that no other change has, and remembers it until it is saved.
+    mutating func beginSaving(_ change: consuming DurableChange) -> DurableChange {
+        changeCount += 1
+        change.number = changeCount
+        noteUnsaved(change)
+        return change
+    }
+
     /// Counts this peer's own vote and its own entries, because they are on its disk.
     mutating func notePersisted(_ change: DurableChange, _ step: inout Step) {
         let last =

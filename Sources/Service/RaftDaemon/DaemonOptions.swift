@@ -1,6 +1,6 @@
 package import Raft
 package import RaftConfiguration
-package import RaftServer
+package import RaftService
 
 /// How to run one peer.
 package struct DaemonOptions: Sendable {

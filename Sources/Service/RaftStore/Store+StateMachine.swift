@@ -4,7 +4,7 @@ package import Raft
 extension Store: StateMachine {
     /// Applies a request; the response is its outcome, or empty if the command is no valid request.
     package mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
-        guard let request = StoreRequest(command) else { return [] }
+        guard let request = StoreTransaction(command) else { return [] }
         return apply(request, at: position).encoded
     }
 

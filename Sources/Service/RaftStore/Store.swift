@@ -24,7 +24,7 @@ package struct Store: Hashable, Sendable {
     /// The revision of the last change of any key, including deletes.
     package internal(set) var revision = LogIndex.zero
 
-    /// The index of the last request, whatever its outcome; ``StoreRequest/Once`` names it.
+    /// The index of the last request, whatever its outcome; ``StoreTransaction/Once`` names it.
     package internal(set) var position = LogIndex.zero
 
     /// The outcomes of the last requests, which may arrive again.
@@ -50,7 +50,7 @@ package struct Store: Hashable, Sendable {
     ///   - position: The position of its log entry.
     /// - Returns: The outcome, the same on all peers.
     package mutating func apply(
-        _ request: StoreRequest, at position: LogPosition
+        _ request: StoreTransaction, at position: LogPosition
     ) -> StoreOutcome {
         self.position = position.index
         guard let once = request.once else { return change(request, at: position) }
@@ -61,7 +61,7 @@ package struct Store: Hashable, Sendable {
     }
 
     private mutating func change(
-        _ request: StoreRequest, at position: LogPosition
+        _ request: StoreTransaction, at position: LogPosition
     ) -> StoreOutcome {
         if let term = request.term, term != position.term { return .fenced(position.term) }
         for condition in request.conditions {
@@ -120,7 +120,7 @@ struct RememberedOutcomes: Hashable, Sendable {
     init(lastForgotten: LogIndex = .zero) { self.lastForgotten = lastForgotten }
 
     /// The outcome of a request that must not be applied; `nil` if the request is new.
-    func outcome(of once: StoreRequest.Once) -> StoreOutcome? {
+    func outcome(of once: StoreTransaction.Once) -> StoreOutcome? {
         if let outcome = outcomes[once.number] { return outcome }
         return once.since < lastForgotten ? .forgotten : nil
     }

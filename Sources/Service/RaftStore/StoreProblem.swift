@@ -97,7 +97,7 @@ extension StoreOutcome {
     }
 }
 
-extension StoreRequest {
+extension StoreTransaction {
     /// Why the request must not be proposed; `nil` if it may be.
     package var problem: StoreProblem? {
         if let repeatedKey {

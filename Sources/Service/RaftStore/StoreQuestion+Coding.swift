@@ -31,7 +31,7 @@ extension StoreQuestion {
     private static func read(_ reader: inout ByteReader) throws -> StoreQuestion {
         switch try reader.number() {
         case 0: return .position
-        case 1: return .change(try reader.text { StoreRequest($0) })
+        case 1: return .change(try reader.text { StoreTransaction($0) })
         case 2:
             let (key, revision) = try (reader.key(), reader.index())
             return .value(key, unless: revision.number == .max ? nil : revision)

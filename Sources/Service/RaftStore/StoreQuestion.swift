@@ -4,11 +4,11 @@ package import Raft
 /// A question of a client to the leader about the store.
 package enum StoreQuestion: Hashable, Sendable {
     /// Asks for the position of the log, which a request has to name if it may arrive twice
-    /// (``StoreRequest/Once``).
+    /// (``StoreTransaction/Once``).
     case position
 
     /// Makes these changes.
-    case change(StoreRequest)
+    case change(StoreTransaction)
 
     /// Asks for the value of a key, unless the key still has this revision.
     case value(StoreKey, unless: LogIndex?)

@@ -1,18 +1,19 @@
 internal import Raft
+internal import RaftService
 
 /// A request that is being answered.
 enum PendingRequest {
     /// The command waits for its entry to be applied.
-    case change(StoreEdit, ticket: UInt64, until: Instant)
+    case change(HTTPStoreRequest.Write, ticket: UInt64, until: Instant)
     /// The change has had no effect yet, and is proposed again in the next turn.
-    case retry(StoreEdit, until: Instant)
+    case retry(HTTPStoreRequest.Write, until: Instant)
     /// The read waits until the leader allows it; `ticket` is `nil` if the leader was not asked
     /// yet.
-    case read(StoreRead, ticket: UInt64?, until: Instant)
+    case read(HTTPStoreRequest.Read, ticket: UInt64?, until: Instant)
     /// The client waits for a change.
-    case watch(StoreRead, until: Instant)
-    /// The listing is being made.
-    case listing
+    case watch(HTTPStoreRequest.Read, until: Instant)
+    /// The listing waits for its turn, or is being made.
+    case listing(SocketListing)
 
     /// When the request has taken too long; `nil` while its listing is being made.
     var until: Instant? {
@@ -24,7 +25,7 @@ enum PendingRequest {
         }
     }
 
-    /// Whether it has to ask the leader again, after a wait or after an earlier listing.
+    /// Whether it has to ask the leader again after a wait.
     var isUnasked: Bool {
         if case .read(_, nil, _) = self { true } else { false }
     }

@@ -1,4 +1,5 @@
 internal import RaftHTTP
+internal import RaftService
 internal import RaftJSON
 internal import Raft
 internal import RaftStore
@@ -18,7 +19,7 @@ extension Response {
     }
 
     /// The response to a change with this outcome.
-    init(_ outcome: StoreOutcome, to style: StoreEdit.Style) {
+    init(_ outcome: StoreOutcome, to style: HTTPStoreRequest.Write.Style) {
         guard case .done(let revision) = outcome else {
             self.init(outcome.problem ?? .unknown, isAboutKey: style != .several)
             return
@@ -50,11 +51,11 @@ extension Response {
     }
 
     /// The value of a key, unless the conditions of the read prevent that (RFC 9110, §13.2.2).
-    init(_ key: StoreKey, in store: Store, for read: StoreRead) {
+    init(_ key: StoreKey, in store: Store, for read: HTTPStoreRequest.Read) {
         guard let entry = store.entries[key] else {
             var problem = StoreProblem.missing(key)
             if let other = read.withSpaces.flatMap({ StoreKey($0) }), store.entries[other] != nil {
-                problem.message += ", but it has \("\(other)".quoted): \(StoreRead.plusAdvice)"
+                problem.message += ", but it has \("\(other)".quoted): \(SocketListing.plusAdvice)"
             }
             self.init(problem)
             return
@@ -71,7 +72,7 @@ extension Response {
     }
 
     /// The response if the conditions of a read prevent a listing; `nil` if they do not.
-    init?(insteadOfListingFor read: StoreRead) {
+    init?(insteadOfListingFor read: HTTPStoreRequest.Read) {
         switch read.preconditions.statusOfListing {
         case nil: return nil
         case .notModified?: self.init(.notModified)
@@ -81,7 +82,7 @@ extension Response {
     }
 
     /// The response if nothing has changed while the client waited.
-    init(unchanged read: StoreRead) {
+    init(unchanged read: HTTPStoreRequest.Read) {
         self.init(.notModified)
         if case .value = read.subject, let revision = read.after, revision > .zero {
             tag = "\(revision)"
@@ -170,40 +171,11 @@ extension Limits {
         // A client that sends too much must be able to read the error before the connection is
         // reset.
         limits.endingBytes = 1 << 26
-        limits.methodsOfPath = { StoreDemand.methods(of: $0) }
+        limits.methodsOfPath = { HTTPStoreRequest.methods(of: $0) }
         limits.refusal = { status, method in
             let body = status.problem(of: method).object + [UInt8(ascii: "\n")]
             return Response(status == .uriTooLong ? .contentTooLarge : status, .json, body)
         }
         return limits
     }()
-}
-
-/// A listing to make on another thread, because that takes long if the store is large.
-package struct StoreListingJob: Sendable {
-    /// The connection that has asked for it.
-    package let connection: Int
-
-    let store: Store
-    let question: StoreQuestion
-
-    /// The prefix that the client may have meant, see ``StoreRead/withSpaces``.
-    let withSpaces: [UInt8]?
-
-    package func run() -> [UInt8] {
-        guard case .keys(let listing) = store.answer(to: question) else { return [] }
-        var writer = JSONWriter()
-        listing.write(to: &writer)
-        if let withSpaces, store.entries.keys.contains(where: { $0.bytes.starts(with: withSpaces) })
-        {
-            let other = String(decoding: withSpaces, as: UTF8.self).quoted
-            writer.write("other keys begin with \(other): \(StoreRead.plusAdvice)", "hint")
-        }
-        return writer.object + [UInt8(ascii: "\n")]
-    }
-}
-
-extension StoreRead {
-    /// Forms, and so curl and Python, encode a space as `+`.
-    fileprivate static let plusAdvice = "+ is a plus here, so write a space as %20"
 }

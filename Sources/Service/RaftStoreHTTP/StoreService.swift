@@ -1,6 +1,7 @@
 package import RaftHTTP
 package import Raft
 package import RaftServer
+package import RaftService
 package import RaftStore
 
 /// The HTTP interface of the store for one leadership: turns requests into commands and reads, and
@@ -31,8 +32,8 @@ package struct StoreService: Sendable {
     /// The connections that were answered since the last call of ``takeAnswered()``.
     private var answered: [Int] = []
 
-    /// Whether a listing is being made.
-    var isListing = false
+    /// The listings whose clients have left since the last call of ``takeRequests(at:)``.
+    private var withdrawn: [SocketListing] = []
 
     /// How long the leader may take to answer.
     static let patience = Duration.seconds(10)
@@ -56,7 +57,7 @@ package struct StoreService: Sendable {
 
     /// Whether there is a new request, or one that can go on.
     private var hasNews: Bool {
-        if !isListing, requests.values.contains(where: \.isUnasked) { return true }
+        if !withdrawn.isEmpty || requests.values.contains(where: \.isUnasked) { return true }
         return server.waitingNumbers.contains { requests[$0]?.isRetry ?? true }
     }
 
@@ -65,8 +66,9 @@ package struct StoreService: Sendable {
     /// Takes the new requests.
     ///
     /// - Returns: The inputs for this peer's server.
-    package mutating func takeRequests(at now: Instant) -> [ServerInput] {
-        var inputs: [ServerInput] = []
+    package mutating func takeRequests(at now: Instant) -> [ServiceInput] {
+        var inputs = withdrawn.map(ServiceInput.withdrawn)
+        withdrawn = []
         let readTicket = lastTicket + 1
         var (hasReads, bytes) = (takeQueuedReads(readTicket), 0)
         lastTicket = readTicket
@@ -82,7 +84,7 @@ package struct StoreService: Sendable {
                 continue
             }
             do throws(StoreProblem) {
-                switch try StoreDemand(request) {
+                switch try HTTPStoreRequest(request) {
                 case .read(let read):
                     requests[number] = .read(
                         read, ticket: readTicket, until: now + Self.patience)
@@ -100,11 +102,12 @@ package struct StoreService: Sendable {
     }
 
     /// The request needs no identity, because a stream delivers nothing twice.
-    private func request(for edit: StoreEdit) -> StoreRequest {
-        StoreRequest(term: term, conditions: edit.conditions, changes: edit.changes)
+    private func request(for edit: HTTPStoreRequest.Write) -> StoreTransaction {
+        StoreTransaction(term: term, conditions: edit.conditions, changes: edit.changes)
     }
 
-    private mutating func propose(_ edit: StoreEdit, for number: Int, until: Instant) -> ServerInput
+    private mutating func propose(_ edit: HTTPStoreRequest.Write, for number: Int, until: Instant)
+        -> ServiceInput
     {
         lastTicket += 1
         commands[lastTicket] = number
@@ -114,7 +117,6 @@ package struct StoreService: Sendable {
 
     /// Takes up the reads that have to ask the leader again; false if there is none.
     private mutating func takeQueuedReads(_ ticket: UInt64) -> Bool {
-        guard !isListing else { return false }
         let queued = reads(of: nil)
         for (number, read) in queued {
             requests[number] = .read(read, ticket: ticket, until: requests[number]?.until ?? .zero)
@@ -130,11 +132,11 @@ package struct StoreService: Sendable {
     ///   - answers: The answers of this peer's server.
     ///   - store: The present store.
     ///   - now: The time.
-    /// - Returns: A listing to make, if one is wanted; its result goes to ``finish(_:for:at:)``.
+    /// - Returns: The requests for listings, whose results go to ``finish(_:at:)``.
     package mutating func take(
         _ answers: [ClientAnswer], from store: Store, at now: Instant
-    ) -> StoreListingJob? {
-        var job: StoreListingJob?
+    ) -> [ServiceInput] {
+        var inputs: [ServiceInput] = []
         for answer in answers {
             switch answer.outcome {
             case .applied(_, let response):
@@ -147,17 +149,19 @@ package struct StoreService: Sendable {
                 }
             case .readable:
                 for (number, read) in reads(of: answer.ticket) {
-                    job = serve(read, to: number, from: store, at: now) ?? job
+                    if let list = serve(read, to: number, from: store, at: now) {
+                        inputs.append(list)
+                    }
                 }
             }
         }
-        guard store.revision != seen else { return job }
+        guard store.revision != seen else { return inputs }
         seen = store.revision
         for (number, request) in requests.inOrder {
             guard case .watch(let read, _) = request, read.isDue(in: store) else { continue }
-            job = serve(read, to: number, from: store, at: now) ?? job
+            if let list = serve(read, to: number, from: store, at: now) { inputs.append(list) }
         }
-        return job
+        return inputs
     }
 
     /// Answers a change with its outcome, or with the problem if it has none.
@@ -176,17 +180,17 @@ package struct StoreService: Sendable {
     }
 
     /// The reads with this ticket, in the order of their connections.
-    private func reads(of ticket: UInt64?) -> [(Int, StoreRead)] {
+    private func reads(of ticket: UInt64?) -> [(Int, HTTPStoreRequest.Read)] {
         server.waitingNumbers.compactMap { number in
             guard case .read(let read, ticket, _)? = requests[number] else { return nil }
             return (number, read)
         }
     }
 
-    /// Answers a read, or lets it wait for a change.
+    /// Answers a read, or lets it wait for a change, or returns its request for a listing.
     private mutating func serve(
-        _ read: StoreRead, to number: Int, from store: Store, at now: Instant
-    ) -> StoreListingJob? {
+        _ read: HTTPStoreRequest.Read, to number: Int, from store: Store, at now: Instant
+    ) -> ServiceInput? {
         guard read.isDue(in: store) else {
             requests[number] = .watch(read, until: now + read.wait)
             if read.wait == .zero { respond(Response(unchanged: read), to: number, at: now) }
@@ -201,27 +205,25 @@ package struct StoreService: Sendable {
                 respond(response, to: number, at: now)
                 return nil
             }
-            guard !isListing else {
-                requests[number] = .read(read, ticket: nil, until: now + Self.patience)
-                return nil
-            }
-            guard server.unsentBytes <= Self.unsentBytes else {
-                respond(Response(.busy), to: number, at: now)
-                return nil
-            }
-            (requests[number], isListing) = (.listing, true)
-            return StoreListingJob(
-                connection: number, store: store,
-                question: .keys(withPrefix: prefix, hasValues: withValues),
+            lastTicket += 1
+            let listing = SocketListing(
+                .keys(withPrefix: prefix, hasValues: withValues), in: term, ticket: lastTicket,
                 withSpaces: read.withSpaces)
+            requests[number] = .listing(listing)
+            return .list(listing)
         }
     }
 
-    /// Sends a finished listing.
-    package mutating func finish(_ listing: [UInt8], for number: Int, at now: Instant) {
-        isListing = false
-        guard case .listing? = requests[number] else { return }
-        respond(Response(.ok, .json, listing), to: number, at: now)
+    /// Sends finished listings, unless too much waits for clients that do not read.
+    package mutating func finish(_ listings: [FinishedListing], at now: Instant) {
+        for listing in listings {
+            for case (let number, .listing(listing.request)) in requests.inOrder {
+                let hasRoom = server.unsentBytes <= Self.unsentBytes
+                respond(
+                    hasRoom ? Response(.ok, .json, listing.json) : Response(.busy), to: number,
+                    at: now)
+            }
+        }
     }
 
     private mutating func respond(_ response: Response, to number: Int, at now: Instant) {
@@ -258,7 +260,9 @@ package struct StoreService: Sendable {
 
     /// Forgets a connection that is closed.
     package mutating func forget(_ number: Int) {
-        requests[number] = nil
+        if case .listing(let listing)? = requests.removeValue(forKey: number) {
+            withdrawn.append(listing)
+        }
         server.forget(number)
     }
 

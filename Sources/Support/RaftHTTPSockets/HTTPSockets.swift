@@ -18,8 +18,8 @@ package struct HTTPSockets: ~Copyable {
     /// How long to accept no connection after the system had no room for one.
     private static let pause = Duration.milliseconds(100)
 
-    /// The numbers in the ready set of the listener, and of the descriptors of ``wake(on:)``.
-    private static let (listenerNumber, otherNumber) = (0, Int.max)
+    /// The number of the listener in the ready set.
+    private static let listenerNumber = 0
 
     private var listener: CInt
     private let ready: ReadySet
@@ -47,11 +47,6 @@ package struct HTTPSockets: ~Copyable {
         (listener, deadline) = (other, nil)
     }
 
-    /// Makes ``descriptor`` readable whenever this one is.
-    package func wake(on other: CInt) throws(SystemError) {
-        try ready.add(other, as: Self.otherNumber)
-    }
-
     // MARK: Receiving
 
     /// Accepts the connections that `next` returns, and reads what the clients have sent.
@@ -67,7 +62,7 @@ package struct HTTPSockets: ~Copyable {
             try ready.change(listener, as: Self.listenerNumber, to: .reading)
         }
         var concerned: [Int] = []
-        for member in try ready.next() where member.number != Self.otherNumber {
+        for member in try ready.next() {
             if member.number == Self.listenerNumber {
                 try accept(next, into: &server, at: now)
                 // A newcomer may have taken the place of any other connection.

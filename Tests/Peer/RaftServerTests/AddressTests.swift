@@ -2,6 +2,7 @@ import Raft
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 @Suite("Resolving the host names of peers")
 struct AddressTests {

@@ -3,6 +3,7 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 @Suite("Which datagrams a server accepts")
 struct BeliefTests {

@@ -5,6 +5,7 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 @Suite("Client keys")
 struct ClientKeyTests {

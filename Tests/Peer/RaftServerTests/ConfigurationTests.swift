@@ -3,6 +3,7 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 @Suite("Peers with a different cluster.json")
 struct ConfigurationTests {
@@ -32,7 +33,7 @@ struct ConfigurationTests {
             #expect(rig.actions.datagrams.isEmpty)
         }
         #expect(rig.server.node == before)
-        #expect(rig.server.peers.lastContact(of: NodeID(2)) == nil, "it counts as silent")
+        #expect(rig.server.peer.peers.lastContact(of: NodeID(2)) == nil, "it counts as silent")
         #expect(rig.dropped(.otherConfiguration) == "\(messages.count)")
     }
 

@@ -3,6 +3,7 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 /// Keeps the last command, or all commands.
 private struct Shelf: StateMachine {
@@ -26,8 +27,8 @@ struct SnapshotScheduleTests {
     /// Commits 40 kB in ten commands, reports the free bytes, and returns the snapshot, if any.
     private func snapshot(afterCommands kind: UInt8, free: Int) -> Snapshot? {
         var rig = Rig()
-        rig.server = RaftServer(
-            Rig.settings(), restoring: Rig.voter, machine: Shelf(), at: rig.now,
+        rig.server = ServiceServer(
+            Rig.settings(), restoring: Rig.voter, machine: RigMachine(Shelf()), at: rig.now,
             using: &rig.generator)
         rig.lead()
         for ticket in UInt64(1)...10 {
@@ -37,7 +38,7 @@ struct SnapshotScheduleTests {
         }
         #expect(rig.jobs == [] && rig.server.node.commitIndex == rig.server.node.log.last.index)
         rig.take(.disk(.room(DiskRoom(free: free, log: 41_000))))
-        for job in rig.jobs { rig.take(job.run()) }
+        for job in rig.jobs { rig.take(job) }
         rig.leadOn(for: .seconds(3))
         #expect(rig.jobs.count <= 1, "nothing has changed since the trial")
         return rig.server.node.snapshot
@@ -56,8 +57,9 @@ struct SnapshotScheduleTests {
         var settings = Rig.settings()
         settings.leastLogBytes = 0
         var rig = Rig(settings)
-        rig.server = RaftServer(
-            settings, restoring: Rig.voter, machine: Shelf(), at: rig.now, using: &rig.generator)
+        rig.server = ServiceServer(
+            settings, restoring: Rig.voter, machine: RigMachine(Shelf()), at: rig.now,
+            using: &rig.generator)
         let large = [UInt8](repeating: 7, count: Applier.longestCommand - 1)
         let commands: [[UInt8]] = [[1] + large, [0, 8], [1, 9]]
         let entries = zip(commands, UInt64(1)...).map {
@@ -67,7 +69,7 @@ struct SnapshotScheduleTests {
             term: Term(5), leader: NodeID(2), previous: .zero, entries: entries, commit: LogIndex(3)
         )
         rig.take(.event(.received(.appendEntries(request), from: NodeID(2), sequence: 1)))
-        for job in rig.jobs { rig.take(job.run()) }
+        for job in rig.jobs { rig.take(job) }
         #expect(rig.server.node.snapshot == Snapshot(last: entries[1].position, data: large + [8]))
         #expect(rig.server.node.log.entries == [entries[2]])
     }
@@ -75,7 +77,8 @@ struct SnapshotScheduleTests {
 
 @Suite("A data directory that cannot be written, or was lost")
 struct DiskFaultTests {
-    private static let readOnly = ServerInput.disk(.unwritable("open state", isReadOnly: true))
+    private static let readOnly = ServiceInput.peer(
+        .disk(.unwritable("open state", isReadOnly: true)))
 
     @Test("a read-only disk shows in the state, the metrics and the log until it is writable")
     func shown() {
@@ -106,18 +109,21 @@ struct DiskFaultTests {
     func heldBack() throws {
         var rig = Rig()
         var loop = EventLoop(rig.server)
-        func effects(of input: ServerInput) -> [EventLoop.Effect] {
-            loop.add(input)
-            var effects: [EventLoop.Effect] = []
+        func effects(of input: ServiceInput) -> [EventLoop<ServiceServer<RigMachine>>.Effect] {
+            loop.add([input])
+            var effects: [EventLoop<ServiceServer<RigMachine>>.Effect] = []
             while let next = loop.next(at: rig.now, using: &rig.generator) { effects.append(next) }
             return effects
         }
         _ = effects(
-            of: .event(.received(.probe(Probe(term: Term(9))), from: NodeID(2), sequence: 1)))
+            of: .peer(.event(.received(.probe(Probe(term: Term(9))), from: NodeID(2), sequence: 1)))
+        )
         _ = effects(of: Self.readOnly)
         let query = try Rig.codec.encode(.query(.state, sequence: 9))
         var receivers: [SocketAddress] = []
-        for case .step(_, let output) in effects(of: .datagram(.init(query, from: Rig.client))) {
+        for case .step(_, let output) in effects(
+            of: .peer(.datagram(.init(query, from: Rig.client))))
+        {
             receivers += output.requests.map(\.destination)
         }
         #expect(receivers == [Rig.client])

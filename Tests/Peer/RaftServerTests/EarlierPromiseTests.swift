@@ -3,6 +3,7 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 @Suite("A peer keeps the promises that it made under a longer election timeout")
 struct EarlierPromiseTests {
@@ -13,7 +14,7 @@ struct EarlierPromiseTests {
         var settings = Rig.settings(peers: (1...peers).map { Rig.peer($0) })
         settings.promiseSpan = milliseconds.map { .milliseconds($0) }
         var rig = Rig(settings, restoring: state)
-        rig.take([.started(Startup(at: Rig.endpoint(1))), .tick])
+        rig.take([.peer(.started(Startup(at: Rig.endpoint(1)))), .peer(.tick)])
         return rig
     }
 
@@ -112,8 +113,8 @@ struct EarlierPromiseTests {
     func lengthening() {
         let rig = started(200)
         #expect(spans(rig) == [300])
-        var commit = GroupCommit()
-        let output = ServerOutput(durableChange: rig.saved.first)
+        var commit = GroupCommit<ServiceActions>()
+        let output = ServiceOutput(durableChange: rig.saved.first)
         #expect(commit.take(output) == nil)
         _ = commit.beginWrite()
         #expect(commit.endWriteWithoutLog().persisted.promiseSpan == .milliseconds(300))

@@ -4,10 +4,11 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 /// Peer 1, which has keys and follows peer 2, and an eavesdropper that replays mutated traffic.
 private struct FuzzedServer {
-    private(set) var server: RaftServer
+    private(set) var server: ServiceServer<RigMachine>
     private(set) var received = 0
     private(set) var answered = 0
     /// The recorded datagrams and their sources.
@@ -22,7 +23,7 @@ private struct FuzzedServer {
 
     init(seed: UInt64) {
         var generator = SplitMix64(seed: seed)
-        server = RaftServer(
+        server = ServiceServer(
             Rig.settings(keys: KeySettings(.test(1))), restoring: Rig.voter, reaching: .ipv4,
             at: now, using: &generator)
         leader = Authenticator(
@@ -51,10 +52,10 @@ private struct FuzzedServer {
 
     /// Feeds an input to the server and returns the datagrams that it sends.
     private mutating func hand(_ input: ServerInput) -> [OutgoingDatagram] {
-        let output = server.handle(input, at: now, using: &generator)
+        let output = server.handle([.peer(input)], at: now, using: &generator)
         let requests = output.requests
-        let actions = output.release { _ in }
-        guard let change = actions.persisted else { return requests + actions.datagrams }
+        let actions = output.actions
+        guard let change = output.durableChange else { return requests + actions.datagrams }
         return requests + actions.datagrams + hand(.event(.persisted(change)))
     }
 
@@ -168,7 +169,7 @@ struct FuzzTests {
         // The server keeps its last few datagrams to each peer, and a summary of the rest.
         #expect(fuzzed.extent < 2 * before.extent, "it was \(before.extent)")
         #expect(fuzzed.answered < fuzzed.received)
-        let refused = fuzzed.server.prometheus(at: .zero + .seconds(2_000)).filter {
+        let refused = fuzzed.server.prometheus(at: .zero + .seconds(2_000)).lines.filter {
             $0.hasPrefix("raft_datagrams_dropped_total") && !$0.hasSuffix(" 0")
         }
         // Each check has had something to refuse.

@@ -3,6 +3,7 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 @Suite("What an operator reads at 3 a.m.")
 struct HealthTests {

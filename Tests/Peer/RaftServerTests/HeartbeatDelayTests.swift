@@ -2,6 +2,7 @@ import Raft
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 @Suite("A leader that is starved of CPU time")
 struct HeartbeatDelayTests {
@@ -49,7 +50,7 @@ struct HeartbeatDelayTests {
     func flush() {
         var rig = Rig()
         rig.lead()
-        rig.server.counters.flushTime = .milliseconds(100)
+        rig.server.peer.counters.flushTime = .milliseconds(100)
         rig.now = rig.server.deadline + .milliseconds(30)
         rig.take(.tick)
         #expect(rig.metric("raft_heartbeat_delay_seconds_total") == "0.030000")

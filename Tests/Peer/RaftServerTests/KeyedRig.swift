@@ -5,6 +5,7 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 /// Peer 1 with keys, plus the authenticators of peers 2 and 3.
 struct KeyedRig {

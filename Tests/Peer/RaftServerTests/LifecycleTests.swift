@@ -4,6 +4,7 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 @Suite("Shutdown and signals")
 struct LifecycleTests {
@@ -12,7 +13,7 @@ struct LifecycleTests {
     ) -> Rig {
         let command = CommandSettings(
             name: "./svc", exitPolicy: .restart, plan: GuardPlan(grace: grace))
-        return Rig(Rig.settings(command: hasCommand ? command : nil, hasHook: hasHook))
+        return Rig(command: hasCommand ? command : nil, hasHook: hasHook)
     }
 
     private func leader(hasHook: Bool = false) -> Rig {
@@ -22,14 +23,14 @@ struct LifecycleTests {
         return rig
     }
 
-    private var ended: ServerInput {
+    private var ended: ServiceInput {
         .guardReport(.ended(Term(5), CommandEnd(.status(0), because: .ordered)))
     }
 
     @Test("a peer logs that it has stopped only once, even if more signals arrive")
     func stoppedOnce() {
         var rig = Rig()
-        for input in [ServerInput.signal(.terminate), .signal(.hangUp), .signal(.terminate)] {
+        for input in [ServiceInput.signal(.terminate), .signal(.hangUp), .signal(.terminate)] {
             #expect(rig.take(input).exitStatus == 0)
         }
         #expect(rig.messages(of: "stopped").count == 1)
@@ -230,8 +231,7 @@ struct LifecycleTests {
 
     @Test("a leader without a live follower tells the hook that there is no leader, then exits")
     func alone() {
-        var rig = Rig(
-            Rig.settings(peers: [Rig.peer(1)], hasHook: true), restoring: Rig.voter)
+        var rig = Rig(Rig.settings(peers: [Rig.peer(1)]), hasHook: true, restoring: Rig.voter)
         rig.lead([])
         rig.take(.hookEnded)
         rig.take(.signal(.terminate))
@@ -279,7 +279,7 @@ struct LifecycleTests {
         let before = rig.server
         rig.take(.configurationRead(change))
         #expect(rig.server == before)
-        #expect(rig.actions.logLevel == change.logLevel)
+        #expect(rig.actions.peer.logLevel == change.logLevel)
         #expect(rig.log.last?.level == level)
         #expect(rig.log.last?.message == words)
     }
@@ -291,29 +291,25 @@ struct LifecycleTests {
         let before = rig.server
         rig.take(.configurationRefused("cluster.json: no such file"))
         #expect(rig.server == before)
-        #expect(rig.actions.logLevel == nil)
+        #expect(rig.actions.peer.logLevel == nil)
         #expect(
             rig.log.last?.message
                 == "configuration refused, the old one stays: cluster.json: no such file")
     }
 
-    @Test("actions that depend on a failed save are not released")
+    @Test("the reply with a vote is not released before that vote is saved")
     func persistence() throws {
-        struct Full: Error {}
         var rig = rig()
         rig.pass(.seconds(1))
         let vote = RequestVote(term: Term(9), candidate: NodeID(3), lastLog: .zero)
         let bytes = try Rig.codec.encode(
             .peer(from: NodeID(3), to: NodeID(1), sequence: 1, .requestVote(vote)))
         let output = rig.server.handle(
-            .datagram(ArrivedDatagram(bytes, from: Rig.endpoint(3))), at: rig.now,
+            [.peer(.datagram(ArrivedDatagram(bytes, from: Rig.endpoint(3))))], at: rig.now,
             using: &rig.generator)
-        #expect(throws: Full.self) {
-            try output.release { change throws(Full) in
-                #expect(change.state?.vote == NodeID(3))
-                throw Full()
-            }
-        }
+        var commit = GroupCommit<ServiceActions>()
+        #expect(!output.actions.datagrams.isEmpty && commit.take(output) == nil)
+        #expect(commit.beginWrite()?.state?.vote == NodeID(3))
     }
 
     @Test("the same inputs give the same server, and the same output")

@@ -4,6 +4,7 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 @Suite("What peers remember of each other")
 struct MemoryTests {
@@ -173,7 +174,7 @@ struct MemoryTests {
     @Test("a new cluster with a command warns that the fencing token begins at 1")
     func newCluster() {
         for command in [nil, CommandSettings(name: "./svc", exitPolicy: .restart)] {
-            var rig = Rig(Rig.settings(command: command), restoring: .empty)
+            var rig = Rig(command: command, restoring: .empty)
             rig.take(.tick)
             let sequence = rig.sent.first?.sequence ?? 0
             let empty = Probe.Reply(term: .zero, isLeader: false, isEmpty: true, lastLog: .zero)
@@ -190,7 +191,7 @@ struct MemoryTests {
         for _ in 1...3 {
             let end = CommandEnd(.status(1), because: .itself)
             rig.take(.guardReport(.ended(rig.server.node.durable.term, end)))
-            spans.append(rig.server.unpreferred(at: rig.now))
+            spans.append(rig.server.peer.unpreferred(at: rig.now))
             rig.heartbeat(from: 2, term: rig.server.node.durable.term.number + 1)
             guard case .appendEntriesReply(let reply)? = rig.sent.last?.message else {
                 Issue.record("\(rig.sent)")

@@ -4,6 +4,7 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 @Suite("Draining, priorities and preemption")
 struct OperatingTests {
@@ -22,10 +23,9 @@ struct OperatingTests {
         _ peers: [ServerSettings.Peer] = [Rig.peer(1), Rig.peer(2), Rig.peer(3)],
         isPreempting: Bool = false
     ) -> Rig {
-        var settings = Rig.settings(
-            peers: peers, command: CommandSettings(name: "./svc", exitPolicy: .restart))
+        var settings = Rig.settings(peers: peers)
         settings.isPreempting = isPreempting
-        var rig = Rig(settings)
+        var rig = Rig(settings, command: CommandSettings(name: "./svc", exitPolicy: .restart))
         rig.lead()
         rig.take(.guardReport(.started(Term(5), process: 812)))
         return rig
@@ -91,9 +91,9 @@ struct OperatingTests {
             let before = rig.server
             #expect(rig.ask(query, bytes: 80) == nil)
             #expect(rig.dropped(.shortQuery) == "1")
-            #expect(rig.actions == ServerActions())
+            #expect(rig.actions == ServiceActions())
             #expect(rig.server.node == before.node)
-            #expect(rig.server.lifecycle == before.lifecycle)
+            #expect(rig.server.peer.lifecycle == before.peer.lifecycle)
             #expect(rig.server.command == before.command)
             #expect(rig.ask(query) != nil)
             #expect(rig.server != before)

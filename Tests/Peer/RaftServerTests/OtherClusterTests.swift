@@ -4,6 +4,7 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 @Suite("Peers with a different cluster name in cluster.json")
 struct OtherClusterTests {

@@ -4,6 +4,7 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 @Suite("Client queries")
 struct QueryTests {
@@ -42,7 +43,7 @@ struct QueryTests {
     func room() throws {
         let command = CommandSettings(
             name: "./svc", exitPolicy: .restart, plan: GuardPlan(grace: .seconds(1)))
-        var rig = Rig(Rig.settings(command: command))
+        var rig = Rig(command: command)
         let state = rig.state()
         let report = try #require(state)
         #expect(report.command?.state == .idle)
@@ -87,7 +88,7 @@ struct QueryTests {
         rig.lead()
         _ = rig.ask(.transfer(to: NodeID(2)), at: .ipv6)
         #expect(rig.server.node.lease(at: rig.now) != nil)
-        let inquiry = Query.store(StoreInquiry(number: 1, .question(Piece(of: [0], at: 0))))
+        let inquiry = Query.store(StoreDatagram(number: 1, .question(Piece(of: [0], at: 0))))
         #expect(rig.ask(inquiry, at: .ipv6) == .store(.forbidden))
         #expect(rig.ask(inquiry, at: .ipv4) != .store(.forbidden))
     }
@@ -199,7 +200,7 @@ struct QueryTests {
     @Test("every sample follows the help and the type of its metric")
     func headings() {
         var name: Substring = ""
-        for line in Rig().server.prometheus(at: .zero) {
+        for line in Rig().server.prometheus(at: .zero).lines {
             if line.hasPrefix("# HELP ") { name = line.dropFirst(7).prefix { $0 != " " } }
             let expected = line.hasPrefix("# TYPE ") ? "# TYPE \(name) " : "\(name){"
             #expect(line.hasPrefix("# HELP ") || line.hasPrefix(expected))

@@ -2,6 +2,7 @@ import Raft
 import RaftGuard
 
 @testable import RaftServer
+@testable import RaftService
 
 extension Rig {
     /// A peer that has a command.
@@ -10,9 +11,7 @@ extension Rig {
         hasCleanup: Bool = false
     ) -> Rig {
         let plan = GuardPlan(hasCleanup: hasCleanup, grace: grace)
-        return Rig(
-            Rig.settings(
-                command: CommandSettings(name: "./svc", exitPolicy: policy, plan: plan)))
+        return Rig(command: CommandSettings(name: "./svc", exitPolicy: policy, plan: plan))
     }
 
     /// A leader whose command runs as process 812.
@@ -26,11 +25,11 @@ extension Rig {
     }
 }
 
-extension ServerInput {
+extension ServiceInput {
     /// The command of term 5 has ended with this status.
     static func commandEnded(
         _ status: UInt32 = 0, _ reason: CommandEnd.Reason = .ordered
-    ) -> ServerInput {
+    ) -> ServiceInput {
         .guardReport(.ended(Term(5), CommandEnd(.status(status), because: reason)))
     }
 }

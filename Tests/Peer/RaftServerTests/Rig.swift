@@ -4,15 +4,16 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 /// Peer 1 in a cluster of three, with a manual clock and a record of everything it did.
 struct Rig {
-    var server: RaftServer
+    var server: ServiceServer<RigMachine>
     var now: Instant
     var generator = SplitMix64(seed: 1)
 
     /// The actions from the last input.
-    private(set) var actions = ServerActions()
+    private(set) var actions = ServiceActions()
 
     /// What was written into the log since the start.
     private(set) var log: [LogRecord] = []
@@ -28,7 +29,9 @@ struct Rig {
 
     /// All runs of the hook since the start.
     private(set) var notices: [ChangeNotice] = []
-    var jobs: [ServerJob] = []
+
+    /// The results of all snapshots and listings that the test has not handed in yet.
+    var jobs: [ServiceInput] = []
 
     /// Whether the others say that they would lead.
     var isWillingToLead = true
@@ -47,53 +50,63 @@ struct Rig {
 
     static func settings(
         peers: [ServerSettings.Peer] = [peer(1), peer(2), peer(3)], timing: Timing = Timing(),
-        keys: KeySettings? = nil, command: CommandSettings? = nil, hasHook: Bool = false
+        keys: KeySettings? = nil
     ) -> ServerSettings {
         ServerSettings(
-            cluster: "demo", id: NodeID(1), peers: peers, timing: timing, keys: keys,
-            command: command, hasHook: hasHook)
+            cluster: "demo", id: NodeID(1), peers: peers, timing: timing, keys: keys)
     }
 
     static let voter = DurableState(term: Term(4), vote: nil, votingRights: .unlimited)
 
     init(
-        _ settings: ServerSettings = settings(), restoring durable: DurableState = voter,
+        _ settings: ServerSettings = settings(), command: CommandSettings? = nil,
+        hasHook: Bool = false, restoring durable: DurableState = voter,
         reaching family: SocketAddress.Family = .ipv4
     ) {
         now = .zero + .seconds(1_000)
-        server = RaftServer(
-            settings, restoring: durable, reaching: family, at: now, using: &generator)
+        server = ServiceServer(
+            settings, command: command, hasHook: hasHook, restoring: durable, reaching: family,
+            at: now, using: &generator)
     }
 
     @discardableResult
-    mutating func take(_ input: ServerInput) -> ServerActions { take([input]) }
+    mutating func take(_ input: ServiceInput) -> ServiceActions { take([input]) }
 
     @discardableResult
-    mutating func take(_ inputs: [ServerInput]) -> ServerActions {
+    mutating func take(_ input: ServerInput) -> ServiceActions { take([.peer(input)]) }
+
+    @discardableResult
+    mutating func take(_ inputs: [ServiceInput]) -> ServiceActions {
         let output = server.handle(inputs, at: now, using: &generator)
         log += output.log
-        actions = output.release { saved.append($0) }
+        if let change = output.durableChange { saved.append(change) }
+        actions = output.actions
         actions.datagrams = output.requests + actions.datagrams
         for order in actions.guardOrders {
             if case .will(let will) = order { wills.append(will) } else { orders.append(order) }
         }
-        jobs += actions.jobs
+        if let source = actions.peer.snapshotSource {
+            jobs.append(.peer(.event(.snapshotTaken(source.snapshot()))))
+        }
+        if let job = actions.listingJob { jobs.append(job.run()) }
         for case .run(let notice) in actions.hook { notices.append(notice) }
-        return confirming(actions)
+        return confirming(output.durableChange, after: actions)
     }
 
     /// Confirms the save to the server and returns the resulting actions.
-    private mutating func confirming(_ first: ServerActions) -> ServerActions {
-        guard let change = first.persisted else { return first }
+    private mutating func confirming(_ change: DurableChange?, after first: ServiceActions)
+        -> ServiceActions
+    {
+        guard let change else { return first }
         let next = take(.event(.persisted(change)))
-        actions = next == ServerActions() ? first : next
+        actions = next == ServiceActions() ? first : next
         actions.datagrams = first.datagrams + next.datagrams
         return actions
     }
 
     /// Lets time pass, with a tick at its end only.
     @discardableResult
-    mutating func pass(_ span: Duration) -> ServerActions {
+    mutating func pass(_ span: Duration) -> ServiceActions {
         now = now + span
         return take(.tick)
     }
@@ -125,7 +138,7 @@ struct Rig {
         _ message: Message, from: UInt64, to: UInt64 = 1, sequence: UInt64 = 7,
         at source: SocketAddress? = nil, cluster: String = "demo",
         configuration: ConfigurationDigest? = settings().digest
-    ) -> ServerActions {
+    ) -> ServiceActions {
         let datagram = Datagram.peer(
             from: NodeID(from), to: NodeID(to), sequence: sequence, message,
             configuration: configuration)
@@ -137,7 +150,7 @@ struct Rig {
     mutating func heartbeat(
         from leader: UInt64, term: UInt64 = 5, at source: SocketAddress? = nil,
         configuration: ConfigurationDigest? = settings().digest
-    ) -> ServerActions {
+    ) -> ServiceActions {
         let message = AppendEntries(
             term: Term(term), leader: NodeID(leader), previous: .zero, commit: .zero,
             cause: .timeout)
@@ -173,7 +186,7 @@ struct Rig {
     /// The value of a metric; `labels` excludes the cluster and peer labels.
     func metric(_ name: String, _ labels: String = "") -> String? {
         let start = "\(name){cluster=\"demo\",peer=\"1\"\(labels)} "
-        return server.prometheus(at: now).first { $0.hasPrefix(start) }
+        return server.prometheus(at: now).lines.first { $0.hasPrefix(start) }
             .map { String($0.dropFirst(start.count)) }
     }
 
@@ -217,7 +230,7 @@ extension Rig {
                     isPreVote: request.isPreVote)
                 hear(
                     .requestVoteReply(reply), from: sent.to, sequence: sent.sequence,
-                    configuration: server.settings.digest)
+                    configuration: server.peer.settings.digest)
                 oblige(peers)
             case .appendEntries(let request):
                 let reply = AppendEntries.Reply(
@@ -225,7 +238,7 @@ extension Rig {
                     match: request.entries.last?.index ?? request.previous.index)
                 hear(
                     .appendEntriesReply(reply), from: sent.to, sequence: sent.sequence,
-                    configuration: server.settings.digest)
+                    configuration: server.peer.settings.digest)
             case .requestVoteReply, .appendEntriesReply, .probe, .probeReply, .timeoutNow,
                 .timeoutNowReply:
                 break

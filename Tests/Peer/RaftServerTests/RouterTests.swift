@@ -4,6 +4,7 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 @Suite("Peers behind a router")
 struct RouterTests {
@@ -44,9 +45,10 @@ struct RouterTests {
             keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2, at: Self.detour)
         #expect(keyed.rig.server.node.leader == NodeID(2))
         #expect(first.believed.count == 1)
-        #expect(keyed.rig.server.peers.endpoint(of: NodeID(2), at: keyed.rig.now) == Self.detour)
+        #expect(
+            keyed.rig.server.peer.peers.endpoint(of: NodeID(2), at: keyed.rig.now) == Self.detour)
         keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
-        let endpoint = keyed.rig.server.peers.endpoint(of: NodeID(2), at: keyed.rig.now)
+        let endpoint = keyed.rig.server.peer.peers.endpoint(of: NodeID(2), at: keyed.rig.now)
         #expect(endpoint == Rig.endpoint(2))
     }
 
@@ -56,7 +58,7 @@ struct RouterTests {
         keyed.converse(
             keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2, at: Self.detour)
         let later = keyed.rig.now + .seconds(3)
-        #expect(keyed.rig.server.peers.endpoint(of: NodeID(2), at: later) == Rig.endpoint(2))
+        #expect(keyed.rig.server.peer.peers.endpoint(of: NodeID(2), at: later) == Rig.endpoint(2))
     }
 
     @Test("an unsigned datagram from another port is dropped even if unsigned ones are accepted")

@@ -3,6 +3,7 @@ import Raft
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 @Suite("The names of sessions come from the shell's generator")
 struct SessionNameTests {
@@ -26,9 +27,9 @@ struct SessionNameTests {
             ? .keysRead(.test(2)) : .datagram(ArrivedDatagram(bytes, from: Rig.endpoint(2)))
         let results = [UInt64(100), 200, 100].map { rest in
             var (server, generator) = (keyed.rig.server, Counter(rest: rest))
-            _ = server.handle(input, at: keyed.rig.now, using: &generator)
+            _ = server.handle([.peer(input)], at: keyed.rig.now, using: &generator)
             #expect(generator.count > 1, "the shell's generator has advanced")
-            return server.trust.authenticator
+            return server.peer.trust.authenticator
         }
         #expect(results[0] != results[1] && results[0] == results[2])
     }

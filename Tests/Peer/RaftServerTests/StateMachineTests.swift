@@ -2,6 +2,7 @@ import Raft
 import Testing
 
 @testable import RaftServer
+@testable import RaftService
 
 /// Records every command and responds with the count so far.
 private struct Diary: StateMachine {
@@ -26,8 +27,8 @@ struct StateMachineTests {
         var settings = Rig.settings()
         settings.leastLogBytes = leastLogBytes
         var rig = Rig(settings)
-        rig.server = RaftServer(
-            settings, restoring: Rig.voter, log: log, machine: Diary(), at: rig.now,
+        rig.server = ServiceServer(
+            settings, restoring: Rig.voter, log: log, machine: RigMachine(Diary()), at: rig.now,
             using: &rig.generator)
         rig.lead()
         return rig
@@ -44,7 +45,7 @@ struct StateMachineTests {
         leader.oblige([2])
         let outcome = ClientAnswer.Outcome.applied(position(1), response: [1])
         #expect(leader.actions.answers == [ClientAnswer(ticket: 3, outcome: outcome)])
-        #expect((leader.server.machine as? Diary)?.commands == [[7, 8]])
+        #expect((leader.server.peer.machine?.base as? Diary)?.commands == [[7, 8]])
     }
 
     @Test("commands that come together share a datagram, and each client gets its own answer")
@@ -71,7 +72,7 @@ struct StateMachineTests {
         leader.take(.command(command, ticket: 3))
         for _ in 0..<100 where leader.actions.answers.isEmpty { leader.oblige([2]) }
         #expect(leader.actions.answers.count == 1)
-        #expect((leader.server.machine as? Diary)?.commands == [command])
+        #expect((leader.server.peer.machine?.base as? Diary)?.commands == [command])
     }
 
     @Test("a command that is too long, or for a peer that does not lead, is refused at once")
@@ -84,7 +85,7 @@ struct StateMachineTests {
                 == [ClientAnswer(ticket: 3, outcome: tooLong)])
         var follower = Rig()
         let refusal = ClientAnswer.Outcome.refused(.notLeader(nil))
-        for input in [ServerInput.command([], ticket: 4), .read(ticket: 4)] {
+        for input in [ServiceInput.command([], ticket: 4), .read(ticket: 4)] {
             #expect(follower.take(input).answers == [ClientAnswer(ticket: 4, outcome: refusal)])
         }
     }
@@ -109,8 +110,30 @@ struct StateMachineTests {
         let old = LogEntry(term: Term(1), index: LogIndex(1), command: [0, 9])
         let leader = leader(Log([old]))
         #expect(leader.server.node.log.entries.last?.command == [EntryKind.empty.rawValue])
-        #expect((leader.server.machine as? Diary)?.commands == [[9]])
+        #expect((leader.server.peer.machine?.base as? Diary)?.commands == [[9]])
         #expect(self.leader().server.node.log.entries.isEmpty)
+    }
+
+    @Test("a long log is applied in turns of 64 KiB, and a read waits for the last one")
+    func longLog() {
+        var leader = Rig()
+        leader.server = ServiceServer(
+            Rig.settings(peers: [Rig.peer(1)]), restoring: Rig.voter, machine: RigMachine(Diary()),
+            at: leader.now, using: &leader.generator)
+        leader.lead()
+        func applied() -> Int { (leader.server.peer.machine?.base as? Diary)?.commands.count ?? 0 }
+        // A peer that is alone commits all 250 commands of 4 KiB with one write.
+        leader.take((1...250).map { .command([UInt8](repeating: 0, count: 4_096), ticket: $0) })
+        var counts = [0, applied()]
+        leader.take(.read(ticket: 999))
+        while applied() < 250, counts.count < 100 {
+            counts.append(applied())
+            #expect(!leader.actions.answers.contains { $0.ticket == 999 })
+            #expect(leader.server.deadline <= leader.now + .microseconds(1))
+            leader.pass(.microseconds(1))
+        }
+        #expect(zip(counts, counts.dropFirst() + [250]).allSatisfy { $1 - $0 <= 16 })
+        #expect(leader.actions.answers.last == ClientAnswer(ticket: 999, outcome: .readable))
     }
 
     @Test("at most 8 MiB of commands wait for stalled disks; there is room again after a commit")
@@ -121,20 +144,19 @@ struct StateMachineTests {
         let answers = leader.take([.command(long, ticket: 64), .command([1], ticket: 65)]).answers
         #expect(answers == [ClientAnswer(ticket: 65, outcome: .busy)])
         #expect(leader.take(.command([1], ticket: 66)).answers.map(\.outcome) == [.busy])
-        for _ in 0..<1_000 where leader.server.requests.bytes == 1 << 23 {
+        for _ in 0..<1_000 where leader.server.peer.requests.bytes == 1 << 23 {
             leader.leadOn(for: .milliseconds(100))
         }
         #expect(leader.take(.command([1], ticket: 67)).answers == [])
     }
 
     @Test("a snapshot replaces the log once the log has grown")
-    func snapshot() throws {
+    func snapshot() {
         var leader = leader(leastLogBytes: 0)
         leader.take(.command([7], ticket: 3))
         leader.oblige([2, 3])
-        let snapshot = try #require(leader.server.applier).snapshot()
-        #expect(leader.jobs.map { $0.run() } == [.event(.snapshotTaken(snapshot))])
-        #expect(snapshot == Snapshot(last: position(1), data: [7]))
+        let snapshot = Snapshot(last: position(1), data: [7])
+        #expect(leader.jobs == [.peer(.event(.snapshotTaken(snapshot)))])
         leader.take(.event(.snapshotTaken(snapshot)))
         #expect(leader.server.node.log == Log(after: snapshot.last))
     }

@@ -96,7 +96,7 @@ struct LimitTests {
         let reply = Datagram.reply(
             .store(.answer(piece)), from: NodeID(greatest), sequence: greatest)
         let query = Datagram.query(
-            .store(StoreInquiry(number: greatest, .question(piece))), sequence: greatest)
+            .store(StoreDatagram(number: greatest, .question(piece))), sequence: greatest)
         for datagram in [reply, query] {
             let bytes = try crowded.encode(datagram, maximumBytes: 1_100)
             #expect(try crowded.decode(bytes) == datagram)

@@ -28,7 +28,8 @@ struct CommandLineTests {
         "usage: raftctl [--config FILE] [--key-file FILE] [--timeout TIME] [--json]\n"
         + "               COMMAND"
     private static let stateUsage =
-        "usage: raftctl state [--config FILE] [--key-file FILE] [--timeout TIME] [--json]"
+        "usage: raftctl state [--all] [--config FILE] [--key-file FILE] [--timeout TIME]\n"
+        + "                     [--json]"
 
     @Test(
         "a usage error prints one line about the mistake, and then the usage",
@@ -50,7 +51,7 @@ struct CommandLineTests {
             ),
             (
                 ["metrics", "--json"], "metrics has no flag --json",
-                "usage: raftctl metrics [--here [ID]] [--config FILE] [--key-file FILE]\n"
+                "usage: raftctl metrics [--here [ID]] [--all] [--config FILE] [--key-file FILE]\n"
                     + "                       [--timeout TIME]"
             ),
             (

@@ -147,7 +147,7 @@ extension FakePeers.World {
     }
 
     /// Answers a single-datagram store request, as a lone leader does.
-    private mutating func store(_ inquiry: StoreInquiry, at peer: UInt64) -> Reply? {
+    private mutating func store(_ inquiry: StoreDatagram, at peer: UInt64) -> Reply? {
         guard hasStore else { return nil }
         guard leader == peer else { return .store(.notLeader(leader.map { NodeID($0) })) }
         guard case .question(let piece) = inquiry.part, let question = StoreQuestion(piece.data)

@@ -27,7 +27,7 @@ private final class LocalStore: StoreAccess {
 
     private func apply(_ conditions: [StoreCondition], _ changes: [StoreChange]) -> StoreOutcome {
         store.apply(
-            StoreRequest(term: nil, conditions: conditions, changes: changes),
+            StoreTransaction(term: nil, conditions: conditions, changes: changes),
             at: LogPosition(term: Term(1), index: store.position.next))
     }
 }
@@ -51,7 +51,7 @@ struct ImportTests {
         let batches = StoreImport.batches(of: entries)
         #expect(batches.flatMap(\.self) == entries)
         for batch in batches {
-            let request = StoreRequest(
+            let request = StoreTransaction(
                 term: nil, conditions: batch.map { StoreCondition($0.key, .revision(.zero)) },
                 changes: batch.map { .put($0.key, value: $0.value) })
             #expect(request.exceededLimit == nil)

@@ -278,7 +278,7 @@ def arguments():
     parser.add_argument("--scratch", default=os.path.join(TOP, ".build-mutants"), metavar="DIR")
     asked = parser.parse_args()
     for module in asked.modules:
-        if module != "Raft" and not glob.glob(os.path.join(TOP, "Tests/*", f"{module}Tests")):
+        if module not in known and not glob.glob(os.path.join(TOP, "Tests/*", f"{module}Tests")):
             parser.exit(64, f"run.py: {module} has no tests\n")
     asked.modules = asked.modules or known
     return asked

@@ -38,7 +38,7 @@ struct ExplorerBugTests {
                 node.role = .leader(
                     Leader(
                         since: now, cause: .leadershipTransfer, leaseFreeFrom: now,
-                        followers: node.others.map { Progress(of: $0, after: .zero) }))
+                        followers: node.others.map { Progress(of: $0, oneOf: 2, after: .zero) }))
             }
             return Explorer.Transition.shipped.handle(&node, event, now)
         })

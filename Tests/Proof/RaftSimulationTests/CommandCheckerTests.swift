@@ -1,6 +1,7 @@
 @testable import Raft
 import RaftGuard
-@testable import RaftServer
+import RaftServer
+@testable import RaftService
 @testable import RaftSimulation
 import RaftWire
 import Testing
@@ -153,11 +154,12 @@ struct HookCheckerTests {
 
     /// Records a step with an optional leader change in `term` and an optional hook run for `told`.
     private func note(
-        _ checker: inout HookChecker, _ input: ServerInput = .tick, changeIn term: UInt64? = nil,
+        _ checker: inout HookChecker, _ input: ServiceInput = .peer(.tick),
+        changeIn term: UInt64? = nil,
         telling told: UInt64? = nil, exitStatus: Int32? = nil
     ) -> [String] {
         if let term { checker.noteChange(to: nil, in: Term(term)) }
-        var actions = ServerActions()
+        var actions = ServiceActions()
         actions.hook = told.map { [.run(notice($0))] } ?? []
         actions.exitStatus = exitStatus
         return checker.note([input], actions)

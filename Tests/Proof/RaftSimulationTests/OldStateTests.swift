@@ -1,5 +1,6 @@
 import Raft
 import RaftServer
+import RaftService
 import Testing
 
 @testable import RaftSimulation
@@ -51,7 +52,7 @@ struct OldStateTests {
             var chance = SeededGenerator(seed: seed)
             run.proveRollback(&chance)
             #expect(run.cluster.violations == [])
-            #expect(run.cluster.peers.contains { $0.server.isRolledBack })
+            #expect(run.cluster.peers.contains { $0.server.peer.isRolledBack })
         }
     }
 
@@ -64,7 +65,7 @@ struct OldStateTests {
             var chance = SeededGenerator(seed: seed)
             run.proveRollback(&chance)
             #expect(run.cluster.violations == [])
-            #expect(run.cluster.peers.contains { $0.server.isRolledBack })
+            #expect(run.cluster.peers.contains { $0.server.peer.isRolledBack })
         }
     }
 }

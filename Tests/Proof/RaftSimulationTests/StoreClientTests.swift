@@ -1,5 +1,6 @@
 @testable import Raft
 import RaftServer
+import RaftStoreClient
 import RaftStore
 import RaftSafetyChecker
 import Testing
@@ -63,7 +64,7 @@ struct StoreClientTests {
     func fencing() throws {
         var checker = StoreChecker()
         var store = Store()
-        let request = StoreRequest(term: Term(3), changes: [.put(key, value: [1])])
+        let request = StoreTransaction(term: Term(3), changes: [.put(key, value: [1])])
         let position = LogPosition(term: Term(4), index: LogIndex(9))
         func applied(_ response: [UInt8]) -> AppliedCommand {
             AppliedCommand(position: position, command: request.encoded, response: response)

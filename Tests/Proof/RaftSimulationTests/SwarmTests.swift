@@ -1,4 +1,5 @@
 import Raft
+import RaftService
 import RaftGuard
 import RaftServer
 import RaftSafetyChecker

@@ -5,6 +5,7 @@ import RaftConfiguration
 import Testing
 
 @testable import RaftDaemon
+@testable import RaftHost
 
 @Suite("A machine whose address changes")
 struct AddressWatchTests {
@@ -81,7 +82,7 @@ struct AddressWatchTests {
             let signals = try SignalPipe([.terminate])
             let configuration = try Self.configuration("localhost:7001", Self.other)
             var search = try AddressSearch(NodeID(1), of: configuration, listening: nil)
-            let outcome = try #require(try search.wait(signals))
+            let outcome = try #require(try search.wait { signals.asksToStop() })
             let addresses = outcome.place.addresses
             #expect(addresses.allSatisfy { $0.isLoopback && $0.port == 7_001 })
             #expect(outcome.problems == [])
@@ -98,8 +99,8 @@ struct AddressWatchTests {
             ] {
                 var search = try AddressSearch(
                     NodeID(1), of: try Self.configuration(own, Self.other), listening: listening)
-                do throws(DaemonFailure) {
-                    _ = try search.wait(signals)
+                do throws(HostFailure) {
+                    _ = try search.wait { signals.asksToStop() }
                     exit(1)
                 } catch {
                     #expect("\(error)".hasPrefix("cannot listen at fe80::1%nowhere: "))

@@ -5,6 +5,7 @@ import Raft
 import RaftConfiguration
 
 @testable import RaftDaemon
+@testable import RaftHost
 
 /// A temporary directory for a single-peer cluster, removed with its contents on release.
 final class DaemonDirectory {

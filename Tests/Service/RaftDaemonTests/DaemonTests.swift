@@ -7,6 +7,7 @@ import Testing
 
 @testable import RaftPOSIX
 @testable import RaftDaemon
+@testable import RaftHost
 
 @Suite("The start of a peer")
 struct DaemonTests {
@@ -19,7 +20,7 @@ struct DaemonTests {
             let options = DaemonOptions(
                 directory: directory.file("data"),
                 guarding: GuardOptions(cleanup: "touch \(directory.file("cleaned"))"))
-            do throws(DaemonFailure) {
+            do throws(HostFailure) {
                 let status = try Daemon(NodeID(1), of: configuration, options).run()
                 Issue.record("it exits with \(status)")
             } catch {
@@ -93,7 +94,7 @@ struct DaemonTests {
                 let options = DaemonOptions(
                     directory: directory.path, keyFile: hasKeyFile ? "/no/such/key" : nil)
                 let configuration = try DaemonDirectory.configuration(port: 7_001)
-                let failure = try #require(throws: DaemonFailure.self) {
+                let failure = try #require(throws: HostFailure.self) {
                     _ = try Daemon(NodeID(1), of: configuration, options)
                 }
                 #expect(failure.exitStatus == .badConfiguration)
@@ -145,9 +146,9 @@ struct DaemonTests {
     @Test("a temporary failure has an exit status that makes the service manager retry")
     func statuses() {
         let unknown = ResolveError(host: "peer7", reason: "Temporary failure in name resolution")
-        #expect(DaemonFailure.unknownAddress(unknown).exitStatus == .systemCallFailed)
+        #expect(HostFailure.unknownAddress(unknown).exitStatus == .systemCallFailed)
         let taken = SystemError(call: "bind", number: .addressInUse)
-        #expect(DaemonFailure.system(taken).exitStatus == .systemCallFailed)
+        #expect(HostFailure.system(taken).exitStatus == .systemCallFailed)
     }
 
     @Test(
@@ -158,8 +159,8 @@ struct DaemonTests {
             (.invalidArgument, "; an address that begins with fe80 needs its interface"),
         ])
     func remedy(_ number: ErrorNumber, _ words: String) {
-        let failure = DaemonFailure.system(SystemError(call: "bind", number: number))
+        let failure = HostFailure.system(SystemError(call: "bind", number: number))
         #expect("\(failure)".contains(words))
-        #expect(!"\(DaemonFailure.system(SystemError(call: "a", number: .noSpace)))".contains(";"))
+        #expect(!"\(HostFailure.system(SystemError(call: "a", number: .noSpace)))".contains(";"))
     }
 }

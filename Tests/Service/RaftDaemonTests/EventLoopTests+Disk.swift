@@ -5,6 +5,8 @@ import RaftWire
 import Testing
 
 @testable import RaftDaemon
+@testable import RaftHost
+@testable import RaftService
 
 // Disks that are slow, full, hung or broken.
 extension EventLoopTests {

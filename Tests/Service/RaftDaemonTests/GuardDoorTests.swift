@@ -6,6 +6,8 @@ import RaftServer
 import Testing
 
 @testable import RaftDaemon
+@testable import RaftHost
+@testable import RaftService
 
 /// A door whose guard is a script that says that it is ready; a process may create only one.
 private final class ScriptedGuard {
@@ -41,7 +43,7 @@ private final class ScriptedGuard {
     }
 
     /// Waits for the next news about the guard.
-    func next() throws -> [ServerInput] {
+    func next() throws -> [ServiceInput] {
         let end = Instant.now + .seconds(20)
         while Instant.now < end {
             _ = try Poll.wait(
@@ -104,7 +106,7 @@ struct GuardDoorTests {
     func fullChannel() async {
         await #expect(processExitsWith: .success) {
             let stage = try ScriptedGuard(after: "exec sleep 1000")
-            var news: [ServerInput] = []
+            var news: [ServiceInput] = []
             for _ in 1...100_000 where stage.door.descriptor != nil {
                 news += stage.door.give([.extend(until: .zero)], sparing: nil)
             }

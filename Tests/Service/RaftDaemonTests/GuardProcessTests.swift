@@ -5,6 +5,7 @@ import RaftGuard
 import Testing
 
 @testable import RaftDaemon
+@testable import RaftHost
 
 @Suite("The guard as a process, with a script as its daemon")
 struct GuardProcessTests {

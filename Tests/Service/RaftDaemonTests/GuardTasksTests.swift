@@ -5,6 +5,7 @@ import RaftGuard
 import Testing
 
 @testable import RaftDaemon
+@testable import RaftHost
 
 @Suite("A guard's options and the processes that it starts")
 struct GuardTasksTests {

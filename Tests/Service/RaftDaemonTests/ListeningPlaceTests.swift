@@ -4,6 +4,7 @@ import RaftConfiguration
 import Testing
 
 @testable import RaftDaemon
+@testable import RaftHost
 
 @Suite("Where a peer listens")
 struct ListeningPlaceTests {

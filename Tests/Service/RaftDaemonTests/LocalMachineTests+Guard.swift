@@ -8,6 +8,8 @@ import RaftStore
 import Testing
 
 @testable import RaftDaemon
+@testable import RaftHost
+@testable import RaftService
 @testable import RaftServer
 
 // The guard and its command.
@@ -41,7 +43,7 @@ extension LocalMachineTests {
             _ = try Self.wait(for: .guardReport(.ready), on: &machine)
             _ = machine.perform(Self.start(Term(7), leaseUntil: .now + .seconds(60)))
             _ = try Self.wait(for: .guardReport(.ready), on: &machine)
-            var stop = ServerActions()
+            var stop = ServiceActions()
             stop.guardOrders = [.stop(by: .now)]
             _ = machine.perform(stop)
             _ = try Self.wait(for: .guardReport(.ready), on: &machine)
@@ -89,13 +91,13 @@ extension LocalMachineTests {
             _ = machine.perform(Self.start(term, leaseUntil: .now + .seconds(60)))
             let client = try StoreSocketTests.ask("GET /store/a", at: "\(path)/\(term)")
             let end = Instant.now + .seconds(20)
-            var inputs: [ServerInput] = []
+            var inputs: [ServiceInput] = []
             while inputs.isEmpty, Instant.now < end {
                 try machine.wait(until: end)
                 inputs = try machine.takeFromElsewhere()
             }
             guard case .read(let ticket)? = inputs.first else { throw Unexpected() }
-            machine.serve([ClientAnswer(ticket: ticket, outcome: .readable)], by: leader)
+            _ = machine.perform(StoreDoorTests.allowing(ticket), of: leader)
             #expect(try StoreSocketTests.status(client) == "HTTP/1.1 404 Not Found")
         }
     }

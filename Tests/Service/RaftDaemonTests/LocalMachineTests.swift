@@ -8,6 +8,8 @@ import RaftStore
 import Testing
 
 @testable import RaftDaemon
+@testable import RaftHost
+@testable import RaftService
 @testable import RaftServer
 
 @Suite("The machine that a peer runs on")
@@ -30,10 +32,9 @@ struct LocalMachineTests {
             environment: .inherited, socket: socket.descriptor, lock: lock,
             program: program)
         return LocalMachine(
-            sockets: PeerSockets(socket), signals: signals, disk: try Disk(storage),
+            doors: try PeerDoors(PeerSockets(socket), storage, of: configuration), signals: signals,
             guardDoor: door,
             hook: Hook(command: onChange, environment: .inherited),
-            lookups: NameLookups(configuration),
             files: SettingsFiles(
                 configuration: configuration,
                 options: DaemonOptions(
@@ -44,10 +45,10 @@ struct LocalMachineTests {
 
     /// Runs the machine until this input arrives, and returns all inputs.
     static func wait(
-        for input: ServerInput, on machine: inout LocalMachine
-    ) throws -> [ServerInput] {
+        for input: ServiceInput, on machine: inout LocalMachine
+    ) throws -> [ServiceInput] {
         let end = Instant.now + .seconds(20)
-        var inputs: [ServerInput] = []
+        var inputs: [ServiceInput] = []
         while !inputs.contains(input), Instant.now < end {
             try machine.wait(until: end)
             inputs += try machine.takeFromElsewhere()
@@ -87,8 +88,8 @@ struct LocalMachineTests {
         Issue.record("the disk is silent")
     }
 
-    static func start(_ term: Term, leaseUntil end: Instant) -> ServerActions {
-        var actions = ServerActions()
+    static func start(_ term: Term, leaseUntil end: Instant) -> ServiceActions {
+        var actions = ServiceActions()
         actions.guardOrders = [.start(term, leaseUntil: end)]
         return actions
     }
@@ -128,20 +129,21 @@ struct LocalMachineTests {
                 in: directory, guardedBy: "exec sleep 1000", onChange: "exit 3")
             try Self.waitForDisk(&machine)
 
-            var actions = ServerActions()
+            var actions = ServiceActions()
             let source = try #require(Applier(Store()))
-            actions.jobs = [.snapshot(source)]
+            actions.peer.snapshotSource = source
             let notice = ChangeNotice(term: Term(7), leader: nil, address: nil, reason: "silent")
             actions.hook = [.run(notice)]
             #expect(machine.perform(actions) == [])
-            let snapshot = ServerInput.event(.snapshotTaken(source.snapshot()))
+            let snapshot = ServiceInput.peer(.event(.snapshotTaken(source.snapshot())))
             let inputs = try Self.wait(for: snapshot, on: &machine)
             if !inputs.contains(.hookEnded) { _ = try Self.wait(for: .hookEnded, on: &machine) }
 
-            var lookup = ServerActions()
-            lookup.lookups = [NodeID(1)]
+            var lookup = ServiceActions()
+            lookup.peer.lookups = [NodeID(1)]
             #expect(machine.perform(lookup) == [])
-            _ = try Self.wait(for: .resolved(NodeID(1), [.loopback(.ipv4, port: 1)]), on: &machine)
+            _ = try Self.wait(
+                for: .peer(.resolved(NodeID(1), [.loopback(.ipv4, port: 1)])), on: &machine)
         }
     }
 
@@ -152,11 +154,11 @@ struct LocalMachineTests {
             let directory = try DaemonDirectory()
             var machine = try Self.machine(in: directory, guardedBy: "exec sleep 1000")
             let peer = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-            var actions = ServerActions()
-            actions.datagrams = [[UInt8](repeating: 0, count: 70_000), [7]].map { bytes in
+            var actions = ServiceActions()
+            actions.peer.datagrams = [[UInt8](repeating: 0, count: 70_000), [7]].map { bytes in
                 OutgoingDatagram(bytes: bytes, destination: peer.localAddress, envelope: nil)
             }
-            #expect(machine.perform(actions) == [.undelivered(.tooLong)])
+            #expect(machine.perform(actions) == [.peer(.undelivered(.tooLong))])
             let end = Instant.now + .seconds(20)
             _ = try Poll.wait(for: [peer.descriptor], until: end)
             let sent = try #require(try peer.receive(maximumBytes: 9))
@@ -176,7 +178,7 @@ struct LocalMachineTests {
             let directory = try DaemonDirectory()
             var machine = try Self.machine(
                 in: directory, guardedBy: "exec sleep 1000", onChange: "sleep 1000")
-            var actions = ServerActions()
+            var actions = ServiceActions()
             let notice = ChangeNotice(term: Term(7), leader: nil, address: nil, reason: "silent")
             actions.hook = [.run(notice), .kill]
             #expect(machine.perform(actions) == [])
@@ -206,13 +208,13 @@ struct LocalMachineTests {
             defer { Self.clear() }
             let directory = try DaemonDirectory()
             var machine = try Self.machine(in: directory, guardedBy: "exec sleep 1000")
-            var actions = ServerActions()
+            var actions = ServiceActions()
             let source = try StoreDoorTests.applier(1)
-            actions.jobs = [.snapshot(source)]
-            actions.lookups = [NodeID(1)]
+            actions.peer.snapshotSource = source
+            actions.peer.lookups = [NodeID(1)]
             let inputs = withoutDescriptors { machine.perform(actions) }
-            #expect(inputs.first == .event(.snapshotTaken(source.snapshot())))
-            guard case .lookupFailed(NodeID(1), _)? = inputs.last else { throw Unexpected() }
+            #expect(inputs.first == .peer(.event(.snapshotTaken(source.snapshot()))))
+            guard case .peer(.lookupFailed(NodeID(1), _))? = inputs.last else { throw Unexpected() }
         }
     }
 
@@ -229,15 +231,15 @@ struct LocalMachineTests {
                     let peers = #""peers":[{"id":1,"address":"127.0.0.1:1"}]"#
                     try directory.write(
                         #"{"cluster":"demo","logLevel":"\#(level)",\#(peers)}"#, to: "cluster.json")
-                    var actions = ServerActions()
+                    var actions = ServiceActions()
                     actions.readsFiles = true
                     let inputs = machine.perform(actions)
-                    guard case .configurationRead(let read)? = inputs.first else {
+                    guard case .peer(.configurationRead(let read))? = inputs.first else {
                         throw Unexpected()
                     }
                     machine.write([.linesLost(1)])
-                    var change = ServerActions()
-                    change.logLevel = read.logLevel
+                    var change = ServiceActions()
+                    change.peer.logLevel = read.logLevel
                     _ = machine.perform(change)
                     machine.write([.linesLost(2)])
                 }
@@ -254,9 +256,9 @@ struct LocalMachineTests {
             var machine = try Self.machine(in: directory, guardedBy: "exec sleep 1000")
             // A directory takes the place of the file.
             try LocalFiles().makeDirectory(directory.file("data/peers"))
-            var actions = ServerActions()
-            actions.logLevel = .warning
-            actions.memory = ClusterMemory(members: [NodeID(1)])
+            var actions = ServiceActions()
+            actions.peer.logLevel = .warning
+            actions.peer.memory = ClusterMemory(members: [NodeID(1)])
             let lines = try Self.log {
                 for _ in 1...3 { _ = machine.perform(actions) }
                 try Self.waitForDisk(&machine)

@@ -5,6 +5,8 @@ import RaftServer
 import Testing
 
 @testable import RaftDaemon
+@testable import RaftHost
+@testable import RaftService
 
 @Suite("Lines of the log")
 struct LogWriterTests {

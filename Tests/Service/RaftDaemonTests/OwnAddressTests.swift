@@ -3,6 +3,7 @@ import RaftPOSIX
 import Testing
 
 @testable import RaftDaemon
+@testable import RaftHost
 
 @Suite("Before a peer listens")
 struct OwnAddressTests {

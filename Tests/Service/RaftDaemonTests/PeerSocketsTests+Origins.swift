@@ -3,6 +3,8 @@ import Raft
 import Testing
 
 @testable import RaftDaemon
+@testable import RaftHost
+@testable import RaftService
 @testable import RaftServer
 
 // The addresses at which a peer listens, and from which it sends.

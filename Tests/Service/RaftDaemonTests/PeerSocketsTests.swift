@@ -4,6 +4,8 @@ import Raft
 import Testing
 
 @testable import RaftDaemon
+@testable import RaftHost
+@testable import RaftService
 @testable import RaftServer
 
 @Suite("The sockets of a peer")

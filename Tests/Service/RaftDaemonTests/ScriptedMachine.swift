@@ -1,16 +1,21 @@
 import RaftPOSIX
 import Raft
 import RaftServer
+import RaftStore
 import RaftWire
 
 @testable import RaftDaemon
+@testable import RaftHost
+@testable import RaftService
 
 /// A machine whose clock and network the test controls, and that records all actions.
-struct ScriptedMachine: Machine, ~Copyable {
+struct ScriptedMachine: DaemonHost, ~Copyable {
+    typealias Composition = ServiceServer<Store>
+
     final class Script {
         var now = Instant.zero + .seconds(1_000)
         var inbox: [ServerInput] = []
-        var elsewhere: [ServerInput] = []
+        var elsewhere: [ServiceInput] = []
         var diary: [String] = []
         var sent: [OutgoingDatagram] = []
         var isDiskFull = false
@@ -21,7 +26,7 @@ struct ScriptedMachine: Machine, ~Copyable {
         /// The duration that the disk reports for each save.
         var saveTime = Duration.zero
         /// The reports about processes that cannot be killed at shutdown.
-        var survivors: [ServerInput] = []
+        var survivors: [ServiceInput] = []
         /// One step for each wait of the loop; after the last step, the loop gets SIGTERM.
         var waits: [(Script) -> Void] = []
     }
@@ -30,21 +35,21 @@ struct ScriptedMachine: Machine, ~Copyable {
 
     var now: Instant { script.now }
 
-    mutating func wait(until deadline: Instant) throws(DaemonFailure) {
+    mutating func wait(until deadline: Instant) throws(HostFailure) {
         guard !script.waits.isEmpty else { return script.elsewhere = [.signal(.terminate)] }
         script.waits.removeFirst()(script)
     }
 
-    mutating func nextFromNetwork() throws(DaemonFailure) -> ServerInput? {
+    mutating func nextFromNetwork() throws(HostFailure) -> ServerInput? {
         script.inbox.isEmpty ? nil : script.inbox.removeFirst()
     }
 
-    mutating func takeFromElsewhere() throws(DaemonFailure) -> [ServerInput] {
+    mutating func takeFromElsewhere(for server: Composition) throws(HostFailure) -> [ServiceInput] {
         defer { script.elsewhere = [] }
         return script.elsewhere
     }
 
-    mutating func save(_ change: DurableChange) throws(DaemonFailure) {
+    mutating func save(_ change: DurableChange) throws(HostFailure) {
         guard !script.isDiskFull else {
             throw .system(.init(call: "write", number: .noSpace))
         }
@@ -55,13 +60,16 @@ struct ScriptedMachine: Machine, ~Copyable {
         if let state = change.state { script.diary.append("saves term \(state.term)") }
     }
 
-    mutating func takeSaved() throws(DaemonFailure) -> EventLoop.WriteOutcome? {
+    mutating func takeSaved() throws(HostFailure) -> WriteOutcome? {
         guard script.isSaving, !script.isDiskStalled else { return nil }
         script.isSaving = false
         return script.isLogFull ? .full("no room") : .saved(script.saveTime)
     }
 
-    mutating func perform(_ actions: ServerActions) -> [ServerInput] { send(actions.datagrams) }
+    mutating func perform(_ actions: ServiceActions, of server: Composition) -> [ServiceInput] {
+        defer { script.diary += actions.answers.map { "answers ticket \($0.ticket)" } }
+        return send(actions.peer.datagrams).map(ServiceInput.peer)
+    }
 
     mutating func send(_ datagrams: [OutgoingDatagram]) -> [ServerInput] {
         script.sent += datagrams
@@ -78,15 +86,11 @@ struct ScriptedMachine: Machine, ~Copyable {
         return []
     }
 
-    mutating func serve(_ answers: [ClientAnswer], by server: RaftServer) {
-        script.diary += answers.map { "answers ticket \($0.ticket)" }
-    }
-
     mutating func write(_ records: [LogRecord]) {
         script.diary += records.map { "logs \($0.event)" }
     }
 
-    mutating func leave(by leaseEnd: Instant) -> [ServerInput] {
+    mutating func leave(by leaseEnd: Instant) -> [ServiceInput] {
         script.diary.append("leaves")
         return script.survivors
     }
@@ -103,9 +107,9 @@ enum Fixture {
         cluster: "demo", id: NodeID(1),
         peers: [1, 2, 3].map { .init(id: NodeID($0), address: "\($0)", endpoint: endpoint($0)) })
 
-    static func server(at now: Instant) -> RaftServer {
+    static func server(at now: Instant) -> ServiceServer<Store> {
         var generator = SplitMix64(seed: 3)
-        return RaftServer(
+        return ServiceServer(
             settings,
             restoring: DurableState(term: Term(4), vote: nil, votingRights: .unlimited), at: now,
             using: &generator)

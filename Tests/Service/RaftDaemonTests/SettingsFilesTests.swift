@@ -4,6 +4,8 @@ import RaftServer
 import Testing
 
 @testable import RaftDaemon
+@testable import RaftHost
+@testable import RaftService
 
 @Suite("The log level, and reloading settings")
 struct SettingsFilesTests {

@@ -6,6 +6,8 @@ import RaftStore
 import Testing
 
 @testable import RaftDaemon
+@testable import RaftHost
+@testable import RaftService
 @testable import RaftServer
 
 @Suite("The guarded command's access to the store")
@@ -13,20 +15,27 @@ struct StoreDoorTests {
     private static let patience = Duration.seconds(20)
 
     /// The only peer of a cluster, which leads.
-    static func leader() -> RaftServer {
+    static func leader() -> ServiceServer<Store> {
         var generator = SplitMix64(seed: 3)
         let peer = ServerSettings.Peer(id: NodeID(1), address: "1", endpoint: Fixture.endpoint(1))
-        var server = RaftServer(
+        var server = ServiceServer(
             ServerSettings(cluster: "demo", id: NodeID(1), peers: [peer]),
             restoring: DurableState(term: Term(4), vote: nil, votingRights: .unlimited),
             machine: Store(), at: .zero, using: &generator)
         var input = ServerInput.tick
         while !server.node.isLeader {
-            let output = server.handle(input, at: server.deadline, using: &generator)
-            let change = output.release { _ in }.persisted
+            let output = server.handle([.peer(input)], at: server.deadline, using: &generator)
+            let change = output.durableChange
             input = change.map { .event(.persisted($0)) } ?? .tick
         }
         return server
+    }
+
+    /// The actions that allow a read.
+    static func allowing(_ ticket: UInt64) -> ServiceActions {
+        var actions = ServiceActions()
+        actions.answers = [ClientAnswer(ticket: ticket, outcome: .readable)]
+        return actions
     }
 
     private static func start(_ term: Term) -> [GuardOrder] { [.start(term, leaseUntil: .now)] }
@@ -46,11 +55,11 @@ struct StoreDoorTests {
             let client = try StoreSocketTests.ask("GET /store/a", at: "\(path)/\(term)")
             // The command starts again in the same leadership.
             #expect(door.open(for: Self.start(term), at: .now) == [])
-            var inputs: [ServerInput] = []
+            var inputs: [ServiceInput] = []
             let end = Instant.now + Self.patience
             while inputs.isEmpty, Instant.now < end { inputs = door.receive { _ in true } }
             guard case .read(let ticket)? = inputs.first else { throw Unexpected() }
-            door.serve([ClientAnswer(ticket: ticket, outcome: .readable)], by: leader)
+            #expect(door.serve(Self.allowing(ticket), by: leader) == [])
             #expect(try StoreSocketTests.status(client) == "HTTP/1.1 404 Not Found")
             #expect(door.descriptor != nil)
 
@@ -59,7 +68,7 @@ struct StoreDoorTests {
                 _ = try FileDescriptor(connectedTo: "\(path)/\(term)")
             }
             _ = try FileDescriptor(connectedTo: "\(path)/99")
-            door.serve([], by: Fixture.server(at: .zero))
+            #expect(door.serve(ServiceActions(), by: Fixture.server(at: .zero)) == [])
             #expect(door.descriptor == nil)
             #expect(throws: SystemError.self) { _ = try FileDescriptor(connectedTo: "\(path)/99") }
             door.close()
@@ -72,12 +81,13 @@ struct StoreDoorTests {
     )
     func removed() async {
         await #expect(processExitsWith: .success) {
+            SignalPipe.ignoreBrokenPipes()
             let directory = try DaemonDirectory()
             _ = unsafe setenv("RUNTIME_DIRECTORY", directory.path, 1)
             var door = StoreDoor(
                 for: GuardOptions(command: ["true"]), lock: STDERR_FILENO, in: "/no/such")
             let path = try #require(door.announced(in: Environment())["RAFT_SOCKET"])
-            func look(at second: Int) -> [ServerInput] {
+            func look(at second: Int) -> [ServiceInput] {
                 door.open(for: [], at: .zero + .seconds(second))
             }
             #expect(door.problems == [] && door.open(for: Self.start(Term(1)), at: .zero) == [])
@@ -91,7 +101,7 @@ struct StoreDoorTests {
             _ = unsafe unlink(path)
             #expect(look(at: 5) == [.socketRestored])
             let client = try StoreSocketTests.ask("GET /store/a", at: "\(path)/1")
-            var inputs: [ServerInput] = []
+            var inputs: [ServiceInput] = []
             let end = Instant.now + Self.patience
             while inputs.isEmpty, Instant.now < end { inputs = door.receive { _ in true } }
             #expect(inputs.count == 1)
@@ -128,15 +138,15 @@ struct StoreDoorTests {
 
     @Test("Snapshots are taken in the background, and wake the event loop when they are done")
     func snapshots() throws {
-        var jobs = Jobs()
+        var jobs = Jobs<Applier, Snapshot> { $0.snapshot() }
         #expect(jobs.descriptor == nil)
         for count in UInt64(1)...2 {
             let source = try Self.applier(count)
-            #expect(jobs.start(.snapshot(source)) == nil)
+            #expect(jobs.start(source) == nil)
             let descriptor = try #require(jobs.descriptor)
             let limit = Instant.now + Self.patience
             #expect(try Poll.wait(for: [descriptor], until: limit) == [.readable])
-            #expect(jobs.next() == .event(.snapshotTaken(source.snapshot())))
+            #expect(jobs.next() == source.snapshot())
             #expect(jobs.next() == nil)
         }
     }

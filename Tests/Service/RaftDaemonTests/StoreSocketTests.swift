@@ -5,12 +5,14 @@ import RaftStore
 import Testing
 
 @testable import RaftDaemon
+@testable import RaftHost
+@testable import RaftService
 @testable import RaftServer
 
 @Suite("The socket of a leadership")
 struct StoreSocketTests {
     /// Waits until the socket has received a request.
-    private static func hear(_ socket: StoreSocket) throws -> [ServerInput] {
+    private static func hear(_ socket: StoreSocket) throws -> [ServiceInput] {
         let end = Instant.now + .seconds(20)
         while Instant.now < end {
             _ = try Poll.wait(for: [socket.descriptor], until: end)
@@ -18,6 +20,17 @@ struct StoreSocketTests {
             if !inputs.isEmpty { return inputs }
         }
         return []
+    }
+
+    /// Allows a read of all keys, and makes the listing that the socket then asks for.
+    private static func allow(
+        _ ticket: UInt64, on socket: StoreSocket, from store: Store
+    ) throws -> FinishedListing {
+        let answer = ClientAnswer(ticket: ticket, outcome: .readable)
+        guard case .list(let request)? = socket.take([answer], from: store, at: .now).first else {
+            throw Unexpected()
+        }
+        return FinishedListing(request: request, json: request.json(from: store))
     }
 
     /// The status line that a client receives.
@@ -64,7 +77,7 @@ struct StoreSocketTests {
             return #expect(Bool(false), "a read is what was asked for")
         }
         #expect(try client.read(maximumBytes: 1) == .wouldBlock)
-        try socket.take(
+        _ = socket.take(
             [ClientAnswer(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
         #expect(try Self.status(client) == "HTTP/1.1 404 Not Found")
     }
@@ -130,7 +143,7 @@ struct StoreSocketTests {
         }
     }
 
-    @Test("the store is listed in the background")
+    @Test("a listing is answered when the waiting room has made it")
     func listing() throws {
         let directory = try DaemonDirectory()
         let socket = try StoreSocket(at: directory.file("3"), in: Term(3))
@@ -138,12 +151,9 @@ struct StoreSocketTests {
         guard case .read(let ticket)? = try Self.hear(socket).first else {
             return #expect(Bool(false), "a read is what was asked for")
         }
-        try socket.take(
-            [ClientAnswer(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
+        let listing = try Self.allow(ticket, on: socket, from: Store())
         #expect(try client.read(maximumBytes: 1) == .wouldBlock)
-        _ = try Poll.wait(
-            for: [socket.descriptor], until: .now + .seconds(20))
-        _ = try socket.receive(from: { _ in true }, at: .now)
+        #expect(socket.take([], [listing], from: Store(), at: .now) == [])
         #expect(try Self.status(client) == "HTTP/1.1 200 OK")
     }
 
@@ -162,10 +172,11 @@ struct StoreSocketTests {
             let key = try #require(StoreKey("\(index)"))
             let change = StoreChange.put(key, value: [UInt8](repeating: 120, count: 50_000))
             _ = store.apply(
-                StoreRequest(term: nil, changes: [change]),
+                StoreTransaction(term: nil, changes: [change]),
                 at: LogPosition(term: Term(3), index: LogIndex(index)))
         }
-        try socket.take([ClientAnswer(ticket: ticket, outcome: .readable)], from: store, at: .now)
+        let listing = try Self.allow(ticket, on: socket, from: store)
+        _ = socket.take([], [listing], from: store, at: .now)
         let answer = String(decoding: try Self.everything(for: client, from: socket), as: UTF8.self)
         #expect(answer.hasPrefix("HTTP/1.1 200 OK") && answer.hasSuffix("}\n"))
         #expect(answer.count { $0 == "x" } >= 1_000_000)
@@ -201,7 +212,7 @@ struct StoreSocketTests {
         }
         _ = try socket.receive(from: { _ in true }, at: .now)
         #expect(try Poll.wait(for: [socket.descriptor], until: .zero) == [[]])
-        try socket.take(
+        _ = socket.take(
             [ClientAnswer(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
         let answer = try Self.everything(for: client, from: socket)
         #expect(answer.starts(with: "HTTP/1.1 404 Not Found".utf8))

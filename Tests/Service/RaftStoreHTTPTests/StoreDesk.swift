@@ -1,6 +1,7 @@
 import RaftHTTP
 import Raft
 @testable import RaftServer
+@testable import RaftService
 import RaftStore
 
 @testable import RaftStoreHTTP
@@ -11,7 +12,7 @@ struct StoreDesk {
     var store = Store()
     var now = Instant.zero
     /// The requests that the leader has not answered yet.
-    var unanswered: [ServerInput] = []
+    var unanswered: [ServiceInput] = []
     /// The term of the entries that the leader appends.
     var term = Term(3)
     private var index: UInt64 = 0
@@ -45,14 +46,15 @@ struct StoreDesk {
     mutating func answer() {
         while !unanswered.isEmpty {
             let answers = unanswered.compactMap { answer(to: $0) }
-            if let job = service.take(answers, from: store, at: now) {
-                service.finish(job.run(), for: job.connection, at: now)
+            for case .list(let request) in service.take(answers, from: store, at: now) {
+                let listing = FinishedListing(request: request, json: request.json(from: store))
+                service.finish([listing], at: now)
             }
             unanswered = service.takeRequests(at: now)
         }
     }
 
-    private mutating func answer(to input: ServerInput) -> ClientAnswer? {
+    private mutating func answer(to input: ServiceInput) -> ClientAnswer? {
         switch input {
         case .command(let command, let ticket):
             index += 1

@@ -1,4 +1,5 @@
 import RaftHTTP
+import RaftService
 import Raft
 @testable import RaftServer
 import RaftStore

@@ -5,7 +5,7 @@ import Testing
 /// Logs, snapshots and peers of earlier releases have these bytes, so they must never change.
 @Suite("The store's bytes")
 struct FormatTests {
-    private let request = StoreRequest(
+    private let request = StoreTransaction(
         once: .init(number: 7, since: LogIndex(5)), term: Term(3),
         conditions: [StoreCondition("a", .revision(LogIndex(9))), StoreCondition("b", .present)],
         changes: [put("a", "xy"), .delete("b")])
@@ -18,8 +18,8 @@ struct FormatTests {
     @Test("a request has its identity, its term, its conditions, and then its changes")
     func requests() {
         #expect(request.encoded == command)
-        #expect(StoreRequest(command) == request)
-        #expect(StoreRequest(term: nil, changes: []).encoded == numbers(0, .max, 0))
+        #expect(StoreTransaction(command) == request)
+        #expect(StoreTransaction(term: nil, changes: []).encoded == numbers(0, .max, 0))
     }
 
     @Test(

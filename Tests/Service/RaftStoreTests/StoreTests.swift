@@ -11,18 +11,18 @@ struct StoreRun {
 
     /// Applies the next entry.
     mutating func apply(
-        once: StoreRequest.Once? = nil, in term: UInt64? = nil,
+        once: StoreTransaction.Once? = nil, in term: UInt64? = nil,
         if conditions: [StoreCondition] = [], _ changes: StoreChange...
     ) -> StoreOutcome {
         index += 1
-        let request = StoreRequest(
+        let request = StoreTransaction(
             once: once, term: term.map { Term($0) }, conditions: conditions, changes: changes)
         return store.apply(request, at: LogPosition(term: Term(self.term), index: LogIndex(index)))
     }
 
     /// The deduplication id for a new request.
-    func once(_ number: UInt64) -> StoreRequest.Once {
-        StoreRequest.Once(number: number, since: store.position)
+    func once(_ number: UInt64) -> StoreTransaction.Once {
+        StoreTransaction.Once(number: number, since: store.position)
     }
 }
 
@@ -162,16 +162,16 @@ struct StoreTests {
 
     @Test("a request round-trips, and a prefix decodes only at the boundary of a change")
     func coding() {
-        let request = StoreRequest(
+        let request = StoreTransaction(
             once: .init(number: 7, since: LogIndex(5)), term: Term(3),
             conditions: [
                 StoreCondition("a", .revision(LogIndex(1))), StoreCondition("b", .present),
             ], changes: [put("a", "1"), .delete("b")])
-        #expect(StoreRequest(request.encoded) == request)
-        let unfenced = StoreRequest(term: nil, changes: [])
-        #expect(StoreRequest(unfenced.encoded) == unfenced)
+        #expect(StoreTransaction(request.encoded) == request)
+        let unfenced = StoreTransaction(term: nil, changes: [])
+        #expect(StoreTransaction(unfenced.encoded) == unfenced)
         let isWhole = request.encoded.indices.filter {
-            StoreRequest(Array(request.encoded.prefix($0))) != nil
+            StoreTransaction(Array(request.encoded.prefix($0))) != nil
         }
         // Between the conditions and the changes, and between two changes.
         #expect(isWhole.count == 2)
@@ -179,33 +179,33 @@ struct StoreTests {
 
     @Test("a request that exceeds a limit is invalid and reports the limit")
     func requestLimits() {
-        func request(_ changes: [StoreChange]) -> StoreRequest {
-            StoreRequest(term: nil, changes: changes)
+        func request(_ changes: [StoreChange]) -> StoreTransaction {
+            StoreTransaction(term: nil, changes: changes)
         }
-        func values(_ bytes: Int...) -> StoreRequest {
+        func values(_ bytes: Int...) -> StoreTransaction {
             request(
                 bytes.enumerated().map { .put(StoreKey(stringLiteral: "\($0)"), value: .zeros($1)) }
             )
         }
         let many = (0...256).map { StoreChange.delete(StoreKey(stringLiteral: "\($0)")) }
-        let cases: [(StoreRequest, Int?)] = [
+        let cases: [(StoreTransaction, Int?)] = [
             (values(65_536), nil), (values(65_537), 65_536), (values(65_534, 65_536), nil),
             (values(65_535, 65_536), 131_072), (request(Array(many.dropLast())), nil),
             (request(many), 256),
         ]
         for (request, limit) in cases {
             #expect(request.exceededLimit == limit)
-            #expect((StoreRequest(request.encoded) == nil) == (limit != nil))
+            #expect((StoreTransaction(request.encoded) == nil) == (limit != nil))
         }
         let twice = request([put("a", "1"), .delete("a")])
-        #expect(twice.repeatedKey == "a" && StoreRequest(twice.encoded) == nil)
+        #expect(twice.repeatedKey == "a" && StoreTransaction(twice.encoded) == nil)
     }
 
     @Test("questions and answers are read back as they were written")
     func questions() {
         var run = StoreRun()
         _ = run.apply(put("a", "1"), put("b", ""))
-        let request = StoreRequest(term: nil, changes: [put("a", "1")])
+        let request = StoreTransaction(term: nil, changes: [put("a", "1")])
         let questions: [StoreQuestion] = [
             .position, .change(request), .value("a", unless: nil), .value("a", unless: LogIndex(1)),
             .value("c", unless: .zero), .value("c", unless: nil),

@@ -173,15 +173,4 @@ struct HTTPSocketsTests {
         #expect(stage.server.numbers == [2] && stage.sockets.deadline == nil)
         withExtendedLifetime((first, second)) {}
     }
-
-    @Test("another descriptor wakes the loop, and counts as no connection")
-    func otherDescriptor() throws {
-        let stage = try Stage()
-        var pipe = try Pipe()
-        let reader = pipe.takeReader()
-        try stage.sockets.wake(on: reader.rawValue)
-        _ = try pipe.takeWriter().write([0])
-        #expect(try stage.wakes() && stage.turn() == [])
-        _ = consume reader
-    }
 }

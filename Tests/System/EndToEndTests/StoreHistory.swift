@@ -1,4 +1,5 @@
 import Foundation
+import RaftStoreClient
 import RaftPOSIX
 import Raft
 import RaftClient

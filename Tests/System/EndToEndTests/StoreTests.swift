@@ -1,4 +1,5 @@
 import RaftAuthentication
+import RaftStoreClient
 import Foundation
 import RaftPOSIX
 import Raft

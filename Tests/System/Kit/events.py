@@ -61,7 +61,8 @@ NAME = re.compile(r'((?:\.(?:error|warning|info|debug)\b[^"]*?)+),\s+(?:"|\.)([A
 
 def events():
     found = {}
-    for text in sources("Peer/RaftServer/**/LogRecord*.swift", "Raft/**/Observation.swift"):
+    for text in sources("Peer/RaftServer/**/LogRecord*.swift", "Service/RaftService/**/LogRecord*.swift",
+                        "Raft/**/Observation.swift"):
         for chunk in chunks(text):
             chunk = re.sub(r'"\s*\+\s*"', "", re.sub(r"\s+", " ", chunk))
             if name := NAME.search(chunk):

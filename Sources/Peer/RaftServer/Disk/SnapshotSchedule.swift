@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftWire
 
 /// The room on a disk that is short of it, in bytes.
 package struct DiskRoom: Hashable, Sendable {
@@ -16,6 +17,9 @@ package struct DiskRoom: Hashable, Sendable {
 /// it fits and frees room.
 struct SnapshotSchedule: Hashable, Sendable {
     var room: DiskRoom?
+
+    /// The size of the last snapshot if it was too large to send; otherwise 0.
+    var oversize = 0
 
     /// The last entry of the trial that is being taken.
     private var trial: LogPosition?
@@ -38,32 +42,33 @@ struct SnapshotSchedule: Hashable, Sendable {
     /// The pause after a trial that did not fit, because a full disk may stay full for days.
     private static let pause = Duration.seconds(1)
 
-    /// Returns a copy of the state machine if it is time for a snapshot, and notes that.
-    mutating func begin(
-        _ applier: inout Applier, after last: Snapshot?, leastBytes: Int, at now: Instant
-    ) -> Applier? {
-        let lastSize = last?.data.count ?? 0
-        let copy = applier
+    /// Whether to take a snapshot now.
+    mutating func begins(
+        _ cursor: inout ApplyCursor, after last: Snapshot?, leastBytes: Int, at now: Instant
+    ) -> Bool {
+        let lastSize = max(last?.data.count ?? 0, oversize)
         // So the snapshots cost no more than a fraction of what was written anyway.
         let interval = max(leastBytes, 4 * lastSize)
         // A snapshot that finds the disk full would hold up the rest of a command that has begun.
-        let patience = applier.isBetweenCommands ? 0 : Applier.longestCommand
-        if applier.bytes - patience > interval {
-            noteSnapshot(&applier)
-            return copy
+        let patience = cursor.isBetweenCommands ? 0 : Applier.longestCommand
+        if cursor.bytes - patience > interval {
+            noteSnapshot(&cursor)
+            return true
         }
-        guard let room, trial == nil, now >= dropped?.nextTrial ?? now else { return nil }
+        guard let room, trial == nil, now >= dropped?.nextTrial ?? now else { return false }
         // Each new byte takes room, and may make the snapshot larger too. A trial after a third of
         // the spare bytes leaves at least another third for the changes that come meanwhile.
-        let growth = applier.bytes - (dropped?.applied ?? 0)
-        guard growth > 0, 2 * growth >= room.free - (dropped?.size ?? lastSize) else { return nil }
-        trial = applier.snapshotEnd
-        return copy
+        let growth = cursor.bytes - (dropped?.applied ?? 0)
+        guard growth > 0, 2 * growth >= room.free - (dropped?.size ?? lastSize) else {
+            return false
+        }
+        trial = cursor.snapshotEnd
+        return true
     }
 
     /// Whether to save a snapshot that was taken; the entries after it go into the new file too.
     mutating func keeps(
-        _ snapshot: Snapshot, of applier: inout Applier, before log: Log, at now: Instant
+        _ snapshot: Snapshot, of cursor: inout ApplyCursor, before log: Log, at now: Instant
     ) -> Bool {
         guard trial == snapshot.last else { return true }
         trial = nil
@@ -72,19 +77,19 @@ struct SnapshotSchedule: Hashable, Sendable {
         let needed = tail.reduce(snapshot.data.count + Self.margin) { $0 + $1.command.count + 12 }
         guard needed <= room.free, needed < room.log else {
             dropped = Dropped(
-                size: snapshot.data.count, applied: applier.bytes,
+                size: snapshot.data.count, applied: cursor.bytes,
                 nextTrial: needed <= room.free ? now : now + Self.pause)
             return false
         }
-        noteSnapshot(&applier)
+        noteSnapshot(&cursor)
         return true
     }
 
     /// Forgets the last trial, because a snapshot of the leader has replaced the log.
     mutating func noteInstalled() { dropped = nil }
 
-    private mutating func noteSnapshot(_ applier: inout Applier) {
-        applier.noteSnapshot()
+    private mutating func noteSnapshot(_ cursor: inout ApplyCursor) {
+        cursor.bytes = 0
         dropped = nil
     }
 }
@@ -92,23 +97,26 @@ struct SnapshotSchedule: Hashable, Sendable {
 extension RaftServer {
     /// Begins a snapshot if it is time for one.
     mutating func planSnapshot(_ turn: inout Turn) {
-        guard snapshots.room != nil || !turn.output.actions.committed.isEmpty, var applier else {
-            return
-        }
-        let copy = snapshots.begin(
-            &applier, after: node.snapshot, leastBytes: settings.leastLogBytes, at: turn.now)
-        guard let copy else { return }
-        self.applier = applier
-        turn.output.actions.jobs.append(.snapshot(copy))
+        guard snapshots.room != nil || turn.appliedBytes > 0,
+            var cursor = replica?.cursor,
+            snapshots.begins(
+                &cursor, after: node.snapshot, leastBytes: settings.leastLogBytes, at: turn.now)
+        else { return }
+        replica?.cursor = cursor
+        turn.output.actions.snapshotSource = machine.map { Applier($0, at: cursor) }
     }
 
-    /// Replaces the log by a snapshot that was taken, unless it was a trial that failed.
+    /// Replaces the log by a snapshot that was taken, unless it was a trial that failed, or a
+    /// follower that needs it could never receive it.
     mutating func take(_ snapshot: Snapshot, _ turn: inout Turn) {
-        if var applier {
-            let isKept = snapshots.keeps(snapshot, of: &applier, before: node.log, at: turn.now)
-            self.applier = applier
+        if var cursor = replica?.cursor {
+            let isKept = snapshots.keeps(snapshot, of: &cursor, before: node.log, at: turn.now)
+            replica?.cursor = cursor
             guard isKept else { return }
         }
+        let bytes = snapshot.data.count
+        snapshots.oversize = bytes > Limits.snapshotBytes ? bytes : 0
+        guard !isSnapshotTooLarge else { return turn.note(.snapshotTooLarge(bytes)) }
         step(.snapshotTaken(snapshot), &turn)
     }
 }

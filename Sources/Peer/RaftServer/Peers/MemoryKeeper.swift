@@ -162,7 +162,6 @@ extension RaftServer {
         guard !node.isLeader else {
             guard lifecycle == .running, canHandOver(at: turn.now) else { return false }
             lifecycle = .transferring(to: nil)
-            command?.stop(&turn)
             return false
         }
         memory.settle()

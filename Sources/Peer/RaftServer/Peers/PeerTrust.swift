@@ -46,12 +46,6 @@ struct PeerTrust: Hashable, Sendable {
         var count: UInt64
     }
 
-    /// The state that a signature made ahead depends on.
-    struct Basis: Hashable, Sendable {
-        let key: KeyID
-        let sessions: UInt64
-    }
-
     private struct Said: Hashable, Sendable {
         let complaint: Complaint
         let time: Instant
@@ -117,9 +111,9 @@ struct PeerTrust: Hashable, Sendable {
     }
 
     /// The state that a datagram signed ahead for this peer depends on; `nil` without keys.
-    func basis(with peer: NodeID) -> Basis? {
+    func basis(with peer: NodeID) -> SigningBasis? {
         authenticator.map {
-            Basis(key: $0.signingKey, sessions: $0.sessionCount(with: peer.number))
+            SigningBasis(key: $0.signingKey, sessions: $0.sessionCount(with: peer.number))
         }
     }
 
@@ -160,6 +154,12 @@ struct PeerTrust: Hashable, Sendable {
         reminder = Reminder(due: now + Self.interval, count: 0)
         return .unsignedBelieved(due.count)
     }
+}
+
+/// The state that a signature made ahead depends on.
+package struct SigningBasis: Hashable, Sendable {
+    let key: KeyID
+    let sessions: UInt64
 }
 
 /// The generator of a server's shell, lent to a step for the names of sessions.

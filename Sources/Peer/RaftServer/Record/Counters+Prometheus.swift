@@ -1,16 +1,14 @@
-internal import Raft
-internal import RaftStore
+package import Raft
 internal import RaftWire
 
 extension RaftServer {
-    /// All counters and gauges in the Prometheus text format, in lines.
-    func prometheus(at now: Instant) -> [String] {
+    /// All counters and gauges in the Prometheus text format.
+    package func prometheus(at now: Instant) -> PrometheusText {
         var text = PrometheusText(labels: "cluster=\"\(settings.cluster)\",peer=\"\(node.id)\"")
         addState(to: &text, at: now)
         addTraffic(to: &text)
-        addStore(to: &text)
-        if let report = commandReport(at: now) { addCommand(report, to: &text) }
-        return text.lines
+        addLog(to: &text)
+        return text
     }
 
     private func addState(to text: inout PrometheusText, at now: Instant) {
@@ -34,7 +32,7 @@ extension RaftServer {
             diskFault == nil ? "0" : "1")
         text.gauge(
             "raft_other_configurations", "Peers that have another cluster.json.",
-            "\(foreign.count)")
+            "\(mismatches.configurations.count)")
     }
 
     private func addTraffic(to text: inout PrometheusText) {
@@ -66,51 +64,21 @@ extension RaftServer {
             "How long heartbeats have waited for a processor.", heartbeatDelay.total)
     }
 
-    private func addStore(to text: inout PrometheusText) {
-        let (changes, store) = (requests.counters, machine as? Store)
-        text.counters(
-            "raft_store_changes_total", "Changes that clients of this leader wanted, by outcome.",
-            "outcome", changes.outcomes)
-        text.counter("raft_commits_total", "Changes that were applied.", changes.commits)
+    private func addLog(to text: inout PrometheusText) {
+        text.counter("raft_commits_total", "Changes that were applied.", requests.commits)
         text.counter(
             "raft_commit_seconds_total", "Time from their request to their answer.",
-            changes.commitTime)
+            requests.commitTime)
         text.gauge("raft_commit_index", "Last committed entry.", "\(node.commitIndex)")
         text.gauge("raft_log_bytes", "Size of the entries in the log.", "\(node.log.bytes)")
         text.gauge(
             "raft_snapshot_bytes", "Size of the snapshot before the log.",
             "\(node.snapshot?.data.count ?? 0)")
-        text.gauge("raft_store_keys", "Keys in the store.", "\(store?.entries.count ?? 0)")
-        text.gauge(
-            "raft_store_bytes", "Size of the store, of at most \(StoreLimits.storeBytes).",
-            "\(store?.size ?? 0)")
-    }
-
-    private func addCommand(_ report: CommandReport, to text: inout PrometheusText) {
-        text.states(
-            "raft_command_state", "What the guarded command is doing.", "state",
-            CommandReport.State.allCases, report.state)
-        text.counter(
-            "raft_command_exits_total", "How often the guarded command ended by itself.",
-            report.exits)
-        text.gauge(
-            "raft_command_last_status", "The status with which it ended last; -1 before.",
-            report.lastStatus.map { "\($0)" } ?? "-1")
-        text.gauge(
-            "raft_command_next_try_seconds",
-            "How long until the guarded command is started again; 0 where that is not to be.",
-            (report.nextTry ?? .zero).inSeconds)
-        text.gauge(
-            "raft_command_stopped", "Whether a signal has stopped the guarded command (SIGSTOP).",
-            command?.run?.stopped == nil ? "0" : "1")
-        text.gauge(
-            "raft_cleanup_failed", "Whether the clean-up has failed, and is being repeated.",
-            report.cleanup == nil ? "0" : "1")
     }
 }
 
 /// Metrics as text: for each of them a description, its kind, and its samples.
-private struct PrometheusText {
+package struct PrometheusText {
     /// The labels at the beginning of every sample.
     let labels: String
 
@@ -118,27 +86,27 @@ private struct PrometheusText {
 
     init(labels: String) { self.labels = labels }
 
-    mutating func gauge(_ name: String, _ help: String, _ value: String) {
+    package mutating func gauge(_ name: String, _ help: String, _ value: String) {
         add(name, "gauge", help, [("", value)])
     }
 
-    mutating func states<State: Equatable & RawRepresentable<String>>(
+    package mutating func states<State: Equatable & RawRepresentable<String>>(
         _ name: String, _ help: String, _ label: String, _ all: [State], _ current: State
     ) {
         let samples = all.map { (",\(label)=\"\($0.rawValue)\"", $0 == current ? "1" : "0") }
         add(name, "gauge", help, samples)
     }
 
-    mutating func counter(_ name: String, _ help: String, _ value: UInt64) {
+    package mutating func counter(_ name: String, _ help: String, _ value: UInt64) {
         add(name, "counter", help, [("", "\(value)")])
     }
 
-    mutating func counter(_ name: String, _ help: String, _ span: Duration) {
+    package mutating func counter(_ name: String, _ help: String, _ span: Duration) {
         add(name, "counter", help, [("", span.inSeconds)])
     }
 
     /// A counter for each of a few labels, which all have a sample from the start.
-    mutating func counters<Label: Hashable & CaseIterable & RawRepresentable<String>>(
+    package mutating func counters<Label: Hashable & CaseIterable & RawRepresentable<String>>(
         _ name: String, _ help: String, _ label: String, _ counts: [Label: UInt64]
     ) {
         let samples = Label.allCases.map {
@@ -157,7 +125,7 @@ private struct PrometheusText {
 
 extension Duration {
     /// The span in seconds, as a decimal number with microseconds.
-    fileprivate var inSeconds: String {
+    package var inSeconds: String {
         let fraction = String(1_000_000 + microseconds % 1_000_000).dropFirst()
         return "\(microseconds / 1_000_000).\(fraction)"
     }

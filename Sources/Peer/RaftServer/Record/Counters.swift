@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftStore
 
 /// The server's counters since its start, for `raftctl metrics`.
 struct Counters: Hashable, Sendable {
@@ -43,46 +42,6 @@ struct Counters: Hashable, Sendable {
             heartbeatsSent += 1
         }
         if case .probe = message { probesSent += 1 }
-    }
-}
-
-/// The outcomes of the changes that clients of this leader asked for, for `raftctl metrics`.
-struct ChangeCounters: Hashable, Sendable {
-    private(set) var outcomes: [Outcome: UInt64] = [:]
-
-    /// The total time of all applied changes, from the request to the answer.
-    private(set) var commitTime = Duration.zero
-
-    /// The number of applied changes.
-    private(set) var commits: UInt64 = 0
-
-    /// The outcome of a change; all but the last two come from an applied entry.
-    enum Outcome: String, CaseIterable {
-        case done, conflict, full, fenced, busy, unknown
-
-        fileprivate init(_ outcome: StoreOutcome?) {
-            self =
-                switch outcome {
-                case .done: .done
-                case .conflict: .conflict
-                case .full: .full
-                case .fenced: .fenced
-                case .forgotten, nil: .unknown
-                }
-        }
-    }
-
-    /// Counts an answer to a client, and the time that it took.
-    mutating func note(_ outcome: ClientAnswer.Outcome, after span: Duration) {
-        switch outcome {
-        case .readable: return
-        case .refused, .busy: outcomes[.busy, default: 0] += 1
-        case .unknown: outcomes[.unknown, default: 0] += 1
-        case .applied(_, let response):
-            outcomes[Outcome(StoreOutcome(response)), default: 0] += 1
-            commits += 1
-            commitTime += span
-        }
     }
 }
 

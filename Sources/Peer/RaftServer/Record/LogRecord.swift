@@ -1,4 +1,5 @@
 package import Raft
+internal import RaftWire
 
 /// A line of the log: a name and fields for programs, and a sentence for people.
 ///
@@ -18,7 +19,7 @@ package struct LogRecord: Hashable, Sendable {
         (level, content) = (observation.level, .observed(observation))
     }
 
-    init(_ level: LogLevel, _ event: String, _ fields: [LogField], _ message: String) {
+    package init(_ level: LogLevel, _ event: String, _ fields: [LogField], _ message: String) {
         (self.level, content) = (level, .words(event: event, fields: fields, message: message))
     }
 
@@ -94,20 +95,21 @@ extension LogRecord {
                 + "install the version of raftd that the other peers run, and restart")
     }
 
-    static func repaired(_ sentence: String) -> Self { Self(.warning, "repaired", [], sentence) }
-
-    static func signalReceived(_ signal: ServerSignal, hasKeys: Bool) -> LogRecord {
-        let consequence =
-            switch signal {
-            case .terminate, .interrupt: "stopping"
-            case .hangUp where hasKeys: "reading the configuration and the key file again"
-            case .hangUp: "reading the configuration again"
-            case .user1, .user2: "nothing to do"
-            }
-        return LogRecord(
-            .info, "signalReceived", [.text("signal", signal.rawValue)],
-            "received \(signal.rawValue), \(consequence)")
+    static func snapshotTooLarge(_ bytes: Int) -> LogRecord {
+        LogRecord(
+            .error, "snapshotTooLarge", [.number("bytes", UInt64(bytes))],
+            "a snapshot of \(bytes) bytes is too large to send, so the log keeps growing; "
+                + "shrink the state to at most \(Limits.snapshotBytes) bytes")
     }
+
+    static var workLingers: LogRecord {
+        LogRecord(
+            .error, "workLingers", [],
+            "the work of RaftPeer's lead has ignored its cancellation for 10 s; hands over as "
+                + "after a death")
+    }
+
+    static func repaired(_ sentence: String) -> Self { Self(.warning, "repaired", [], sentence) }
 
     static func configurationRead(_ change: ConfigurationChange) -> LogRecord {
         let keys = change.restartKeys.joined(separator: ", ")
@@ -168,13 +170,7 @@ extension LogRecord {
                 + "the leadership may be lost")
     }
 
-    static var stopped: LogRecord { LogRecord(.info, "stopped", [], "stopped") }
-
-    static func hookFailed(_ reason: String) -> LogRecord {
-        LogRecord(
-            .error, "hookFailed", [.detail(reason)],
-            "cannot run the command of --on-change: \(reason)")
-    }
+    package static var stopped: LogRecord { LogRecord(.info, "stopped", [], "stopped") }
 
     static func unencodable(_ peer: NodeID, _ reason: String) -> LogRecord {
         LogRecord(

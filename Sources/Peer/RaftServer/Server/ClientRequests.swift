@@ -6,6 +6,10 @@ package struct ClientAnswer: Hashable, Sendable {
 
     package let outcome: Outcome
 
+    package init(ticket: UInt64, outcome: Outcome) {
+        (self.ticket, self.outcome) = (ticket, outcome)
+    }
+
     package enum Outcome: Hashable, Sendable {
         /// The command was applied at this position, with this response of the state machine.
         case applied(LogPosition, response: [UInt8])
@@ -25,7 +29,10 @@ struct ClientRequests: Hashable, Sendable {
     private var commands: [Command] = []
     private var reads: [Read] = []
     private var term = Term.zero
-    private(set) var counters = ChangeCounters()
+
+    /// How many commands were applied, and their total time from the request to the answer.
+    private(set) var commits: UInt64 = 0
+    private(set) var commitTime = Duration.zero
 
     /// The size of all commands that wait.
     private(set) var bytes = 0
@@ -76,7 +83,8 @@ struct ClientRequests: Hashable, Sendable {
     ///
     /// While an earlier leader may hold a lease, it answers reads at once, and these reads would
     /// miss a change that was acknowledged here. So this leader waits until that lease has expired.
-    mutating func answers(of node: RaftNode, at now: Instant) -> [ClientAnswer] {
+    /// A read also waits until the state machine `isCurrent`: until it has all committed entries.
+    mutating func answers(of node: RaftNode, isCurrent: Bool, at now: Instant) -> [ClientAnswer] {
         lookedAt = now
         guard !commands.isEmpty || !reads.isEmpty else { return [] }
         guard let leaseFreeFrom = node.leaseFreeFrom, node.durable.term == term else {
@@ -89,7 +97,7 @@ struct ClientRequests: Hashable, Sendable {
             return []
         }
         let done = commands.prefix { $0.applied != nil }
-        let readable = reads.prefix { node.mayRead(askedAt: $0.askedAt, at: now) }
+        let readable = reads.prefix { isCurrent && node.mayRead(askedAt: $0.askedAt, at: now) }
         commands.removeFirst(done.count)
         reads.removeFirst(readable.count)
         return done.compactMap { command in
@@ -103,14 +111,10 @@ struct ClientRequests: Hashable, Sendable {
         _ command: Command, _ outcome: ClientAnswer.Outcome, at now: Instant
     ) -> ClientAnswer {
         bytes -= command.bytes
-        return answer(command.ticket, outcome, after: now - command.askedAt)
-    }
-
-    /// Counts the outcome of a command, and returns the answer for its client.
-    mutating func answer(
-        _ ticket: UInt64, _ outcome: ClientAnswer.Outcome, after span: Duration
-    ) -> ClientAnswer {
-        counters.note(outcome, after: span)
-        return ClientAnswer(ticket: ticket, outcome: outcome)
+        if case .applied = outcome {
+            commits += 1
+            commitTime += now - command.askedAt
+        }
+        return ClientAnswer(ticket: command.ticket, outcome: outcome)
     }
 }

@@ -1,56 +1,76 @@
 package import Raft
 
-/// The order of a server's steps and their effects, which the daemon and the simulator both run.
+/// A peer, and the values beside it that follow its lease.
+package protocol Server: Sendable {
+    associatedtype Machine: StateMachine
+    associatedtype Input: Sendable
+    associatedtype Actions: HeldActions
+
+    var peer: RaftServer<Machine> { get set }
+
+    /// When the server next needs ``ServerInput/tick``, if nothing else happens before.
+    var deadline: Instant { get }
+
+    /// An input for the peer, as an input for the whole server.
+    static func input(_ input: ServerInput) -> Input
+
+    /// Takes one step with these inputs in order; `now` is never earlier than in the previous step.
+    mutating func handle(
+        _ inputs: [Input], at now: Instant, using generator: inout some RandomNumberGenerator
+    ) -> ServerOutput<Actions>
+}
+
+/// How a write has ended.
+package enum WriteOutcome: Hashable, Sendable {
+    /// The change is on the disk after this time.
+    case saved(Duration)
+    /// The disk has no room for the log, for this reason; the rest of the change is saved.
+    case full(String)
+}
+
+/// The order of a server's steps and their effects, which every program with a peer runs.
 ///
 /// In each turn, the shell adds the end of a write and all inputs that have come. Then it carries
 /// out one effect after the other, and adds the inputs that result at once. When there is no effect
 /// left, it waits for an input or for the ``deadline``.
-package struct EventLoop: Sendable {
+package struct EventLoop<Composition: Server>: Sendable {
+    package typealias Input = Composition.Input
+    package typealias Actions = Composition.Actions
+
     package enum Effect: Sendable {
         /// The server took a step with these inputs: send its requests, and write its log.
-        case step([ServerInput], ServerOutput)
+        case step([Input], ServerOutput<Actions>)
         /// Perform these actions, which no longer wait for the disk.
-        case perform(ServerActions)
+        case perform(Actions)
         /// Start to save this change, and call ``EventLoop/endWrite(_:at:)`` in a later turn.
         case save(DurableChange)
     }
 
-    /// How a write has ended.
-    package enum WriteOutcome: Hashable, Sendable {
-        /// The change is on the disk after this time.
-        case saved(Duration)
-        /// The disk has no room for the log, for this reason; the rest of the change is saved.
-        case full(String)
-    }
-
-    /// The most datagrams to add in one turn, so that a flood cannot delay the heartbeats.
-    package static let datagramsPerTurn = 64
-
-    package private(set) var server: RaftServer
-    private var commit = GroupCommit()
-    private var inputs: [ServerInput] = []
-    private var released: [ServerActions] = []
+    package private(set) var server: Composition
+    private var commit = GroupCommit<Actions>()
+    private var inputs: [Input] = []
+    private var released: [Actions] = []
     private var hasTicked = false
 
     /// When to try again to save the log, because the disk was full.
     private var nextAttempt: Instant?
 
-    package init(_ server: RaftServer) { self.server = server }
+    package init(_ server: Composition) { self.server = server }
 
     package var deadline: Instant { server.deadline.orEarlier(nextAttempt) }
 
-    package mutating func add(_ input: ServerInput) { inputs.append(input) }
+    package mutating func add(_ input: ServerInput) { inputs.append(Composition.input(input)) }
 
-    package mutating func add(_ more: [ServerInput]) { inputs += more }
+    package mutating func add(_ more: [Input]) { inputs += more }
 
     package mutating func endWrite(_ outcome: WriteOutcome, at now: Instant) {
-        server.disk.writingSince = nil
-        let end: (actions: [ServerActions], persisted: DurableChange)
+        server.peer.disk.writingSince = nil
+        let end: (actions: [Actions], persisted: DurableChange)
         switch outcome {
         case .saved(let time):
-            server.counters.flushes += 1
-            server.counters.flushTime += time
-            if server.disk.isFull { add(.diskFull(nil)) }
+            server.peer.counters.flushes += 1
+            server.peer.counters.flushTime += time
+            if server.peer.disk.isFull { add(.diskFull(nil)) }
             end = commit.endWrite()
         case .full(let reason):
             nextAttempt = now + .seconds(1)
@@ -71,7 +91,7 @@ package struct EventLoop: Sendable {
         if !released.isEmpty { return .perform(released.removeFirst()) }
         if inputs.isEmpty {
             if let change = commit.beginWrite(isRetrying: now >= nextAttempt ?? now) {
-                (nextAttempt, server.disk.writingSince) = (nil, now)
+                (nextAttempt, server.peer.disk.writingSince) = (nil, now)
                 return .save(change)
             }
             hasTicked = !hasTicked && now >= server.deadline
@@ -81,9 +101,9 @@ package struct EventLoop: Sendable {
         defer { inputs = [] }
         let output = server.handle(inputs, at: now, using: &generator)
         if let actions = commit.take(output) { released.append(actions) }
-        if !server.disk.isWritable, let status = output.actions.exitStatus {
+        if !server.peer.disk.isWritable, let exit = output.actions.exit {
             // The exit must not wait for a save that may never end.
-            released.append(ServerActions(exitStatus: status))
+            released.append(exit)
         }
         return .step(inputs, output)
     }

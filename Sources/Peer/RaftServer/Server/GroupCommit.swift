@@ -9,9 +9,8 @@ internal import Raft
 /// waits for `Event.persisted(_:)`. So a disk that stalls while it saves entries costs no
 /// heartbeat.
 ///
-/// Orders to the guard depend on a lease, and on nothing that is saved, so they never wait. A late
-/// order could start a command, or extend its lease, after the leadership was handed over.
-struct GroupCommit: Hashable, Sendable {
+/// Urgent actions depend on a lease, and on nothing that is saved, so they never wait.
+struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
     /// The changes for the next write, and those that are being written.
     private var gathered: DurableChange?
     private var written: DurableChange?
@@ -20,25 +19,25 @@ struct GroupCommit: Hashable, Sendable {
     private var postponed: DurableChange?
 
     /// The steps whose actions wait, in order.
-    private var waiting: [ServerOutput] = []
+    private var waiting: [ServerOutput<Actions>] = []
 
     /// How many of them wait for the current write, and not for the next one.
     private var covered = 0
 
     /// Further steps lose their replies, as on a network, because a disk may hang for days.
-    private static let mostWaiting = 1_024
+    private static var mostWaiting: Int { 1_024 }
 
     /// Adds the output of a step, and returns the actions to do at once, if any.
-    mutating func take(_ output: ServerOutput) -> ServerActions? {
+    mutating func take(_ output: ServerOutput<Actions>) -> Actions? {
         if let change = output.durableChange {
             gathered = gathered.take()?.followed(by: change) ?? change
         }
         guard waiting.isEmpty, !output.holdsActions else {
-            var (output, urgent) = (output, ServerActions())
-            swap(&urgent.guardOrders, &output.actions.guardOrders)
-            if waiting.count >= Self.mostWaiting { output.actions.datagrams = [] }
-            if output.holdsActions || output.actions != ServerActions() { waiting.append(output) }
-            return urgent.guardOrders.isEmpty ? nil : urgent
+            var output = output
+            let urgent = output.actions.takeUrgent()
+            if waiting.count >= Self.mostWaiting { output.actions.peer.datagrams = [] }
+            if output.holdsActions || output.actions != Actions() { waiting.append(output) }
+            return urgent
         }
         return output.actions
     }
@@ -56,7 +55,7 @@ struct GroupCommit: Hashable, Sendable {
     }
 
     /// Ends a write, and returns the actions to do before `Event.persisted(_:)`, in order.
-    mutating func endWrite() -> (actions: [ServerActions], persisted: DurableChange) {
+    mutating func endWrite() -> (actions: [Actions], persisted: DurableChange) {
         guard let change = written else { preconditionFailure("a write is under way") }
         let next = waiting.dropFirst(covered).firstIndex(where: \.holdsActions)
         let released = waiting[..<(next ?? waiting.endIndex)]
@@ -68,7 +67,7 @@ struct GroupCommit: Hashable, Sendable {
     /// Ends a write like ``endWrite()``, although the disk had no room for the log.
     ///
     /// The next write includes the log again.
-    mutating func endWriteWithoutLog() -> (actions: [ServerActions], persisted: DurableChange) {
+    mutating func endWriteWithoutLog() -> (actions: [Actions], persisted: DurableChange) {
         let (actions, change) = endWrite()
         postponed = change.logOnly
         return (actions, change.withoutLog)

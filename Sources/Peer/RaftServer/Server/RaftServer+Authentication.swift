@@ -68,30 +68,53 @@ extension RaftServer {
         }
     }
 
-    /// The bytes of the reply to a query; signed if the query was.
-    mutating func answer(
-        _ query: Query, _ sequence: UInt64, to datagram: ArrivedDatagram, _ proof: Proof,
+    /// The client that sent a query; `nil` if it has to answer a challenge first.
+    mutating func admit(
+        _ query: Query, _ sequence: UInt64, in datagram: ArrivedDatagram, _ proof: Proof,
         _ turn: inout Turn
-    ) throws(DropReason) -> [UInt8] {
+    ) throws(DropReason) -> Correspondent? {
         let asker: Asker?
         switch proof {
         case .missing where query.changesSomething && !trust.acceptsUnsigned: throw .unauthenticated
         case .notNeeded, .signed, .unsignedAccepted, .missing: asker = nil
-        case .client(let client) where query.changesSomething: return try challenge(client, &turn)
+        case .client(let client) where query.changesSomething:
+            guard
+                let challenge = trust.authenticator?.challenge(
+                    client, at: turn.now - .zero, using: &turn.secrets)
+            else { throw .replayed }
+            post(challenge, to: datagram.source, &turn)
+            return nil
         case .client(let client), .freshClient(let client): asker = client
         }
         // A signature leaves less room for the reply.
         let room = datagram.bytes.count - (asker == nil ? 0 : Authenticator.signatureBytes)
-        guard let reply = reply(to: query, sequence, isLocal: datagram.isLocal, proof, room, &turn)
-        else { throw .shortQuery }
-        return asker.flatMap { trust.authenticator?.sign(reply: reply, to: $0) } ?? reply
+        return Correspondent(
+            endpoint: datagram.source, sequence: sequence, asker: asker, room: room)
     }
 
-    mutating func challenge(_ asker: Asker, _ turn: inout Turn) throws(DropReason) -> [UInt8] {
-        guard
-            let bytes = trust.authenticator?.challenge(
-                asker, at: turn.now - .zero, using: &turn.secrets)
-        else { throw .replayed }
-        return bytes
+    /// Admits a datagram for the store, or replies that its sender may not use the store.
+    ///
+    /// With keys, even reading needs a fresh signature. Otherwise, somebody could send a recorded
+    /// question again, and read the present data.
+    mutating func admit(
+        _ inquiry: StoreDatagram, _ sequence: UInt64, in datagram: ArrivedDatagram, _ proof: Proof,
+        _ turn: inout Turn
+    ) throws(DropReason) -> ClientQuery? {
+        guard let client = try admit(.store(inquiry), sequence, in: datagram, proof, &turn) else {
+            return nil
+        }
+        guard client.asker != nil || isFromPeersMachine(datagram) else {
+            reply(.forbidden, to: client, &turn)
+            return nil
+        }
+        strangers.giveBack()
+        return .store(inquiry, client)
+    }
+
+    /// Whether a datagram comes from a peer's host, where a program can speak for the peer.
+    private func isFromPeersMachine(_ datagram: ArrivedDatagram) -> Bool {
+        let host = datagram.source.host
+        return datagram.isLocal || peers.hasHost(host)
+            || settings.peers.contains { $0.endpoint?.host == host }
     }
 }

@@ -1,29 +1,37 @@
 internal import RaftAuthentication
-internal import Raft
-internal import RaftGuard
+package import Raft
 internal import RaftWire
 
 extension RaftServer {
     /// Handles a peer's message or a client's query, or counts a dropped datagram.
-    mutating func receive(_ datagram: ArrivedDatagram, _ turn: inout Turn) {
+    ///
+    /// - Returns: The query, if the owner has to answer it.
+    mutating func receive(_ datagram: ArrivedDatagram, _ turn: inout Turn) -> ClientQuery? {
         counters.datagramsReceived += 1
         do throws(DropReason) {
-            try take(datagram, &turn)
+            return try take(datagram, &turn)
         } catch {
-            counters.dropped[error, default: 0] += 1
             suspectOtherCluster(datagram, &turn)
-            // A challenge is normal after a peer has started, and no news for an operator.
-            if error != .challenged { drops.note(error, from: datagram.source, at: turn.now) }
+            noteDrop(error, from: datagram.source, at: turn.now)
+            return nil
         }
     }
 
+    mutating func noteDrop(_ reason: DropReason, from source: SocketAddress, at now: Instant) {
+        counters.dropped[reason, default: 0] += 1
+        // A challenge is normal after a peer has started, and no news for an operator.
+        if reason != .challenged { drops.note(reason, from: source, at: now) }
+    }
+
     /// The cheap checks come first, and a signature is verified before anything is decoded.
-    private mutating func take(_ datagram: ArrivedDatagram, _ turn: inout Turn) throws(DropReason) {
+    private mutating func take(
+        _ datagram: ArrivedDatagram, _ turn: inout Turn
+    ) throws(DropReason) -> ClientQuery? {
         guard !datagram.isTruncated else { throw .tooLong }
         var speaker = peers.peer(at: datagram.source)
         guard speaker != nil || strangers.spend(at: turn.now) else { throw .tooMany }
         speaker = speaker ?? speakerBehindRouter(datagram, &turn)
-        guard let proof = try prove(datagram, from: speaker, &turn) else { return }
+        guard let proof = try prove(datagram, from: speaker, &turn) else { return nil }
         switch try decode(datagram.bytes) {
         case .peer(let from, let to, let sequence, let message, let configuration):
             guard to == node.id else { throw .misaddressed }
@@ -34,33 +42,32 @@ extension RaftServer {
             guard proof.isPeers else { throw .unauthenticated }
             try compare(configuration, of: from, &turn)
             peers.hear(from, from: datagram.source, at: turn.now)
-            otherClusters.remove(from)
+            mismatches.clusters.remove(from)
             if case .probeReply(let reply) = message { repair?.note(reply, from: from, sequence) }
-            guard repair == nil, !mustIgnore(message) else { return }
+            guard repair == nil, !mustIgnore(message) else { return nil }
             turn.note(memory.note(message, from: from, sequence, at: turn.now))
-            guard !forgetPromises(&turn) else { return }
+            guard !forgetPromises(&turn) else { return nil }
             // A follower that could not save its own vote does not offer to take over.
             if case .appendEntries = message, disk.isHung || !disk.isWritable {
                 step(.electionCooldown(for: node.timing.heartbeatInterval), &turn)
             }
             step(.received(message, from: from, sequence: sequence), &turn)
             requestMemory(by: from, &turn)
+            return nil
         case .query(.store(let inquiry), let sequence):
-            try take(inquiry, sequence, in: datagram, proof, &turn)
+            return try admit(inquiry, sequence, in: datagram, proof, &turn)
         case .query(let query, let sequence):
             // Peers send no queries, so a client uses this peer's address: charge it for this
             // datagram, too.
             let look = speaker == nil ? 0 : 1
             let page = query.asksForPage ? StrangerBudget.page : 0
             guard strangers.spend(look + page, at: turn.now) else { throw .tooMany }
-            let reply = try answer(query, sequence, to: datagram, proof, &turn)
-            // A person must learn why the peer cannot save, and these replies promise nothing.
-            if !disk.isWritable, query == .state || query.asksForPage {
-                counters.datagramsSent += 1
-                return turn.output.requests.append(
-                    OutgoingDatagram(bytes: reply, destination: datagram.source, envelope: nil))
+            guard let client = try admit(query, sequence, in: datagram, proof, &turn) else {
+                return nil
             }
-            post(reply, to: datagram.source, &turn)
+            // Without keys, that includes every user of this machine: a datagram names no user.
+            let isAllowed = proof.freshClient != nil || datagram.isLocal
+            return answer(query, of: client, isAllowed: isAllowed, &turn)
         case .reply: throw .unasked
         }
     }
@@ -100,13 +107,15 @@ extension RaftServer {
     ) throws(DropReason) {
         guard let other else { return }
         if let difference = digest.difference(of: other) {
-            if foreign.insert(peer).inserted { turn.note(.otherConfiguration(peer, difference)) }
+            if mismatches.configurations.insert(peer).inserted {
+                turn.note(.otherConfiguration(peer, difference))
+            }
             throw .otherConfiguration
         }
-        if foreign.remove(peer) != nil { turn.note(.sameConfiguration(peer)) }
+        if mismatches.configurations.remove(peer) != nil { turn.note(.sameConfiguration(peer)) }
         if other.layout == digest.layout {
-            otherLayouts.remove(peer)
-        } else if otherLayouts.insert(peer).inserted {
+            mismatches.layouts.remove(peer)
+        } else if mismatches.layouts.insert(peer).inserted {
             turn.note(.otherLayout(peer))
         }
     }
@@ -114,10 +123,10 @@ extension RaftServer {
     /// Logs once that a peer is not heard because its cluster, and so its signature, has another
     /// name.
     private mutating func suspectOtherCluster(_ datagram: ArrivedDatagram, _ turn: inout Turn) {
-        guard let peer = peers.peer(at: datagram.source), !otherClusters.contains(peer),
+        guard let peer = peers.peer(at: datagram.source), !mismatches.clusters.contains(peer),
             let name = codec.otherCluster(claimedBy: datagram.bytes)
         else { return }
-        otherClusters.insert(peer)
+        mismatches.clusters.insert(peer)
         // Anybody can write such a datagram, so no other name gets into the log.
         let isSameWord = name.lowercased() == settings.cluster.lowercased()
         turn.note(.otherCluster(peer, isSameWord ? name : nil, than: settings.cluster))
@@ -163,14 +172,30 @@ extension RaftServer {
             // fails each time, or which cannot save the service's last changes.
             reply.hasFailedLately = true
             return .appendEntriesReply(reply)
-        case .timeoutNow(let order)
-        where order.isLeaseFree && (will.toldUntil > now || hasStuckCommand):
-            // A client that was told of this peer's lease may still rely on it. If a part of the
-            // command cannot be ended, the next leader waits as after a death.
-            let lease = hasStuckCommand ? nil : will.toldUntil - now
-            return .timeoutNow(TimeoutNow(term: order.term, leader: order.leader, lease: lease))
         default: return message
         }
+    }
+
+    /// Where to send a datagram for a peer; `nil` if its name has no address yet.
+    package func endpoint(of peer: NodeID, at now: Instant) -> SocketAddress? {
+        peers.endpoint(of: peer, at: now)
+    }
+
+    /// The key and the session of ``order(to:lease:at:)``; after a change, old orders are void.
+    package func signingBasis(with peer: NodeID) -> SigningBasis? { trust.basis(with: peer) }
+
+    /// An order to take over that another process can send after this peer's death; `nil` if the
+    /// successor would not accept it.
+    package mutating func order(
+        to successor: NodeID, lease: Duration?, at now: Instant
+    ) -> [UInt8]? {
+        let order = TimeoutNow(
+            term: node.durable.term, leader: node.id, lease: lease, isLeaderDead: true)
+        let datagram = Datagram.peer(
+            from: node.id, to: successor, sequence: now.microseconds, .timeoutNow(order),
+            configuration: digest)
+        return (try? codec.encode(datagram, maximumBytes: messageBytes))
+            .flatMap { trust.signAhead($0, to: successor) }
     }
 
     /// Queues a datagram: a request to a peer leaves at once, everything else after the save.
@@ -197,6 +222,14 @@ extension RaftServer {
         peers.noteRefusal(by: peer, at: turn.now)
         step(.connectionRefused(by: peer), &turn)
     }
+}
+
+/// The peers that were last heard with other settings; each mismatch is logged once.
+struct Mismatches: Hashable, Sendable {
+    /// Their majority is another one, so they are ignored.
+    var configurations: Set<NodeID> = []
+    var layouts: Set<NodeID> = []
+    var clusters: Set<NodeID> = []
 }
 
 /// Limits how many datagrams from strangers are examined, so that heartbeats do not have to wait.

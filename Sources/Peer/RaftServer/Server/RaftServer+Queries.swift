@@ -1,48 +1,117 @@
-internal import Raft
-internal import RaftStore
-internal import RaftWire
+internal import RaftAuthentication
+package import Raft
+package import RaftWire
+
+/// A client that waits for the reply to a datagram.
+package struct Correspondent: Hashable, Sendable {
+    let endpoint: SocketAddress
+    let sequence: UInt64
+
+    /// The client that signed the query, to which the reply is bound; `nil` without a signature.
+    let asker: Asker?
+
+    /// The size limit of the reply, in bytes.
+    ///
+    /// A reply is never longer than its query, so that nobody can use a peer to amplify traffic.
+    let room: Int
+}
+
+/// An admitted query that the peer's owner answers, because the owner may have something to add.
+package enum ClientQuery {
+    case state(asksForLease: Bool, Correspondent)
+    case metrics(afterLine: UInt64, Correspondent)
+    case store(StoreDatagram, Correspondent)
+}
 
 extension RaftServer {
-    /// The reply to a client's query; `nil` if not even the shortest one is short enough.
-    ///
-    /// It is never longer than the query, so that nobody can use a peer to amplify traffic.
-    mutating func reply(
-        to query: Query, _ sequence: UInt64, isLocal: Bool, _ proof: Proof,
-        _ bytes: Int, _ turn: inout Turn
-    ) -> [UInt8]? {
-        // Without keys, that includes every user of this machine: a datagram does not name its user.
-        let isAllowed = proof.freshClient != nil || isLocal
-        return switch query {
-        case .state, .lease: encodeState(query == .lease, sequence, bytes, at: turn.now)
+    /// Answers a query, or returns it for the owner.
+    mutating func answer(
+        _ query: Query, of client: Correspondent, isAllowed: Bool, _ turn: inout Turn
+    ) -> ClientQuery? {
+        let bytes: [UInt8]?
+        switch query {
+        case .state, .lease: return .state(asksForLease: query == .lease, client)
+        case .metrics(let line): return .metrics(afterLine: line, client)
+        case .store(let inquiry): return .store(inquiry, client)
         case .transfer(let target):
-            execute(Reply.transfer, isAllowed, sequence, bytes, &turn) {
+            bytes = execute(Reply.transfer, isAllowed, client, &turn) {
                 $0.transfer(to: target, &$1)
             }
-        case .drain: execute(Reply.drain, isAllowed, sequence, bytes, &turn) { $0.drain(true, &$1) }
+        case .drain: bytes = execute(Reply.drain, isAllowed, client, &turn) { $0.drain(true, &$1) }
         case .undrain:
-            execute(Reply.undrain, isAllowed, sequence, bytes, &turn) { $0.drain(false, &$1) }
+            bytes = execute(Reply.undrain, isAllowed, client, &turn) { $0.drain(false, &$1) }
         case .vouch, .vouchForFile:
-            execute(Reply.vouch, isAllowed, sequence, bytes, &turn) {
+            bytes = execute(Reply.vouch, isAllowed, client, &turn) {
                 $0.vouch(query == .vouchForFile, &$1)
             }
         case .history(let number):
-            try? codec.encode(
-                history.changes(after: number, at: turn.now), from: node.id, sequence: sequence,
-                maximumBytes: bytes)
-        case .metrics(let line):
-            try? codec.encode(
-                metrics: prometheus(at: turn.now), after: line, from: node.id, sequence: sequence,
-                maximumBytes: bytes)
-        // The reply leaves as soon as the state machine has what it needs.
-        case .store: nil
+            bytes = try? codec.encode(
+                history.changes(after: number, at: turn.now), from: node.id,
+                sequence: client.sequence, maximumBytes: client.room)
+            post(bytes, to: client, promisesNothing: true, &turn)
+            return nil
         }
+        post(bytes, to: client, &turn)
+        return nil
+    }
+
+    /// Replies with this peer's state, and with the lease only if the client asks for it.
+    ///
+    /// The client may rely on the lease even after this process has died.
+    package mutating func reply(
+        _ report: consuming StateReport, withLease: Bool, to client: Correspondent,
+        _ turn: inout Turn
+    ) {
+        if withLease, let lease = node.lease(at: turn.now) {
+            report.lease = lease
+            // The slack keeps many queries from causing many wills.
+            if turn.now + lease > toldUntil { toldUntil = turn.now + lease + .milliseconds(100) }
+        }
+        var bytes = encode(.state(report), for: client)
+        for omit in StateReport.omissions where bytes == nil {
+            omit(&report)
+            bytes = encode(.state(report), for: client)
+        }
+        post(bytes, to: client, promisesNothing: !withLease, &turn)
+    }
+
+    /// Replies with the page of these metrics that begins after a line.
+    package mutating func reply(
+        _ metrics: PrometheusText, afterLine line: UInt64, to client: Correspondent,
+        _ turn: inout Turn
+    ) {
+        let bytes = try? codec.encode(
+            metrics: metrics.lines, after: line, from: node.id, sequence: client.sequence,
+            maximumBytes: client.room)
+        post(bytes, to: client, promisesNothing: true, &turn)
+    }
+
+    package mutating func reply(_ report: StoreReply, to client: Correspondent, _ turn: inout Turn)
+    {
+        post(encode(.store(report), for: client), to: client, &turn)
+    }
+
+    /// Sends a reply, signed if the query was; `nil` stands for one that is too long.
+    private mutating func post(
+        _ reply: [UInt8]?, to client: Correspondent, promisesNothing: Bool = false,
+        _ turn: inout Turn
+    ) {
+        guard let reply else { return noteDrop(.shortQuery, from: client.endpoint, at: turn.now) }
+        let signed = client.asker.flatMap { trust.authenticator?.sign(reply: reply, to: $0) }
+        guard promisesNothing, !disk.isWritable else {
+            return post(signed ?? reply, to: client.endpoint, &turn)
+        }
+        // The operator must learn why the peer cannot save, so this reply does not wait for a save.
+        counters.datagramsSent += 1
+        turn.output.requests.append(
+            OutgoingDatagram(bytes: signed ?? reply, destination: client.endpoint, envelope: nil))
     }
 
     /// Executes a client's request, which returns why it is refused, if it is.
     ///
     /// If the reply would be too long, nothing changes: the client must learn the outcome.
     private mutating func execute(
-        _ reply: (TransferReport) -> Reply, _ isAllowed: Bool, _ sequence: UInt64, _ bytes: Int,
+        _ reply: (TransferReport) -> Reply, _ isAllowed: Bool, _ client: Correspondent,
         _ turn: inout Turn, _ change: (inout RaftServer, inout Turn) -> String?
     ) -> [UInt8]? {
         var (changed, changedTurn) = (self, turn)
@@ -50,32 +119,14 @@ extension RaftServer {
         let report = TransferReport(
             isAccepted: refusal == nil, leader: changed.node.leader,
             term: changed.node.durable.term, reason: refusal)
-        guard let answer = encode(reply(report), sequence, bytes) else { return nil }
+        guard let answer = encode(reply(report), for: client) else { return nil }
         (self, turn) = (changed, changedTurn)
         return answer
     }
 
-    /// The state of this peer, with the lease only for those that ask for it.
-    ///
-    /// They may rely on the lease even after this process has died.
-    private mutating func encodeState(
-        _ asksForLease: Bool, _ sequence: UInt64, _ bytes: Int, at now: Instant
-    ) -> [UInt8]? {
-        var report = state(at: now)
-        if let lease = node.lease(at: now), asksForLease {
-            report.lease = lease
-            will.noteTold(until: now + lease)
-        }
-        var reply = encode(.state(report), sequence, bytes)
-        for omit in StateReport.omissions where reply == nil {
-            omit(&report)
-            reply = encode(.state(report), sequence, bytes)
-        }
-        return reply
-    }
-
-    private func encode(_ reply: Reply, _ sequence: UInt64, _ bytes: Int) -> [UInt8]? {
-        try? codec.encode(.reply(reply, from: node.id, sequence: sequence), maximumBytes: bytes)
+    private func encode(_ reply: Reply, for client: Correspondent) -> [UInt8]? {
+        try? codec.encode(
+            .reply(reply, from: node.id, sequence: client.sequence), maximumBytes: client.room)
     }
 
     /// Hands over on request.
@@ -96,7 +147,6 @@ extension RaftServer {
                 return "\(who) lags behind the log; its disk may be full or slow"
             }
             lifecycle = .transferring(to: target)
-            command?.stop(&turn)
         case .underWay: break
         case let refusal?: return "\(refusal)"
         }
@@ -126,13 +176,13 @@ extension RaftServer {
     }
 
     /// This peer's view of the cluster.
-    func state(at now: Instant) -> StateReport {
+    package func state(at now: Instant) -> StateReport {
         var report = StateReport(
             id: node.id, role: StateReport.Role(node.role), term: node.durable.term,
             leader: node.leader, votedFor: node.durable.vote, commitIndex: node.commitIndex,
             lastLog: node.log.last, cause: node.cause?.rawValue ?? history.loss,
             mayVote: mayVote, configuration: digest,
-            key: trust.signingKey.map { "\($0)" }, command: commandReport(at: now))
+            key: trust.signingKey.map { "\($0)" })
         report.holdsLease = node.lease(at: now) != nil
         report.electionTimer = node.electionDeadline.map { max(.zero, $0 - now) }
         report.awaitedPeers = awaitedPeers
@@ -143,22 +193,7 @@ extension RaftServer {
         report.diskFault = diskFault
         report.priority = priority
         report.version = settings.version
-        report.store = storeReport
         return report
-    }
-
-    /// The state of the service's data on this peer; `nil` as long as nothing was written.
-    private var storeReport: StoreReport? {
-        guard node.log.last > .zero, let store = machine as? Store else { return nil }
-        return StoreReport(
-            revision: store.revision, keys: UInt64(store.entries.count), bytes: UInt64(store.size),
-            logBytes: UInt64(node.log.bytes), snapshotIndex: node.snapshot?.last.index ?? .zero,
-            snapshotBytes: UInt64(node.snapshot?.data.count ?? 0))
-    }
-
-    /// The state of this peer's command; `nil` if it has none.
-    func commandReport(at now: Instant) -> CommandReport? {
-        command?.report(of: node, isWanted: lifecycle == .running, at: now)
     }
 
     /// This peer's priority; `nil` if no peer has a configured one.

@@ -1,9 +1,60 @@
-package import Raft
+internal import Raft
+
+/// A peer's copy of the state machine, and how far the log is applied to it.
+struct Replica<Machine: StateMachine>: Hashable, Sendable {
+    var cursor = ApplyCursor()
+
+    /// The committed entries that wait for a later turn, and since when.
+    var backlog: ArraySlice<LogEntry> = []
+    var backlogSince = Instant.zero
+
+    var machine: Machine
+
+    /// `nil` if this kind of state machine cannot read the snapshot.
+    init?(_ initial: Machine, restoring snapshot: Snapshot?) {
+        machine = initial
+        guard let snapshot else { return }
+        guard let restored = Machine(snapshot: snapshot.data) else { return nil }
+        (machine, cursor) = (restored, ApplyCursor(after: snapshot.last))
+    }
+
+    /// When to go on applying.
+    var deadline: Instant? { backlog.isEmpty ? nil : backlogSince + .microseconds(1) }
+
+    /// Applies entries of the backlog until this turn has applied `limit` bytes.
+    mutating func apply(upTo limit: Int, _ turn: inout Turn) -> [AppliedCommand] {
+        var applied: [AppliedCommand] = []
+        while turn.appliedBytes < limit, let entry = backlog.popFirst() {
+            let before = cursor.bytes
+            if let command = cursor.apply(entry, to: &machine) { applied.append(command) }
+            turn.appliedBytes += cursor.bytes - before
+        }
+        if backlog.isEmpty {
+            (backlog, backlogSince) = ([], .zero)
+        } else {
+            backlogSince = turn.now
+        }
+        return applied
+    }
+}
 
 // The state machine and its clients.
 extension RaftServer {
-    /// The state machine, if there is one; it has every entry that this peer knows to be committed.
-    package var machine: (any StateMachine)? { applier?.machine }
+    /// The state machine, if there is one; after a long log was committed, it lags for a few turns.
+    package var machine: Machine? { replica?.machine }
+
+    /// Whether the log keeps growing, because the last snapshot was too large to send.
+    package var isSnapshotTooLarge: Bool { snapshots.oversize > 0 }
+
+    /// Asks for a command to be applied; ``Turn/answers`` of this turn or a later one has the outcome.
+    package func propose(_ command: [UInt8], ticket: UInt64, _ turn: inout Turn) {
+        turn.commands.append((command, ticket))
+    }
+
+    /// Asks to read the state machine, which is linearizable after the answer in ``Turn/answers``.
+    package mutating func read(ticket: UInt64, _ turn: inout Turn) {
+        requests.addRead(ticket, at: turn.now, in: node.durable.term)
+    }
 
     /// Proposes the clients' commands, each in as many entries as it takes.
     mutating func proposeCommands(_ turn: inout Turn) {
@@ -33,36 +84,43 @@ extension RaftServer {
         }
     }
 
-    private mutating func refuse(
+    private func refuse(
         _ ticket: UInt64, _ outcome: ClientAnswer.Outcome, _ turn: inout Turn
     ) {
-        turn.output.actions.answers.append(requests.answer(ticket, outcome, after: .zero))
+        turn.answers.append(ClientAnswer(ticket: ticket, outcome: outcome))
     }
 
     mutating func serveClients(_ turn: inout Turn) {
-        if node.lacksOwnEntry, applier != nil {
+        if node.lacksOwnEntry, replica != nil {
             step(.proposed(command: [EntryKind.empty.rawValue]), &turn)
         }
-        turn.output.actions.answers += requests.answers(of: node, at: turn.now)
-        planSnapshot(&turn)
+        applyBacklog(&turn)
+        let isCurrent = replica?.backlog.isEmpty ?? true
+        turn.answers += requests.answers(of: node, isCurrent: isCurrent, at: turn.now)
+        if isCurrent { planSnapshot(&turn) }
     }
 
     mutating func apply(_ promises: Output.Promises, _ turn: inout Turn) {
         turn.output.actions.committed += promises.committed
         if let snapshot = promises.snapshot { restore(snapshot, &turn) }
-        for entry in promises.committed {
-            guard let applied = applier?.apply(entry) else { continue }
-            requests.note(applied)
-            turn.output.actions.applied.append(applied)
-        }
+        replica?.backlog += promises.committed
+        applyBacklog(&turn)
+    }
+
+    private mutating func applyBacklog(_ turn: inout Turn) {
+        guard replica?.backlog.isEmpty == false else { return }
+        let limit = settings.appliedBytesPerTurn
+        let applied = replica?.apply(upTo: limit, &turn) ?? []
+        for command in applied { requests.note(command) }
+        turn.output.actions.applied += applied
     }
 
     private mutating func restore(_ snapshot: Snapshot, _ turn: inout Turn) {
         turn.output.actions.installed = snapshot
         turn.output.actions.applied = []
         snapshots.noteInstalled()
-        guard applier?.restore(snapshot) == false else { return }
-        applier = nil
-        turn.note(.snapshotUnreadable)
+        guard let machine else { return }
+        replica = Replica(machine, restoring: snapshot)
+        if replica == nil { turn.note(.snapshotUnreadable) }
     }
 }

@@ -1,9 +1,8 @@
 @_exported public import RaftAddress
 package import RaftAuthentication
 package import Raft
-package import RaftGuard
 
-/// Everything that can happen to a server.
+/// Everything that the network, the disk, the clock and the files can tell a peer.
 package enum ServerInput: Hashable, Sendable {
     /// The server listens; this is always the first input.
     case started(Startup)
@@ -19,42 +18,13 @@ package enum ServerInput: Hashable, Sendable {
     /// Time has passed; the server needs this input when its `deadline` is reached.
     case tick
 
-    case signal(ServerSignal)
-
-    /// An event for the algorithm, such as a saved change (``ServerActions/persisted``).
+    /// An event for the algorithm, such as a change that the disk has saved.
     case event(Event)
 
     /// The disk has no room for the log, for this reason; `nil` if it has.
     case diskFull(String?)
 
     case disk(DiskNews)
-
-    /// A client wants a command applied; ``ServerActions/answers`` has the outcome.
-    case command([UInt8], ticket: UInt64)
-
-    /// A client wants to read the state machine, when ``ServerActions/answers`` allows it.
-    case read(ticket: UInt64)
-
-    /// A ``ServerJob`` has made this list of keys for a client.
-    case listed([UInt8], ticket: UInt64)
-
-    case guardReport(GuardReport)
-
-    /// The guard has ended, and the command with it.
-    case guardGone
-
-    /// Another guard could not be started, for this reason; the next attempt follows.
-    case guardFailed(String)
-
-    /// The command's socket for the store cannot be made, for this reason, or was made again.
-    case socketFailed(String)
-    case socketRestored
-
-    /// The command for changes of leader has ended, successfully or not.
-    case hookEnded
-
-    /// The command for changes of leader could not be started, for this reason.
-    case hookFailed(String)
 
     /// The configuration was read again, with these changes, or cannot be used, for this reason.
     case configurationRead(ConfigurationChange)
@@ -67,6 +37,9 @@ package enum ServerInput: Hashable, Sendable {
     /// A name was looked up; the peer has these addresses, or the name has none, for this reason.
     case resolved(NodeID, [SocketAddress])
     case lookupFailed(NodeID, String)
+
+    /// The most datagrams to take in one turn, so that a flood cannot delay the heartbeats.
+    package static let datagramsPerTurn = 64
 }
 
 /// The facts about a start, for the log.
@@ -78,23 +51,14 @@ package struct Startup: Hashable, Sendable {
     package var repairs: [String]
     package var warnings: [String]
 
-    /// Why the guarded command could not be started, as far as that shows without starting it.
-    package var commandProblem: String?
-
-    /// How the clean-up before the start failed, such as `exited with status 1`.
-    package var cleanupProblem: String?
-
     package init(
         at endpoint: SocketAddress, and otherEndpoints: [SocketAddress] = [],
-        repairs: [String] = [],
-        warnings: [String] = [], commandProblem: String? = nil, cleanupProblem: String? = nil
+        repairs: [String] = [], warnings: [String] = []
     ) {
         self.endpoint = endpoint
         self.otherEndpoints = otherEndpoints
         self.repairs = repairs
         self.warnings = warnings
-        self.commandProblem = commandProblem
-        self.cleanupProblem = cleanupProblem
     }
 }
 
@@ -135,12 +99,4 @@ package struct ArrivedDatagram: Hashable, Sendable {
         self.source = source
         self.isTruncated = isTruncated
     }
-}
-
-package enum ServerSignal: String, Hashable, Sendable, CaseIterable {
-    case terminate = "SIGTERM"
-    case interrupt = "SIGINT"
-    case hangUp = "SIGHUP"
-    case user1 = "SIGUSR1"
-    case user2 = "SIGUSR2"
 }

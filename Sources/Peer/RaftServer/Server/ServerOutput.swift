@@ -1,14 +1,14 @@
 package import Raft
-package import RaftGuard
-package import RaftStore
 
 /// The result of a server's step: a change to save, datagrams to send, and other actions.
 ///
 /// A promise cannot leave before the state that it depends on is saved (Figure 2). Requests and log
 /// lines leave at once.
-package struct ServerOutput: Hashable, Sendable {
+package struct ServerOutput<Actions: HeldActions>: Hashable, Sendable {
     var durableChange: DurableChange?
-    var actions = ServerActions()
+
+    /// The actions; only the ``EventLoop`` knows when they may be performed.
+    package internal(set) var actions = Actions()
 
     /// The requests to other peers and the grants of pre-votes, which leave before anything is saved.
     package internal(set) var requests: [OutgoingDatagram] = []
@@ -17,16 +17,21 @@ package struct ServerOutput: Hashable, Sendable {
 
     /// The steps of the algorithm within this step, if ``ServerSettings/keepsSteps``.
     package internal(set) var steps: [NodeStep] = []
+}
 
-    /// Saves the change, and only then returns the actions.
-    package consuming func release<Failure: Error>(
-        afterSavingWith save: (DurableChange) throws(Failure) -> Void
-    ) throws(Failure) -> ServerActions {
-        if let durableChange { try save(durableChange) }
-        var actions = actions
-        actions.persisted = durableChange
-        return actions
-    }
+/// The actions of a step, which the ``EventLoop`` holds back until a term or a vote is saved.
+package protocol HeldActions: Hashable, Sendable {
+    /// No actions.
+    init()
+
+    /// The actions of the peer itself.
+    var peer: ServerActions { get set }
+
+    /// The action that ends the server, alone; `nil` if the server goes on.
+    var exit: Self? { get }
+
+    /// Takes the actions that depend on a lease, and so must never wait for the disk.
+    mutating func takeUrgent() -> Self?
 }
 
 /// A step of the algorithm within a step of its server.
@@ -39,10 +44,8 @@ package struct NodeStep: Hashable, Sendable {
     package let output: Output
 }
 
-/// The actions after a step, to be done in the order of the properties.
+/// A peer's actions after a step, to be done in the order of the properties.
 package struct ServerActions: Hashable, Sendable {
-    /// The orders to the guard, which must know of a lease before anybody relies on that lease.
-    package internal(set) var guardOrders: [GuardOrder] = []
 
     /// The replies to peers and clients.
     package internal(set) var datagrams: [OutgoingDatagram] = []
@@ -54,42 +57,31 @@ package struct ServerActions: Hashable, Sendable {
     package internal(set) var installed: Snapshot?
 
     package internal(set) var applied: [AppliedCommand] = []
-    package internal(set) var answers: [ClientAnswer] = []
 
-    package internal(set) var jobs: [ServerJob] = []
-    package internal(set) var hook: [HookAction] = []
+    /// A copy of the state machine: take its snapshot on another thread, and hand that in as
+    /// `Event.snapshotTaken(_:)`.
+    package internal(set) var snapshotSource: Applier?
 
     /// The peers whose names to look up.
     package internal(set) var lookups: [NodeID] = []
-
-    /// Whether to read the configuration and the key file again, and to report what they contain.
-    package internal(set) var readsFiles = false
 
     /// The peer's memory of the others, if it is time to save it; nothing waits for that.
     package internal(set) var memory: ClusterMemory?
 
     package internal(set) var logLevel: LogLevel?
-    package internal(set) var notifications: [ServiceNotification] = []
 
-    /// The change that was saved; hand it in as `Event.persisted(_:)` after all other actions.
-    package fileprivate(set) var persisted: DurableChange?
-
-    package internal(set) var exitStatus: Int32?
+    package init() {}
 }
 
-/// Work on a copy of the state machine that takes too long for the event loop.
-package enum ServerJob: Hashable, Sendable {
-    case snapshot(Applier)
-    case listing(StoreQuestion, Store, ticket: UInt64)
-
-    /// Does the work on any thread, and returns the result as an input for the server.
-    package func run() -> ServerInput {
-        switch self {
-        case .snapshot(let applier): .event(.snapshotTaken(applier.snapshot()))
-        case .listing(let question, let store, let ticket):
-            .listed(store.answer(to: question).encoded, ticket: ticket)
-        }
+extension ServerActions: HeldActions {
+    package var peer: ServerActions {
+        get { self }
+        set { self = newValue }
     }
+
+    package var exit: ServerActions? { nil }
+
+    package func takeUrgent() -> ServerActions? { nil }
 }
 
 package struct OutgoingDatagram: Hashable, Sendable {
@@ -100,25 +92,22 @@ package struct OutgoingDatagram: Hashable, Sendable {
     package let envelope: Envelope?
 }
 
-/// A notification for the service manager.
-package enum ServiceNotification: Hashable, Sendable {
-    case ready
-    case status(String)
-    case stopping
+/// The news about a change of leader.
+package struct ChangeNotice: Hashable, Sendable {
+    package let term: Term
+    package let leader: NodeID?
+    package let address: String?
+    package let reason: String
 
-    package var text: String {
-        switch self {
-        case .ready: "READY=1"
-        case .status(let status): "STATUS=\(status)"
-        case .stopping: "STOPPING=1"
-        }
+    package init(term: Term, leader: NodeID?, address: String?, reason: String) {
+        (self.term, self.leader, self.address, self.reason) = (term, leader, address, reason)
     }
 }
 
-/// A step that a server is taking: its time, its randomness, and its results so far.
-struct Turn {
+/// A step that a peer is taking: its time, its randomness, and its results so far.
+package struct Turn {
     /// The peer's clock, read once for the whole step.
-    let now: Instant
+    package let now: Instant
 
     /// The randomness of timeouts, which anybody may guess.
     var generator: SplitMix64
@@ -126,11 +115,19 @@ struct Turn {
     var secrets = SecretGenerator()
 
     /// How many inputs were handled.
-    var input = 0
+    package var input = 0
+
+    /// The size of the entries that were applied to the state machine.
+    var appliedBytes = 0
 
     /// The commands that clients want applied, with their tickets.
     var commands: [(command: [UInt8], ticket: UInt64)] = []
-    var output = ServerOutput()
+
+    /// The answers to proposals and reads, and the changes of leader, for the peer's owner.
+    package internal(set) var answers: [ClientAnswer] = []
+    package var changes: [ChangeNotice] = []
+
+    var output = ServerOutput<ServerActions>()
 
     init(at now: Instant, seed: UInt64) {
         self.now = now
@@ -141,6 +138,15 @@ struct Turn {
         output.durableChange = output.durableChange?.followed(by: change) ?? change
     }
 
-    mutating func note(_ record: LogRecord?) { if let record { output.log.append(record) } }
-    mutating func note(_ records: [LogRecord]) { output.log += records }
+    package mutating func note(_ record: LogRecord?) { if let record { output.log.append(record) } }
+    package mutating func note(_ records: [LogRecord]) { output.log += records }
+
+    /// Ends the step, with the actions of the peer's owner.
+    package consuming func end<Actions>(adding actions: consuming Actions) -> ServerOutput<Actions>
+    {
+        actions.peer = output.actions
+        return ServerOutput(
+            durableChange: output.durableChange, actions: actions, requests: output.requests,
+            log: output.log, steps: output.steps)
+    }
 }

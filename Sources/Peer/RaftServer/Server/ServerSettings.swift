@@ -32,7 +32,7 @@ package struct ServerSettings: Hashable, Sendable {
     package let id: NodeID
 
     package let peers: [Peer]
-    package let timing: Timing
+    package var timing: Timing
 
     /// Whether a leader hands over to a healthy peer of higher priority.
     package var isPreempting: Bool
@@ -52,11 +52,8 @@ package struct ServerSettings: Hashable, Sendable {
     /// The keys for signatures; `nil` if nothing is signed.
     package var keys: KeySettings?
 
-    /// The command that runs while this peer holds the lease, if there is one.
-    package var command: CommandSettings?
-
-    /// Whether a command runs on every change of leader.
-    package var hasHook: Bool
+    /// Whether its terms are used as fencing tokens, so that a new beginning is worth a warning.
+    package var givesTokens = false
 
     /// The size that the log must reach before a snapshot replaces its entries, in bytes.
     package var leastLogBytes = 1 << 20
@@ -64,6 +61,9 @@ package struct ServerSettings: Hashable, Sendable {
     /// The most bytes of commands that may wait for their commit: if the disks hang, they stay in
     /// memory even after their clients have given up.
     package var waitingBytes = 1 << 23
+
+    /// The most bytes of entries to apply in one turn, so that a long log costs no heartbeat.
+    package var appliedBytesPerTurn = 1 << 16
 
     package var datagramBytes = Limits.datagramBytes
 
@@ -76,8 +76,7 @@ package struct ServerSettings: Hashable, Sendable {
     package init(
         cluster: String, id: NodeID, peers: [Peer], timing: Timing = Timing(),
         isPreempting: Bool = false, isDrained: Bool = false,
-        keys: KeySettings? = nil, command: CommandSettings? = nil, hasHook: Bool = false,
-        version: String? = nil
+        keys: KeySettings? = nil, version: String? = nil
     ) {
         precondition(peers.contains { $0.id == id }, "peer \(id) is one of the configured ones")
         self.cluster = cluster
@@ -88,8 +87,6 @@ package struct ServerSettings: Hashable, Sendable {
         self.isDrained = isDrained
         promiseSpan = timing.electionTimeout.lowerBound
         self.keys = keys
-        self.command = command
-        self.hasHook = hasHook
         self.version = version
     }
 

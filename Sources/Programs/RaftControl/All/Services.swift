@@ -1,7 +1,6 @@
 internal import RaftCommandLine
 internal import RaftPOSIX
 internal import RaftConfiguration
-import Synchronization
 
 extension Flag {
     static let all = Flag(
@@ -109,7 +108,7 @@ extension CommandContext {
     fileprivate func run<Value: Sendable>(
         _ action: (CommandContext) throws -> Value, for service: Services.Service
     ) -> Services.Outcome<Value> {
-        let printed = Mutex<[UInt8]>([])
+        let printed = Locked<[UInt8]>([])
         var own = self
         own.configurationPath = service.path
         own.console = Console(isTerminal: false, environment: Environment()) { bytes in

@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+internal import RaftStoreClient
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
@@ -21,7 +22,7 @@ final class DatagramStore: StoreAccess {
     }
 
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex {
-        let request = StoreRequest(term: term, conditions: conditions, changes: changes)
+        let request = StoreTransaction(term: term, conditions: conditions, changes: changes)
         if let problem = request.problem { throw problem }
         let answer = try reach(
             .change(in: term, if: conditions, changes), changing: changes.first?.key)

@@ -49,7 +49,7 @@ extension StoreListing {
     }
 }
 
-extension StoreRequest {
+extension StoreTransaction {
     /// The request as the content of `POST /store`.
     var json: [UInt8] {
         var writer = JSONWriter()

@@ -43,7 +43,7 @@ struct SocketStore: StoreAccess {
     }
 
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex {
-        let request = StoreRequest(term: nil, conditions: conditions, changes: changes)
+        let request = StoreTransaction(term: nil, conditions: conditions, changes: changes)
         if let problem = request.problem { throw problem }
         let response = try answer(to: .post, "/store", request.json)
         guard response.status == 200, let revision = try? JSONParser.value(of: response.body),

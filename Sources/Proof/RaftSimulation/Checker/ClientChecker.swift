@@ -1,38 +1,6 @@
 internal import Raft
+internal import RaftService
 internal import RaftServer
-
-/// A simple state machine that keeps the last command's index and a digest of all commands.
-struct Ledger: StateMachine {
-    /// The index of the last command.
-    private(set) var last: UInt64 = 0
-
-    private(set) var digest: UInt64 = 0xCBF2_9CE4_8422_2325
-
-    init() {}
-
-    init?(snapshot: [UInt8]) {
-        guard snapshot.count == 16 else { return nil }
-        last = Self.number(snapshot[..<8])
-        digest = Self.number(snapshot[8...])
-    }
-
-    mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
-        last = position.index.number
-        let content = command.prefix(16) + command.suffix(16)
-        digest = content.reduce(digest ^ last ^ UInt64(command.count) << 32) {
-            ($0 ^ UInt64($1)) &* 0x100_0000_01B3
-        }
-        return snapshot()
-    }
-
-    func snapshot() -> [UInt8] {
-        (0..<16).map { UInt8(truncatingIfNeeded: ($0 < 8 ? last : digest) >> ($0 % 8 * 8)) }
-    }
-
-    private static func number(_ bytes: ArraySlice<UInt8>) -> UInt64 {
-        bytes.reversed().reduce(0) { $0 << 8 | UInt64($1) }
-    }
-}
 
 /// Checks the guarantees that clients rely on.
 ///
@@ -57,9 +25,9 @@ struct ClientChecker: Sendable {
     mutating func noteQuestion(_ ticket: UInt64) { questions[ticket] = known }
 
     /// Checks a peer's applied commands and answers against earlier ones.
-    mutating func note(_ actions: ServerActions, by machine: Ledger) -> [String] {
+    mutating func note(_ actions: ServiceActions, by machine: Ledger) -> [String] {
         var broken: [String] = []
-        for command in actions.applied {
+        for command in actions.peer.applied {
             let index = command.position.index
             if let other = states.updateValue(command.response, forKey: index),
                 other != command.response

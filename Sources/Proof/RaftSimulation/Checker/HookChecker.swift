@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftService
 internal import RaftServer
 
 /// Checks that the hooks of one process run one at a time and report leader changes in order.
@@ -43,7 +44,7 @@ struct HookChecker: Sendable {
     /// Compares the changes of leader with the hook that a step orders.
     ///
     /// The peer chooses the notice in this step, even if the hook has to wait for the disk.
-    mutating func note(_ inputs: [ServerInput], _ actions: ServerActions) -> [String] {
+    mutating func note(_ inputs: [ServiceInput], _ actions: ServiceActions) -> [String] {
         for input in inputs {
             switch input {
             case .signal(.terminate), .signal(.interrupt): stops += 1

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftService
 internal import RaftGuard
 internal import RaftServer
 internal import RaftSafetyChecker
@@ -43,15 +44,18 @@ extension SimulationChecker {
 
     /// Checks a step of a server: its node, its hook and its log.
     mutating func note(
-        _ inputs: [ServerInput], _ output: ServerOutput, of index: Int, _ peers: [SimulatedPeer],
+        _ inputs: [ServiceInput], _ output: ServiceOutput, of index: Int, _ peers: [SimulatedPeer],
         at instant: Instant
     ) -> [String] {
         let node = peers[index].node
         var broken: [String] = []
-        if let old = nodes.updateValue(node, forKey: index), output.steps.isEmpty, old != node {
+        let isRepaired = output.log.contains { $0.level == .warning && $0.event == "logReplaced" }
+        if let old = nodes.updateValue(node, forKey: index), output.steps.isEmpty, old != node,
+            !isRepaired
+        {
             broken.append("it changes though nobody told it anything")
         }
-        broken += hooks[index].note(inputs, output.release { _ in })
+        broken += hooks[index].note(inputs, output.actions)
         broken += output.log.flatMap { priorities.note($0, of: index, at: instant) }
         for record in output.log where record.level == .error {
             if record.event == "unencodable" { broken.append(record.message) }
@@ -103,7 +107,7 @@ extension SimulationChecker {
             broken += heartbeats.note(from: index, to: envelope.to.index, at: now)
         case .timeoutNow:
             broken += commands.noteTransfer(index)
-            if peers[index].isCleaningUp, !peers[index].server.hasStuckCommand,
+            if peers[index].isCleaningUp, peers[index].server.peer.work != .stuck,
                 !commands.lateCleanups.contains(index),
                 peers[index].guardian?.subject.isRepeating != true
             {
@@ -124,7 +128,7 @@ extension SimulationChecker {
     /// A process starts with what its disk has.
     mutating func noteStart(of peer: SimulatedPeer, at now: TrueTime) -> [String] {
         let index = peer.node.id.index
-        entries.noteStart(of: index, after: peer.disk.log.base.index)
+        entries.noteStart(of: index, after: peer.disk.readable.log.base.index)
         beliefs.noteStart(of: index, in: peer.life, isStale: peer.staleConfiguration != nil)
         nodes[index] = peer.node
         leases.noteFollower(index, at: now)

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftService
 internal import RaftGuard
 internal import RaftServer
 internal import RaftStore
@@ -39,12 +40,11 @@ struct SimulationChecker: Sendable {
     }
 
     /// Compares a peer's answers with the clients' history.
-    mutating func noteClients(_ actions: ServerActions, _ machine: (any StateMachine)?) -> [String]
-    {
+    mutating func noteClients(_ actions: ServiceActions, _ machine: SimulatedMachine?) -> [String] {
         switch machine {
-        case let ledger as Ledger: clients.note(actions, by: ledger)
-        case let store as Store: self.store.note(actions.applied, by: store)
-        case _: ["it has lost its state machine"]
+        case .ledger(let ledger): clients.note(actions, by: ledger)
+        case .store(let store): self.store.note(actions.peer.applied, by: store)
+        case nil: ["it has lost its state machine"]
         }
     }
 }

@@ -62,7 +62,7 @@ struct StoreChecker: Sendable {
     mutating func note(_ applied: [AppliedCommand], by store: Store) -> [String] {
         var broken: [String] = []
         for command in applied {
-            guard let request = StoreRequest(command.command), !request.changes.isEmpty,
+            guard let request = StoreTransaction(command.command), !request.changes.isEmpty,
                 case .done? = StoreOutcome(command.response), let term = request.term,
                 term < command.position.term
             else { continue }

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftStoreClient
 internal import RaftClient
 internal import RaftServer
 internal import RaftStore

@@ -3,6 +3,7 @@ internal import Raft
 internal import RaftGuard
 internal import RaftServer
 internal import RaftWire
+internal import RaftService
 
 // Requests that clients and operators send to a peer.
 extension SimulatedCluster {
@@ -41,7 +42,7 @@ extension SimulatedCluster {
         statistics[.proposals] += count
         for _ in 0..<count {
             let command = newProposal() + randomPadding()
-            peers[index].loop.add(.command(command, ticket: ticket))
+            peers[index].loop.add([.command(command, ticket: ticket)])
         }
         takeTurn(at: index)
     }

@@ -1,4 +1,5 @@
 internal import RaftHTTP
+internal import RaftService
 internal import Raft
 internal import RaftServer
 internal import RaftStore
@@ -59,7 +60,8 @@ extension SimulatedCluster {
 
     /// Answers the clients of a leadership, and opens or closes its socket.
     mutating func serve(_ answers: [ClientAnswer], at index: Int) {
-        guard !clients.isEmpty, let store = look(at: index, { $0.server.machine }) as? Store else {
+        guard !clients.isEmpty, let store = look(at: index, { $0.server.peer.machine?.store })
+        else {
             return
         }
         let (node, time) = (peers[index].node, clock(index))

@@ -98,7 +98,7 @@ extension SimulatedCluster {
     }
 
     private mutating func save(_ change: DurableChange, at index: Int) {
-        if let log = change.log {
+        if let log = change.log, !peers[index].disk.isLogDamaged {
             let cut = DurableChange(
                 state: nil, snapshot: change.snapshot,
                 log: change.snapshot.map { _ in LogChange(start: log.start, entries: []) })

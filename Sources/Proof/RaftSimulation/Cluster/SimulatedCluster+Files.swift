@@ -21,6 +21,13 @@ extension SimulatedCluster {
         record(.wiped, at: index)
     }
 
+    /// Flips a bit in the log of a machine whose process is down, however the other disks are.
+    mutating func damageLog(of index: Int) {
+        peers[index].disk.isLogDamaged = true
+        checker.entries.noteWipe(of: peers[index].node.id, upTo: highestTerm)
+        record(.told(.wiped, "has a flipped bit in its log"), at: index)
+    }
+
     /// Reloads a peer's files at the operator's request, with a random result.
     mutating func readFiles(_ index: Int) {
         take(configurationAsRead(), at: index)

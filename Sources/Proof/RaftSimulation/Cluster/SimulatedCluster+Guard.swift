@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftGuard
 internal import RaftServer
+internal import RaftService
 
 // The guard's side: a process of its own, which outlives the peer's for a moment.
 extension SimulatedCluster {

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftService
 internal import RaftGuard
 internal import RaftServer
 
@@ -25,7 +26,7 @@ extension SimulatedCluster {
     /// Passes an input to the supervisor, executes its actions, and then notifies the server.
     mutating func supervise(_ input: GuardSupervisor.Input, at index: Int) {
         guard settings.hasGuards else { return }
-        var news: [ServerInput] = []
+        var news: [ServiceInput] = []
         var inputs = [input]
         while !inputs.isEmpty {
             let input = inputs.removeFirst()
@@ -50,7 +51,7 @@ extension SimulatedCluster {
     }
 
     /// Passes the news to the server, unless the process is exiting.
-    private mutating func tell(_ news: [ServerInput], to index: Int) {
+    private mutating func tell(_ news: [ServiceInput], to index: Int) {
         for input in news where peers[index].isRunning {
             if case .guardReport(let report) = input { expectConsequence(of: report, at: index) }
             take(input, at: index)

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftService
 internal import RaftServer
 
 // The hook: a process that the peer starts when the leader changes.
@@ -52,7 +53,7 @@ extension SimulatedCluster {
         finishHook(of: index, with: .hookEnded)
     }
 
-    private mutating func finishHook(of index: Int, with input: ServerInput) {
+    private mutating func finishHook(of index: Int, with input: ServiceInput) {
         peers[index].hook = nil
         report(checker.hooks[index].noteEnd(at: clock(index)), by: index)
         take(input, at: index)

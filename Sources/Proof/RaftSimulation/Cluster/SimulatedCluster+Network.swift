@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftService
 internal import RaftServer
 internal import RaftWire
 
@@ -28,7 +29,8 @@ extension SimulatedCluster {
                 to: envelope.to, sequence: envelope.sequence,
                 message: envelope.message.ofEarlierVersion)
             bytes = Wire.bytes(
-                of: envelope, from: NodeID(at: index), configuration: peers[index].server.digest)
+                of: envelope, from: NodeID(at: index),
+                configuration: peers[index].server.peer.digest)
         } else if !settings.timings.isEmpty {
             // Peers with different timings reject each other. Scripts need such peers, so their
             // messages are encoded in the old format, which omits the timing.

@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftGuard
 internal import RaftServer
+internal import RaftService
 
 extension SimulatedCluster {
     /// The way in which a process dies.
@@ -161,7 +162,11 @@ extension SimulatedCluster {
         peers[index].guardEvents = EventQueue()
         startGuard(of: index)
         let problem = cleanUpAtStart(of: index)
-        take(.started(Startup(at: network.addresses[index], cleanupProblem: problem)), at: index)
+        peers[index].loop.add(.started(Startup(at: network.addresses[index])))
+        if let problem {
+            peers[index].loop.add([.prepared(commandProblem: nil, cleanupProblem: problem)])
+        }
+        takeTurn(at: index)
         if peers[index].isRunning { lookAtClock(index) }
     }
 

@@ -1,13 +1,16 @@
 internal import Raft
+internal import RaftService
 internal import RaftServer
 internal import RaftSafetyChecker
 
 extension SimulatedCluster {
     /// Gives a process an input, which it handles at once with everything else that has come.
-    mutating func take(_ input: ServerInput, at index: Int) {
-        peers[index].loop.add(input)
+    mutating func take(_ input: ServiceInput, at index: Int) {
+        peers[index].loop.add([input])
         takeTurn(at: index)
     }
+
+    mutating func take(_ input: ServerInput, at index: Int) { take(.peer(input), at: index) }
 
     /// Runs the daemon's loop until a process has nothing left to do, or fails.
     mutating func takeTurn(at index: Int) {
@@ -32,13 +35,13 @@ extension SimulatedCluster {
         if let outcome = peers[index].writeOutcome.take() {
             peers[index].loop.endWrite(outcome, at: clock(index))
         }
-        let flights = peers[index].inbox.prefix(EventLoop.datagramsPerTurn)
+        let flights = peers[index].inbox.prefix(ServerInput.datagramsPerTurn)
         peers[index].inbox.removeFirst(flights.count)
         peers[index].reading += flights
-        peers[index].loop.add(flights.map(\.input))
+        peers[index].loop.add(flights.map { .peer($0.input) })
     }
 
-    private mutating func nextEffect(at index: Int) -> EventLoop.Effect? {
+    private mutating func nextEffect(at index: Int) -> EventLoop<SimulatedServer>.Effect? {
         if look(at: index, { $0.node.isLeader }), !checker.leases.isRunning(for: index, at: now) {
             report(checker.noteLease(of: index, peers, at: now), by: index)
         }
@@ -54,9 +57,10 @@ extension SimulatedCluster {
     }
 
     /// Checks a step, input by input, and sends its requests unless the process dies first.
-    private mutating func carryOut(_ inputs: [ServerInput], _ output: ServerOutput, at index: Int) {
+    private mutating func carryOut(_ inputs: [ServiceInput], _ output: ServiceOutput, at index: Int)
+    {
         for (place, input) in inputs.enumerated() {
-            let isFlight = peers[index].reading.first?.input == input
+            let isFlight = peers[index].reading.first.map { .peer($0.input) } == input
             let flight = isFlight ? peers[index].reading.removeFirst() : nil
             // The steps that follow from all inputs together count for the last one.
             let steps = output.steps.filter { min($0.input, inputs.count - 1) == place }
@@ -97,16 +101,18 @@ extension SimulatedCluster {
     }
 
     /// Executes the actions of a persisted step; the process can die partway through.
-    private mutating func perform(_ actions: ServerActions, at index: Int) {
-        if let memory = actions.memory { write(memory, at: index) }
+    private mutating func perform(_ actions: ServiceActions, at index: Int) {
+        if let memory = actions.peer.memory { write(memory, at: index) }
         report(checker.noteSaved(index, peers, at: now), by: index)
         if settings.hasStateMachine || !clients.isEmpty {
-            let machine = look(at: index) { $0.server.machine }
+            let machine = look(at: index) { $0.server.peer.machine }
             report(checker.noteClients(actions, machine), by: index)
         }
         give(actions.guardOrders, at: index)
-        sendAll(actions.datagrams, from: index)
-        let hasGrantedVote = actions.datagrams.contains { $0.envelope?.message.grantsVote == true }
+        sendAll(actions.peer.datagrams, from: index)
+        let hasGrantedVote = actions.peer.datagrams.contains {
+            $0.envelope?.message.grantsVote == true
+        }
         switch peers[index].crashPoint {
         case .sending: tearStep(of: index)
         case .forgettingVote where hasGrantedVote && isFaulty && mayReplaceDisk(of: index):
@@ -128,21 +134,24 @@ extension SimulatedCluster {
         return true
     }
 
-    private mutating func finish(_ actions: ServerActions, at index: Int) {
+    private mutating func finish(_ actions: ServiceActions, at index: Int) {
         serve(actions.answers, at: index)
-        for other in actions.lookups { startLookup(of: other.index, at: index) }
+        for other in actions.peer.lookups { startLookup(of: other.index, at: index) }
         if actions.exitStatus != nil { leave(index) }
         for action in actions.hook { perform(action, at: index) }
         if actions.readsFiles, peers[index].isRunning { readFiles(index) }
-        for job in actions.jobs { start(job, at: index) }
+        if let source = actions.peer.snapshotSource {
+            beside(index) { cluster in
+                cluster.statistics[.snapshots] += 1
+                cluster.take(.event(.snapshotTaken(source.snapshot())), at: index)
+            }
+        }
+        if let job = actions.listingJob { beside(index) { $0.take(job.run(), at: index) } }
     }
 
     /// Simulates the thread beside the loop; a paused process gets the result later.
-    private mutating func start(_ job: ServerJob, at index: Int) {
-        plan(inLifeOf: index, after: chance.disks.longTailed(from: 10, doublings: 14)) { cluster in
-            if case .snapshot = job { cluster.statistics[.snapshots] += 1 }
-            cluster.take(job.run(), at: index)
-        }
+    private mutating func beside(_ index: Int, _ job: @escaping Action) {
+        plan(inLifeOf: index, after: chance.disks.longTailed(from: 10, doublings: 14), job)
     }
 
     /// Crashes the host and replaces its disk.
@@ -154,20 +163,18 @@ extension SimulatedCluster {
     }
 }
 
-extension ServerInput {
+extension ServiceInput {
     fileprivate var isConfirmation: Bool {
-        if case .event(.persisted) = self { true } else { false }
+        if case .peer(.event(.persisted)) = self { true } else { false }
     }
 
     /// Whether it is part of reloading the configuration and the keys.
     fileprivate var isAboutFiles: Bool {
         switch self {
-        case .signal(.hangUp), .configurationRead, .configurationRefused, .keysRead, .keysRefused:
+        case .signal(.hangUp), .peer(.configurationRead), .peer(.configurationRefused),
+            .peer(.keysRead), .peer(.keysRefused):
             true
-        case .started, .datagram, .refused, .undelivered, .tick, .signal, .event, .guardReport,
-            .guardGone, .guardFailed, .socketFailed, .socketRestored, .hookEnded, .hookFailed,
-            .resolved, .lookupFailed, .command, .read, .listed, .diskFull, .disk:
-            false
+        case _: false
         }
     }
 }

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftService
 internal import RaftGuard
 internal import RaftServer
 internal import RaftStore
@@ -98,7 +99,7 @@ package struct SimulatedCluster: Sendable {
     /// Creates a server from this disk, optionally with a stale configuration.
     mutating func newServer(
         at index: Int, _ clock: SimulatedClock, _ disk: SimulatedDisk, _ stale: StaleConfiguration?
-    ) -> RaftServer {
+    ) -> SimulatedServer {
         var (members, timing) = (network.addresses.configured(settings), settings.timing(of: index))
         switch stale {
         case .peers(let indices): members = indices.map { members[$0] }
@@ -109,20 +110,21 @@ package struct SimulatedCluster: Sendable {
             cluster: Wire.cluster, id: NodeID(at: index), peers: members, timing: timing,
             isPreempting: settings.mix[.priority] > 0 && settings.isPreempting,
             isDrained: disk.isDrained,
-            keys: settings.hasKeys ? KeySettings(keyFiles.ring(of: index)) : nil,
-            command: settings.command, hasHook: settings.mix[.hook] > 0)
+            keys: settings.hasKeys ? KeySettings(keyFiles.ring(of: index)) : nil)
         server.memory = disk.memory
         server.promiseSpan = disk.promiseSpan
+        server.logDamage = disk.isLogDamaged ? "a bit has flipped" : nil
         server.keepsSteps = true
         server.leastLogBytes = settings.leastLogBytes
-        return RaftServer(
-            server, restoring: disk.state, log: disk.log, snapshot: disk.snapshot,
+        return ServiceServer(
+            server, command: settings.command, hasHook: settings.mix[.hook] > 0,
+            restoring: disk.state, log: disk.readable.log, snapshot: disk.readable.snapshot,
             machine: newMachine, at: clock.instant(at: now), using: &chance.starts)
     }
 
-    private var newMachine: (any StateMachine)? {
-        guard settings.storeClients == 0 else { return Store() }
-        return settings.hasStateMachine ? Ledger() : nil
+    private var newMachine: SimulatedMachine? {
+        guard settings.storeClients == 0 else { return .store(Store()) }
+        return settings.hasStateMachine ? .ledger(Ledger()) : nil
     }
 
     private mutating func newClock() -> SimulatedClock {

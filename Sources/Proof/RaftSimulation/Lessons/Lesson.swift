@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftService
 internal import RaftServer
 
 /// One or more recorded runs, with a narration that explains them.

@@ -34,7 +34,7 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
     case crash
     /// A process dies between two effects of a step: what was not flushed is forgotten.
     case tornStep = "torn-step"
-    /// A peer's disk is replaced by an empty one.
+    /// A peer's disk is replaced by an empty one, or its log is damaged.
     case wipe
     /// A peer's disk is replaced just after it has granted a vote.
     case forgottenVote = "forgotten-vote"

@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftServer
 internal import RaftWire
+internal import RaftService
 
 extension Operator {
     /// Schedules the next fault: on average `pace` per second at the greatest strength.
@@ -30,6 +31,8 @@ extension Operator {
             cluster.peers[victim].crashPoint =
                 kind == .tornStep ? randomCrashPoint() : .forgettingVote
             return false
+        case .wipe where cluster.statistics[.elections] > 0 && peers.count > 1 && chance.oneIn(2):
+            return strikeLog(victim)
         case .wipe where cluster.mayReplaceDisk(of: victim): strikeDisk(victim)
         case .forgedRefusal: return forgeRefusal(victim)
         case .transfer: return askForTransfer()
@@ -80,6 +83,14 @@ extension Operator {
         cluster.crash(victim, .host)
         cluster.replaceDisk(of: victim)
         cluster.planRestart(of: victim)
+    }
+
+    private mutating func strikeLog(_ victim: Int) -> Bool {
+        guard peers[victim].hasStarted else { return false }
+        cluster.crash(victim, .host)
+        cluster.damageLog(of: victim)
+        cluster.planRestart(of: victim)
+        return true
     }
 
     /// Tells one peer, or every peer, that another peer's process is gone.

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftService
 internal import RaftServer
 
 extension Operator {
@@ -133,8 +134,16 @@ extension Operator {
     private mutating func heal(_ index: Int) {
         cluster.peers[index].crashPoint = nil
         let hasOwnFile = peers[index].staleConfiguration != nil
-        if hasOwnFile || peers[index].server.isLeaving || peers[index].node.isDrained {
+        if hasOwnFile || peers[index].server.peer.isLeaving || peers[index].node.isDrained {
             cluster.crash(index, .process)
+        }
+        // Two peers in trouble wait for each other. Their files must be untouched then, so that
+        // flipping the bit back loses nothing.
+        if peers[index].disk.isLogDamaged,
+            peers.indices.contains(where: { $0 != index && !peers[$0].disk.hasRecovered })
+        {
+            cluster.crash(index, .process)
+            cluster.peers[index].disk.isLogDamaged = false
         }
         cluster.peers[index].staleConfiguration = nil
         cluster.peers[index].disk.isDrained = false

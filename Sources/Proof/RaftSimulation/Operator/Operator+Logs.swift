@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftServer
 internal import RaftStore
+internal import RaftService
 
 // Checks of log replication in a healthy cluster.
 extension Operator {

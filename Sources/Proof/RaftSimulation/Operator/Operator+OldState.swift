@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftService
 internal import RaftServer
 internal import RaftWire
 
@@ -60,7 +61,7 @@ extension Operator {
         cluster.peers[victim].disk = snapshot
         cluster.start(victim)
         cluster.run(for: .microseconds(Self.patience))
-        if isSound, !peers[victim].server.isRolledBack {
+        if isSound, !peers[victim].server.peer.isRolledBack {
             cluster.report(
                 "it does not notice that its disk went back to an earlier term", by: victim)
         }

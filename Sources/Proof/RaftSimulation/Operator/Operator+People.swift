@@ -1,4 +1,5 @@
 internal import RaftAuthentication
+internal import RaftService
 internal import Raft
 internal import RaftGuard
 internal import RaftServer
@@ -53,7 +54,7 @@ extension Operator {
     private mutating func signalAgain(_ index: Int, _ hindrances: Int) {
         guard peers[index].isRunning else { return }
         cluster.record(.told(.stopRequest, "is asked to stop once more"), at: index)
-        let span = peers[index].server.isFinishing ? 0 : cluster.hookTime
+        let span = peers[index].server.peer.hasLeft ? 0 : cluster.hookTime
         cluster.expectExit(of: index, after: span, hindrances)
         cluster.take(.signal(.terminate), at: index)
     }

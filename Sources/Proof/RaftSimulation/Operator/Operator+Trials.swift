@@ -2,6 +2,7 @@ internal import Raft
 internal import RaftGuard
 internal import RaftServer
 internal import RaftWire
+internal import RaftService
 
 extension Operator {
     /// The time limit of a trial, in microseconds.

@@ -19,6 +19,9 @@ struct SimulatedDisk: Hashable, Sendable {
     /// The peer's memory of the other peers; stored in a separate file that is not flushed.
     var memory = ClusterMemory()
 
+    /// Whether the snapshot and the log cannot be read; they stay until the peer replaces them.
+    var isLogDamaged = false
+
     /// How much of a change survives a power loss.
     ///
     /// The state is written first, then the snapshot and the log. Each record is atomic.
@@ -31,10 +34,14 @@ struct SimulatedDisk: Hashable, Sendable {
         isDrained = change.isDrained ?? isDrained
         promiseSpan = change.promiseSpan ?? promiseSpan
         guard extent == .everything else { return }
+        if isLogDamaged, change.log != nil { (snapshot, log, isLogDamaged) = (nil, Log(), false) }
         snapshot = change.snapshot ?? snapshot
         if change.snapshot == nil, let change = change.log { return log.make(change) }
         log = log.saving(change)
     }
+
+    /// The snapshot and the log that a process finds at its start.
+    var readable: (snapshot: Snapshot?, log: Log) { isLogDamaged ? (nil, Log()) : (snapshot, log) }
 
     /// What a node believes to be saved although this disk does not hold it.
     func contradictions(of node: RaftNode) -> [String] {
@@ -56,7 +63,7 @@ struct SimulatedDisk: Hashable, Sendable {
     /// It must know its voting rights, and have all entries that it might have acknowledged and
     /// lost.
     var canElect: Bool {
-        guard let votingRights = state.votingRights else { return false }
+        guard let votingRights = state.votingRights, !isLogDamaged else { return false }
         return state.term >= votingRights.floor && log.last >= votingRights.log
     }
 

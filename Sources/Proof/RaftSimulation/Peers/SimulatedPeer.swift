@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftService
 internal import RaftGuard
 internal import RaftServer
 internal import RaftStoreHTTP
@@ -6,7 +7,7 @@ internal import RaftStoreHTTP
 /// One peer: the production server, and the machine that it runs on.
 struct SimulatedPeer: Sendable {
     /// The daemon's loop and its server, or their last state if the process is down.
-    var loop: EventLoop
+    var loop: EventLoop<SimulatedServer>
 
     var clock: SimulatedClock
 
@@ -36,7 +37,7 @@ struct SimulatedPeer: Sendable {
     var reading: [Flight] = []
 
     /// The change that the disk is writing, and the end of a write that the loop has not seen yet.
-    var written: DurableChange?, writeOutcome: EventLoop.WriteOutcome?
+    var written: DurableChange?, writeOutcome: WriteOutcome?
 
     /// The duration of the next flush in microseconds, if a script sets it.
     var nextFlush: Int64?
@@ -92,7 +93,7 @@ struct SimulatedPeer: Sendable {
         case down(isHostUp: Bool)
     }
 
-    var server: RaftServer { loop.server }
+    var server: SimulatedServer { loop.server }
 
     var node: RaftNode { loop.server.node }
 

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftService
 internal import RaftServer
 
 /// Builds a ``Recording`` while a cluster runs, without affecting the run.
@@ -32,7 +33,7 @@ struct Recorder: Sendable {
 
     /// Records a peer's step; its observations are added afterwards.
     mutating func noteStep(
-        of index: Int, by input: ServerInput, _ steps: [NodeStep], to node: RaftNode,
+        of index: Int, by input: ServiceInput, _ steps: [NodeStep], to node: RaftNode,
         _ clock: SimulatedClock, at now: TrueTime
     ) {
         guard steps.contains(where: \.isShown) || arriving != nil else { return }
@@ -44,9 +45,9 @@ struct Recorder: Sendable {
         add(Recording.Event(time: now, peer: index, cause: cause, state: state))
     }
 
-    private func cause(of input: ServerInput, _ steps: [NodeStep]) -> Recording.Cause {
+    private func cause(of input: ServiceInput, _ steps: [NodeStep]) -> Recording.Cause {
         if let arriving { return .datagram(arriving) }
-        if case .tick = input { return .input(.clock) }
+        if case .peer(.tick) = input { return .input(.clock) }
         return switch steps.last?.event {
         case .clockAdvanced: .input(.clock)
         case .transferRequested: .input(.transfer)

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftService
 internal import RaftGuard
 internal import RaftServer
 internal import RaftWire

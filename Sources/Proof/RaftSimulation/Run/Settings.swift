@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftService
 internal import RaftServer
 
 /// All inputs of a run: the same settings give the same history, in every process.

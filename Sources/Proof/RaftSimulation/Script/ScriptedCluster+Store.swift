@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftServer
 internal import RaftStore
+internal import RaftService
 
 extension ScriptedCluster {
     /// Makes a peer's service write a key, using the token that the service was started with.
@@ -33,7 +34,7 @@ extension ScriptedCluster {
     /// A client asks a peer to change a key.
     mutating func set(_ key: String, to value: String, at peer: Int, token: Term? = nil) {
         guard let name = StoreKey(Array(key.utf8)) else { preconditionFailure("no key: \(key)") }
-        let request = StoreRequest(term: token, changes: [.put(name, value: Array(value.utf8))])
+        let request = StoreTransaction(term: token, changes: [.put(name, value: Array(value.utf8))])
         let command = cluster.newProposal() + request.encoded
         cluster.take(.command(command, ticket: cluster.proposals), at: index(peer))
     }
@@ -81,7 +82,7 @@ extension ScriptedCluster {
 
     /// The store after the entries that a peer has applied, and the outcome of the last one.
     private func replay(at peer: Int) -> (store: Store, outcome: StoreOutcome?) {
-        let applied = (cluster.peers[index(peer)].server.machine as? Ledger)?.last ?? 0
+        let applied = cluster.peers[index(peer)].server.peer.machine?.ledger?.last ?? 0
         var store = Store()
         var outcome: StoreOutcome?
         for entry in node(peer).log.entries where entry.index.number <= applied {
@@ -93,5 +94,5 @@ extension ScriptedCluster {
 
 extension LogEntry {
     /// The request that follows the kind of the entry and the number of its proposal.
-    fileprivate var request: StoreRequest? { StoreRequest(Array(command.dropFirst(5))) }
+    fileprivate var request: StoreTransaction? { StoreTransaction(Array(command.dropFirst(5))) }
 }

@@ -1,5 +1,6 @@
 internal import RaftPOSIX
 internal import RaftServer
+internal import RaftService
 
 /// Runs the command of `--on-change`, one process at a time.
 struct Hook: ~Copyable {
@@ -16,7 +17,7 @@ struct Hook: ~Copyable {
     }
 
     /// Starts the command; returns an input only if nothing was started.
-    mutating func run(_ notice: ChangeNotice) -> ServerInput? {
+    mutating func run(_ notice: ChangeNotice) -> ServiceInput? {
         guard let command else { return .hookEnded }
         var environment = environment
         for variable in notice.variables { environment[variable.name] = variable.value }

@@ -2,6 +2,7 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftGuard
 internal import RaftServer
+internal import RaftService
 
 /// Starts the guard and talks to it, as a `GuardSupervisor` (of RaftGuard) decides.
 struct GuardDoor: ~Copyable {
@@ -76,14 +77,14 @@ struct GuardDoor: ~Copyable {
     /// Gives orders to the guard, and returns the changes that this causes.
     ///
     /// Here and below, the spared process is a child that does not belong to the command.
-    mutating func give(_ orders: [GuardOrder], sparing spared: ProcessID?) -> [ServerInput] {
+    mutating func give(_ orders: [GuardOrder], sparing spared: ProcessID?) -> [ServiceInput] {
         orders.flatMap { handle(.order($0), sparing: spared) }
     }
 
     /// Reads the guard's reports, and acts if a deadline has passed.
     ///
     /// - Returns: The changes of the command and of the guard.
-    mutating func advance(sparing spared: ProcessID?) -> [ServerInput] {
+    mutating func advance(sparing spared: ProcessID?) -> [ServiceInput] {
         (hear() + [.clockAdvanced]).flatMap { handle($0, sparing: spared) }
     }
 
@@ -102,8 +103,8 @@ struct GuardDoor: ~Copyable {
     /// Performs what the supervisor decides, and gives it the results before any other input.
     private mutating func handle(
         _ input: GuardSupervisor.Input, sparing spared: ProcessID?
-    ) -> [ServerInput] {
-        var news: [ServerInput] = []
+    ) -> [ServiceInput] {
+        var news: [ServiceInput] = []
         var unhandled = [input]
         while !unhandled.isEmpty {
             let input = unhandled.removeFirst()
@@ -190,7 +191,7 @@ struct GuardDoor: ~Copyable {
     /// the will.
     ///
     /// - Returns: The processes that could not be killed.
-    mutating func leave(by leaseEnd: Instant) -> [ServerInput] {
+    mutating func leave(by leaseEnd: Instant) -> [ServiceInput] {
         var news = handle(.leave(leaseUntil: leaseEnd), sparing: nil)
         while !supervisor.hasLeft {
             wait()

@@ -2,6 +2,7 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftGuard
 internal import RaftServer
+internal import RaftService
 internal import RaftStore
 
 /// The guarded command's access to the store: one socket for each leadership, which exists before
@@ -72,7 +73,7 @@ struct StoreDoor {
     /// Opens the socket of a leadership if its command is about to start, or if it has vanished.
     ///
     /// - Returns: The news for the server.
-    mutating func open(for orders: [GuardOrder], at now: Instant) -> [ServerInput] {
+    mutating func open(for orders: [GuardOrder], at now: Instant) -> [ServiceInput] {
         for case .start(let term, _) in orders {
             if wanted?.term != term { closeSocket() }
             wanted = (term, now)
@@ -96,19 +97,22 @@ struct StoreDoor {
     }
 
     /// Reads the requests of the clients that are admitted, as inputs for the server.
-    func receive(from isAdmitted: (LocalClient) -> Bool) -> [ServerInput] {
+    func receive(from isAdmitted: (LocalClient) -> Bool) -> [ServiceInput] {
         // After an error of the system, the next turn tries again; a client that waits too long
         // gets an error.
         (try? socket?.receive(from: isAdmitted, at: .now)) ?? []
     }
 
     /// Answers clients, and closes the socket if the leadership is over.
-    mutating func serve(_ answers: [ClientAnswer], by server: RaftServer) {
-        guard let term = wanted?.term else { return }
-        if let store = server.machine as? Store {
-            try? socket?.take(answers, from: store, at: .now)
-        }
-        if !server.node.isLeader || server.node.durable.term != term { closeSocket() }
+    ///
+    /// - Returns: The requests for listings that follow from the answers.
+    mutating func serve(_ actions: ServiceActions, by server: ServiceServer<Store>)
+        -> [ServiceInput]
+    {
+        guard let term = wanted?.term else { return [] }
+        defer { if !server.node.isLeader || server.node.durable.term != term { closeSocket() } }
+        guard let store = server.peer.machine, let socket else { return [] }
+        return socket.take(actions.answers, actions.listings, from: store, at: .now)
     }
 
     private mutating func closeSocket() {

@@ -3,6 +3,7 @@ internal import RaftHTTPSockets
 internal import RaftPOSIX
 internal import Raft
 internal import RaftServer
+internal import RaftService
 internal import RaftStore
 internal import RaftStoreHTTP
 
@@ -19,12 +20,6 @@ final class StoreSocket {
 
     /// How many of them stay connected, and for how long: as long as any client has for its request.
     private static let (mostStrangers, strangerTime) = (16, Limits().requestTime)
-
-    /// The thread that makes listings, started for the first one.
-    private var lister: Worker<StoreListingJob, [UInt8]>?
-
-    /// The connection that waits for a listing.
-    private var listed: Int?
 
     /// The connection of a client that was turned away, and when to close it.
     private final class Stranger {
@@ -50,7 +45,7 @@ final class StoreSocket {
         try sockets.replaceListener(with: listener.descriptor)
     }
 
-    /// The descriptor to wait on: readable when a client has sent something, or a listing is done.
+    /// The descriptor to wait on: readable when a client has sent something.
     var descriptor: CInt { sockets.descriptor }
 
     /// When to call ``receive(from:at:)`` even if nothing comes in.
@@ -65,17 +60,13 @@ final class StoreSocket {
     /// - Throws: `SystemError`, if the system has no memory for another connection.
     func receive(
         from isAdmitted: (LocalClient) -> Bool, at now: Instant
-    ) throws(SystemError) -> [ServerInput] {
+    ) throws(SystemError) -> [ServiceInput] {
         strangers.removeAll { $0.until <= now }
         // Time may end any connection.
         let isDue = service.server.deadline.map { $0 <= now } ?? false
         var concerned = isDue ? service.server.numbers : []
         concerned += try sockets.receive(into: &service.server, at: now) { () throws(SystemError) in
             try accept(isAdmitted, at: now)
-        }
-        if let number = listed, let listing = try lister?.answer() {
-            listed = nil
-            service.finish(listing, for: number, at: now)
         }
         service.advance(to: now)
         let inputs = service.takeRequests(at: now)
@@ -102,19 +93,16 @@ final class StoreSocket {
 
     // MARK: Sending
 
-    func take(_ answers: [ClientAnswer], from store: Store, at now: Instant) throws(SystemError) {
-        if let job = service.take(answers, from: store, at: now) { try list(job) }
-        try send(to: service.takeAnswered(), at: now)
-    }
-
-    private func list(_ job: StoreListingJob) throws(SystemError) {
-        if lister == nil {
-            let worker = try Worker<StoreListingJob, [UInt8]> { job in job.run() }
-            try sockets.wake(on: worker.descriptor)
-            lister = worker
-        }
-        listed = job.connection
-        try lister?.give(job)
+    /// Answers clients, and returns their requests for listings.
+    func take(
+        _ answers: [ClientAnswer], _ listings: [FinishedListing] = [], from store: Store,
+        at now: Instant
+    ) -> [ServiceInput] {
+        service.finish(listings, at: now)
+        let inputs = service.take(answers, from: store, at: now)
+        // After an error of the system, a client that waits too long gets an error.
+        try? send(to: service.takeAnswered(), at: now)
+        return inputs
     }
 
     /// Ends all requests because the leadership is over, and sends as much as the clients accept at

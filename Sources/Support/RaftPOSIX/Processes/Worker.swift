@@ -1,11 +1,10 @@
-import Glibc
-
 /// A thread that does one job after the other, so that the event loop does not block.
 ///
 /// Jobs and their answers travel through pipes. So the thread shares nothing with the others, and
 /// the loop waits for an answer as for any other input.
 package final class Worker<Job: Sendable, Answer: Sendable> {
-    private let jobs: FileDescriptor
+    private var jobs: FileDescriptor?
+    private let thread: SystemThread
     private let answers: FileDescriptor
 
     /// The descriptor to wait on with ``Poll``: readable when an answer is there.
@@ -13,7 +12,7 @@ package final class Worker<Job: Sendable, Answer: Sendable> {
 
     /// Starts a thread that does each job with this function, until the worker is released.
     ///
-    /// - Precondition: ``SignalPipe/ignoreBrokenPipes()`` was called.
+    /// - Precondition: this thread ignores or blocks SIGPIPE.
     /// - Throws: ``SystemError``, if this process has too many open files or threads.
     package init(_ work: sending @escaping (Job) -> Answer) throws(SystemError) {
         var there = try Pipe()
@@ -23,7 +22,7 @@ package final class Worker<Job: Sendable, Answer: Sendable> {
         let writer = back.takeWriter()
         jobs = there.takeWriter()
         answers = back.takeReader()
-        try startThread {
+        thread = try SystemThread {
             while let job: Job = try? Parcel.receive(from: reader) {
                 guard (try? Parcel(work(job)).send(to: writer)) != nil else { return }
             }
@@ -33,32 +32,25 @@ package final class Worker<Job: Sendable, Answer: Sendable> {
     /// Gives the thread a job, which begins after all earlier ones are done.
     ///
     /// - Precondition: no more than a hundred answers are awaited.
-    package func give(_ job: Job) throws(SystemError) { try Parcel(job).send(to: jobs) }
+    package func give(_ job: Job) throws(SystemError) {
+        switch jobs {
+        case .some(let pipe): try Parcel(job).send(to: pipe)
+        case .none: preconditionFailure("the worker is not finished")
+        }
+    }
+
+    /// Waits until the thread has done its jobs, and has released what its function holds.
+    package func finish() {
+        jobs = nil
+        thread.join()
+    }
 
     /// The answer to the oldest job that has none yet; `nil` as long as it is not done.
     package func answer() throws(SystemError) -> Answer? { try Parcel.receive(from: answers) }
 }
 
-private func startThread(_ body: @escaping () -> Void) throws(SystemError) {
-    let parcel = unsafe Unmanaged.passRetained(Parcel(body))
-    var thread = pthread_t()
-    let number = unsafe pthread_create(
-        &thread, nil,
-        { argument in
-            guard let argument = unsafe argument else { return nil }
-            let body = unsafe Unmanaged<Parcel<() -> Void>>.fromOpaque(argument).takeRetainedValue()
-            body.value()
-            return nil
-        }, parcel.toOpaque())
-    guard number == 0 else {
-        unsafe parcel.release()
-        throw SystemError(call: "pthread_create", number: ErrorNumber(rawValue: number))
-    }
-    pthread_detach(thread)
-}
-
 /// A value on its way to another thread, which gets the address of this box.
-private final class Parcel<Value> {
+final class Parcel<Value> {
     let value: Value
 
     init(_ value: Value) { self.value = value }

@@ -1,0 +1,161 @@
+package import Raft
+internal import RaftAuthentication
+package import RaftConfiguration
+internal import RaftPOSIX
+package import RaftServer
+package import RaftStorage
+
+/// The files of a peer that does not listen yet: its configuration, its keys and its locked data
+/// directory.
+package struct PeerFiles: ~Copyable {
+    package let id: NodeID
+    package let configuration: ClusterConfiguration
+    private let keys: KeySettings?
+    package var storage: Storage
+
+    /// Reads the keys, locks the data directory, and reads the peer's state.
+    ///
+    /// - Parameters:
+    ///   - id: The peer, which is one of those in the configuration.
+    ///   - configuration: Its cluster.
+    ///   - directory: The path of the data directory, which is created if it is missing.
+    ///   - keyFile: The path of the key file; `nil` if the cluster has no keys.
+    ///   - patience: How long to wait if another process has locked the directory.
+    /// - Throws: the first problem that keeps the peer from starting.
+    package init(
+        _ id: NodeID, of configuration: ClusterConfiguration, directory: String, keyFile: String?,
+        patience: Duration
+    ) throws(HostFailure) {
+        let keys = try Self.readKeys(keyFile, configuration.unsigned)
+        let owner = Owner(cluster: configuration.cluster, id: id)
+        let storage = try Self.open(
+            directory, owner, patience, alone: configuration.peers.count == 1)
+        self.id = id
+        self.configuration = configuration
+        self.keys = keys
+        self.storage = storage
+    }
+
+    /// The settings of the peer, from its configuration and from what it has saved.
+    package var settings: ServerSettings {
+        var settings = ServerSettings(
+            cluster: configuration.cluster, id: id,
+            peers: configuration.peers.map { peer in
+                let address = SocketAddress(host: peer.address.host, port: peer.address.port)
+                return ServerSettings.Peer(
+                    id: peer.id, address: "\(peer.address)", endpoint: address,
+                    priority: peer.priority)
+            }, timing: configuration.timing, isPreempting: configuration.isPreempting,
+            isDrained: storage.isDrained, keys: keys)
+        settings.memory = storage.memory
+        settings.promiseSpan = storage.promiseSpan
+        settings.logDamage = storage.damage?.problem
+        return settings
+    }
+
+    /// The facts about the start at this place, for the log.
+    package func startup(at binding: borrowing Binding, warnings: [String] = []) -> Startup {
+        let shown = ListeningPlace(binding.sockets.addresses).shown
+        return Startup(
+            at: shown[0], and: Array(shown.dropFirst()), repairs: storage.repairs.map { "\($0)" },
+            warnings: warnings + binding.problems)
+    }
+
+    /// Hands the sockets and the data directory to the doors of the running peer.
+    package consuming func open(with binding: consuming Binding) throws(HostFailure) -> PeerDoors {
+        let addresses = AddressWatch(
+            id: id, configuration: configuration, listening: binding.listening, place: binding.place
+        )
+        let configuration = configuration
+        return try PeerDoors(binding.sockets, storage, of: configuration, watching: addresses)
+    }
+
+    private static func readKeys(
+        _ path: String?, _ unsigned: UnsignedPolicy
+    ) throws(HostFailure) -> KeySettings? {
+        guard let path else { return nil }
+        do throws(ConfigurationError) {
+            return KeySettings(try KeyFile.load(path), unsigned: unsigned)
+        } catch {
+            throw .keys(error)
+        }
+    }
+
+    /// Opens the data directory; a peer that is alone has no other to replace a damaged log.
+    private static func open(
+        _ directory: String, _ owner: Owner, _ patience: Duration, alone: Bool
+    ) throws(HostFailure) -> Storage {
+        do throws(StorageError) {
+            return try retrying(for: patience) { error in
+                if case .locked = error { true } else { false }
+            } _: { () throws(StorageError) in
+                try Storage.open(directory, of: owner, in: LocalFiles(), keepingDamagedLog: !alone)
+            }
+        } catch {
+            throw .storage(error)
+        }
+    }
+}
+
+/// The sockets of a peer, and where they listen.
+package struct Binding: ~Copyable {
+    package var sockets: PeerSockets
+    package let place: ListeningPlace
+    fileprivate let listening: PeerAddress?
+    fileprivate let problems: [String]
+
+    /// Finds out where a peer has to listen, and binds its sockets.
+    ///
+    /// - Parameters:
+    ///   - files: The peer's files.
+    ///   - listening: Where the operator wants it to listen; `nil` for its configured address.
+    ///   - known: The place, if an earlier search has found it.
+    ///   - patience: How long to wait if another process has the address.
+    ///   - isStopped: Whether the peer was asked to stop.
+    /// - Returns: `nil` if the peer is asked to stop while its name is looked up.
+    /// - Throws: if the name has no address, or the system refuses the address.
+    package static func bind(
+        _ files: borrowing PeerFiles, listening: PeerAddress? = nil,
+        at known: ListeningPlace? = nil,
+        patience: Duration, unless isStopped: () -> Bool
+    ) throws(HostFailure) -> Binding? {
+        var found = known.map { AddressSearch.Outcome(place: $0, problems: []) }
+        if found == nil {
+            let (id, configuration) = (files.id, files.configuration)
+            var search = try HostFailure.calling { () throws(SystemError) in
+                try AddressSearch(id, of: configuration, listening: listening)
+            }
+            found = try search.wait(unless: isStopped)
+        }
+        guard let found else { return nil }
+        // The wildcard address is bound first and alone, so that the system refuses it if another
+        // process has the port at any address.
+        let first = found.place.shown[0]
+        let socket = try HostFailure.calling { () throws(SystemError) in
+            try retrying(for: patience) { error in
+                error.number == .addressInUse
+            } _: { () throws(SystemError) in
+                try UDPSocket(boundTo: first)
+            }
+        }
+        return Binding(
+            sockets: PeerSockets(socket, and: found.place.addresses.filter { $0 != first }),
+            place: found.place, listening: listening, problems: found.problems)
+    }
+}
+
+/// Repeats a call that fails because another process still holds the lock or the address.
+private func retrying<Success: ~Copyable, Failure: Error>(
+    for patience: Duration, while isHeld: (Failure) -> Bool,
+    _ body: () throws(Failure) -> Success
+) throws(Failure) -> Success {
+    let limit = Instant.now + patience
+    while true {
+        do throws(Failure) {
+            return try body()
+        } catch {
+            guard isHeld(error), Instant.now < limit else { throw error }
+            Poll.pause(for: .milliseconds(5))
+        }
+    }
+}

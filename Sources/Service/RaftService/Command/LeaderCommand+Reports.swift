@@ -1,0 +1,115 @@
+internal import Raft
+internal import RaftGuard
+internal import RaftServer
+
+// The guard's reports.
+extension LeaderCommand {
+    /// Handles a report of the guard, and returns the consequence for the peer.
+    mutating func take(_ report: GuardReport, _ turn: inout ServiceTurn) -> CommandHistory
+        .Consequence?
+    {
+        switch report {
+        case .ready:
+            if case .impossible = guarding { history.endPause() }
+            guarding = .ready
+            return finishLost(&turn)
+        case .started(run?.term, let process): noteStart(process, &turn)
+        case .cannotStart(run?.term, let number, let reason):
+            return fail(.refused(errno: number, because: reason), &turn)
+        case .cleaning(run?.term): run?.cleanUp()
+        case .ended(run?.term, let end): return finish(end, settings.exitPolicy, &turn)
+        case .lingers(run?.term, let reason): giveUp(because: reason, &turn)
+        case .stopped(let process): noteStop(of: process, &turn)
+        case .started, .cannotStart, .cleaning, .ended, .lingers: break  // That was another run.
+        case .cannotEnd(let process, let number):
+            let reason = number == 1 ? "it has other rights than raftd" : "system error \(number)"
+            survivor = "process \(process) cannot be ended: \(reason)"
+            turn.note(.commandCannotEnd(settings.name, process, reason))
+        case .checked(let result): check(result, &turn)
+        case .cleanupFailed(let failure): failCleanup(LogRecord.text(failure), &turn)
+        case .repeated(let hasSucceeded): endRepeat(hasSucceeded: hasSucceeded, &turn)
+        }
+        return nil
+    }
+
+    /// Notes that the guard is gone, and the command with it.
+    ///
+    /// If there is a clean-up, the command has ended when the next guard is ready.
+    mutating func loseGuard(_ turn: inout ServiceTurn) -> CommandHistory.Consequence? {
+        guarding = .awaited
+        failedCleanup?.end(at: turn.now)
+        turn.note(.guardLost(running: run == nil ? nil : settings.name))
+        guard settings.plan.hasCleanup else { return finishLost(&turn) }
+        let limit = turn.now + settings.plan.longestEnd
+        run?.cleanUp()
+        run?.expectEnd(by: limit)
+        return nil
+    }
+
+    /// Notes that no guard can be started, for this reason, so there is no clean-up to wait for.
+    mutating func failGuard(_ reason: String, _ turn: inout ServiceTurn) -> CommandHistory
+        .Consequence?
+    {
+        guarding = .impossible(.unguarded(reason))
+        if settings.plan.hasCleanup, run != nil { failCleanup("has no guard to start it", &turn) }
+        return finishLost(&turn)
+    }
+
+    /// Notes why the command has no socket for the store; `nil` if it has one again.
+    mutating func noteSocket(problem: String?, _ turn: inout ServiceTurn) {
+        socketProblem = problem
+        turn.note(problem.map { .socketFailed($0) } ?? .socketRestored)
+    }
+
+    /// Ends the run of a lost guard, if any; the command is not to blame, so it starts again.
+    private mutating func finishLost(_ turn: inout ServiceTurn) -> CommandHistory.Consequence? {
+        finish(CommandEnd(.signal(9), because: .itself), .restart, &turn)
+    }
+
+    private mutating func noteStart(_ process: UInt32, _ turn: inout ServiceTurn) {
+        guard let run else { return }
+        switch run.stage {
+        case .starting:
+            enter(.running(isFailingCheck: false), at: turn.now)
+            survivor = nil
+        case .running: return
+        case .stopping: break
+        }
+        self.run?.process = process
+        // The machine is the leader's again, and the end of this run has its own clean-up.
+        failedCleanup = nil
+        turn.note(.commandStarted(settings.name, process, run.term))
+    }
+
+    private mutating func noteStop(of process: UInt32?, _ turn: inout ServiceTurn) {
+        guard let run, run.stopped != process else { return }
+        self.run?.stopped = process
+        turn.note(
+            process.map { .commandStopped(settings.name, $0) } ?? .commandResumed(settings.name))
+    }
+
+    private mutating func check(_ result: CheckResult, _ turn: inout ServiceTurn) {
+        guard case .running(let wasFailing) = run?.stage else { return }
+        let isFailing = result != .passing
+        if isFailing != wasFailing { enter(.running(isFailingCheck: isFailing), at: turn.now) }
+        run?.checkFailure = result.failure
+        turn.note(.commandChecked(settings.name, result))
+    }
+
+    mutating func fail(_ failure: StartFailure, _ turn: inout ServiceTurn) -> CommandHistory
+        .Consequence?
+    {
+        let wasStopping = run?.isStopping == true
+        enter(wasStopping ? .idle : .cannotStart(failure), at: turn.now)
+        return history.fail(failure, wasStopping: wasStopping, &turn)
+    }
+
+    private mutating func finish(
+        _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy, _ turn: inout ServiceTurn
+    ) -> CommandHistory.Consequence? {
+        guard let run else { return nil }
+        let next = history.finish(run, end, policy, &turn)
+        enter(next == nil ? .idle : .backingOff, at: turn.now)
+        return next
+    }
+}

@@ -1,0 +1,252 @@
+internal import Raft
+package import RaftGuard
+internal import RaftWire
+internal import RaftServer
+
+/// Decides when the leader's command starts, how long its lease is, and when it must end.
+///
+/// A guard runs the command, and remembers the end of the last lease that it was told.
+struct LeaderCommand: Hashable, Sendable {
+    let settings: CommandSettings
+    var phase = Phase.idle
+    /// When the phase began, or the stage of the run.
+    private var since: Instant
+    var guarding = Guarding.awaited
+    var history: CommandHistory
+    /// When the server last checked for a start; one that was due before is no deadline.
+    private var lookedAt: Instant
+    /// The part of an earlier run that could not be ended, in words, until another run has started.
+    var survivor: String?
+    /// The clean-up that has to be repeated, until it succeeds or another run has started.
+    var failedCleanup: FailedCleanup?
+    /// How the peer exits; `nil` while it runs on.
+    var departure: Departure?
+    /// Why the command has no socket for the store; `nil` if it has one.
+    var socketProblem: String?
+    /// When this peer may next hand over because of that.
+    private var nextSocketResignation = Instant.zero
+
+    /// The command starts only if it may run for at least this long without a renewal.
+    private static let leastRun = Duration.milliseconds(40)
+
+    /// The guard is told of a longer lease only if it is longer by this span: without other peers,
+    /// the lease is longer at every instant.
+    private static let leastExtension = Duration.milliseconds(10)
+
+    /// How often a peer without a socket hands over: if no peer has one, the command must not move
+    /// all the time.
+    private static let socketResignation = Duration.seconds(600)
+
+    enum Phase: Hashable {
+        case idle
+        case ordered(CommandRun)
+        case backingOff
+        case cannotStart(StartFailure)
+    }
+
+    enum Guarding: Hashable { case awaited, ready, impossible(StartFailure) }
+
+    /// A hurried peer does not wait for a repeat of the clean-up.
+    enum Departure: Hashable { case orderly, hurried }
+
+    init(_ settings: CommandSettings, at now: Instant) {
+        self.settings = settings
+        (since, lookedAt) = (now, now)
+        history = CommandHistory(settings)
+    }
+
+    /// The run that was ordered and has not ended since; entering another phase ends it.
+    var run: CommandRun? {
+        get { if case .ordered(let run) = phase { run } else { nil } }
+        set { if let newValue { phase = .ordered(newValue) } }
+    }
+
+    /// Whether nothing can end the command or its clean-up, so that no other one starts and nobody
+    /// waits for it.
+    var isStuck: Bool { run?.isStuck == true || failedCleanup?.isStuck == true }
+
+    /// The command as the peer sees it.
+    var work: Work { run?.isStuck == false ? .running : isStuck ? .stuck : .ended }
+
+    mutating func enter(_ next: Phase, at now: Instant) { (phase, since) = (next, now) }
+
+    mutating func enter(_ stage: CommandRun.Stage, at now: Instant) {
+        run?.stage = stage
+        since = now
+    }
+
+    /// When the command may start or must have ended, if nothing else wakes the server before.
+    func deadline(of node: RaftNode) -> Instant? {
+        if let run { return run.limit }
+        let cleanup = canRepeatCleanup ? failedCleanup?.deadline : nil
+        guard guarding != .awaited, let start = earliestStart(of: node), start > lookedAt else {
+            return cleanup
+        }
+        return start.orEarlier(cleanup)
+    }
+
+    /// When the pause is over and every earlier lease has expired, if this peer leads.
+    private func earliestStart(of node: RaftNode) -> Instant? {
+        node.leaseFreeFrom.map { max(history.pauseEnd, $0) }
+    }
+}
+
+// Orders to the guard.
+extension LeaderCommand {
+    /// Keeps the command in step with the lease of this peer, and returns the consequence if it
+    /// cannot be started.
+    ///
+    /// The command starts when a lease begins and it is wanted, and ends when the leadership is
+    /// gone. In between, the guard is told of every extension.
+    mutating func follow(
+        _ node: RaftNode, isWanted: Bool, _ turn: inout ServiceTurn
+    ) -> CommandHistory.Consequence? {
+        lookedAt = turn.now
+        guard let run else {
+            let consequence = isWanted ? start(node, &turn) : nil
+            repeatCleanup(before: isWanted && node.isLeader ? node.durable.term : nil, &turn)
+            return consequence
+        }
+        if !node.isLeader || node.durable.term != run.term {
+            if !run.isStopping { stop(by: run.leaseUntil, &turn) }
+        } else if let lease = node.lease(at: turn.now), !run.isStuck,
+            turn.now + lease >= run.leaseUntil + Self.leastExtension,
+            // After that, the guard has already asked the command to end.
+            turn.now < run.leaseUntil - settings.plan.noticeBeforeEnd
+        {
+            self.run?.leaseUntil = turn.now + lease
+            turn.actions.guardOrders.append(.extend(until: turn.now + lease))
+        }
+        return nil
+    }
+
+    /// Orders the start of the command if there is a lease for it; fails if there can be no guard.
+    private mutating func start(
+        _ node: RaftNode, _ turn: inout ServiceTurn
+    ) -> CommandHistory.Consequence? {
+        guard turn.now >= history.pauseEnd, let lease = node.lease(at: turn.now),
+            lease >= settings.plan.noticeBeforeEnd + Self.leastRun
+        else { return nil }
+        switch guarding {
+        case .awaited: return nil
+        case .impossible(let failure): return fail(failure, &turn)
+        case .ready:
+            guard failedCleanup?.hasTried(on: .leading(node.durable.term)) != false else {
+                return nil
+            }
+            let run = CommandRun(in: node.durable.term, at: turn.now, leaseUntil: turn.now + lease)
+            enter(.ordered(run), at: turn.now)
+            turn.actions.guardOrders.append(.start(run.term, leaseUntil: run.leaseUntil))
+            return nil
+        }
+    }
+
+    /// Asks the command to end, within its grace.
+    mutating func stop(_ turn: inout ServiceTurn) {
+        stop(by: turn.now + settings.plan.grace, &turn)
+    }
+
+    /// Asks the command to end, and has it killed if it still runs at `limit`.
+    mutating func stop(by limit: Instant, _ turn: inout ServiceTurn) {
+        guard let run else { return }
+        if !run.isStopping { enter(.stopping, at: turn.now) }
+        let end = max(turn.now, limit) + settings.plan.longestEnd
+        self.run?.expectEnd(by: end)
+        turn.actions.guardOrders.append(.stop(by: limit))
+    }
+
+    /// Stops the command if it has no socket, and returns how long this peer resigns for that.
+    mutating func resignWithoutSocket(_ turn: inout ServiceTurn) -> CommandHistory.Consequence? {
+        guard socketProblem != nil, run != nil, turn.now >= nextSocketResignation else {
+            return nil
+        }
+        nextSocketResignation = turn.now + Self.socketResignation
+        stop(&turn)
+        return .resign(for: Self.socketResignation)
+    }
+
+    mutating func giveUpWaiting(_ turn: inout ServiceTurn) {
+        if let limit = run?.limit, turn.now >= limit { giveUp(&turn) }
+        if failedCleanup?.giveUpWaiting(at: turn.now) == true {
+            turn.note(.commandLingers("the clean-up", ""))
+        }
+    }
+
+    mutating func giveUp(because reason: String = "", _ turn: inout ServiceTurn) {
+        guard !isStuck else { return }
+        run?.giveUp(because: reason)
+        turn.note(.commandLingers(settings.name, reason))
+    }
+}
+
+// Reports for clients.
+extension LeaderCommand {
+    /// The state of this peer's command, as clients see it.
+    func report(of node: RaftNode, isWanted: Bool, at now: Instant) -> CommandReport {
+        let nextTry = isWanted ? earliestStart(of: node).map { max(.zero, $0 - now) } : nil
+        var report = CommandReport(
+            state: .idle, since: now - since, exits: history.exits,
+            lastStatus: history.lastStatus.map { UInt64($0) }, reason: survivor)
+        report.cleanup = failedCleanup?.problem
+        switch phase {
+        case .idle: break
+        case .ordered(let run):
+            (report.state, report.process) = (run.state, run.process.map { UInt64($0) })
+            report.reason =
+                run.trouble ?? survivor ?? socketProblem.map { "it has no socket: \($0)" }
+            report.failures = history.failures(despiteRunOf: now - run.ordered)
+        case .backingOff:
+            (report.state, report.nextTry) = (.backingOff, nextTry)
+            report.reason = survivor ?? history.advice
+        case .cannotStart(let failure):
+            (report.state, report.nextTry, report.reason) = (.cannotStart, nextTry, "\(failure)")
+        }
+        return report
+    }
+
+    func addMetrics(_ report: CommandReport, to text: inout PrometheusText) {
+        text.states(
+            "raft_command_state", "What the guarded command is doing.", "state",
+            CommandReport.State.allCases, report.state)
+        text.counter(
+            "raft_command_exits_total", "How often the guarded command ended by itself.",
+            report.exits)
+        text.gauge(
+            "raft_command_last_status", "The status with which it ended last; -1 before.",
+            report.lastStatus.map { "\($0)" } ?? "-1")
+        text.gauge(
+            "raft_command_next_try_seconds",
+            "How long until the guarded command is started again; 0 where that is not to be.",
+            (report.nextTry ?? .zero).inSeconds)
+        text.gauge(
+            "raft_command_stopped", "Whether a signal has stopped the guarded command (SIGSTOP).",
+            run?.stopped == nil ? "0" : "1")
+        text.gauge(
+            "raft_cleanup_failed", "Whether the clean-up has failed, and is being repeated.",
+            report.cleanup == nil ? "0" : "1")
+    }
+}
+
+/// A command that runs only on the leader.
+package struct CommandSettings: Hashable, Sendable {
+    package enum ExitPolicy: String, Hashable, Sendable, CaseIterable {
+        /// Start it again, after a pause that grows from 100 ms to 10 s.
+        case restart
+        /// Hand the leadership over, and stay away from it for a while.
+        case resign
+        /// Hand the leadership over, and exit with the command's status.
+        case exit
+    }
+
+    /// The name of the command in the log: its program.
+    package let name: String
+
+    package let exitPolicy: ExitPolicy
+    package let plan: GuardPlan
+
+    package init(name: String, exitPolicy: ExitPolicy, plan: GuardPlan = GuardPlan()) {
+        self.name = name
+        self.exitPolicy = exitPolicy
+        self.plan = plan
+    }
+}

@@ -1,0 +1,181 @@
+package import Raft
+internal import RaftGuard
+package import RaftServer
+internal import RaftWire
+
+/// The server of `raftd` and of the simulator: a peer, the policy of its command, and the front of
+/// its store.
+///
+/// The peer knows nothing of the other two. They follow its lease, and it waits for the command's
+/// end before it hands over.
+package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
+    package var peer: RaftServer<Machine>
+    var command: LeaderCommand?
+    var front = StoreFront()
+    private var will = WillWriter()
+
+    /// `nil` if no command runs on a change of leader.
+    var notifier: ChangeNotifier?
+    var shutdown: Shutdown?
+
+    /// Starts a peer with the state that it saved before; the arguments are those of `RaftServer`.
+    package init(
+        _ settings: ServerSettings, command: CommandSettings? = nil, hasHook: Bool = false,
+        restoring durable: DurableState, log: Log = Log(), snapshot: Snapshot? = nil,
+        machine: Machine? = nil, reaching family: SocketAddress.Family = .ipv4, at now: Instant,
+        using generator: inout some RandomNumberGenerator
+    ) {
+        var settings = settings
+        settings.timing.leaseNotice = command?.plan.noticeBeforeEnd ?? .zero
+        settings.givesTokens = command != nil || hasHook
+        peer = RaftServer(
+            settings, restoring: durable, log: log, snapshot: snapshot, machine: machine,
+            reaching: family, at: now, using: &generator)
+        self.command = command.map { LeaderCommand($0, at: now) }
+        notifier = hasHook ? ChangeNotifier() : nil
+    }
+
+    package var node: RaftNode { peer.node }
+
+    package var deadline: Instant {
+        peer.deadline.orEarlier(command?.deadline(of: peer.node)).orEarlier(front.deadline)
+            .orEarlier(notifier?.deadline)
+    }
+
+    /// When the command has certainly ended, even if this process dies.
+    package var commandUntil: Instant { command?.run?.leaseUntil ?? .zero }
+
+    package static func input(_ input: ServerInput) -> ServiceInput { .peer(input) }
+
+    package mutating func handle(
+        _ inputs: [ServiceInput], at now: Instant, using generator: inout some RandomNumberGenerator
+    ) -> ServiceOutput {
+        var turn = ServiceTurn(peer: peer.beginTurn(at: now, using: &generator))
+        for input in inputs {
+            take(input, &turn)
+            align(&turn)
+            turn.peer.input += 1
+        }
+        command?.giveUpWaiting(&turn)
+        align(&turn)
+        if command?.socketProblem != nil, peer.wantsWork, peer.work != .stuck,
+            peer.canHandOver(at: now)
+        {
+            accept(command?.resignWithoutSocket(&turn), &turn)
+        }
+        peer.plan(&turn.peer)
+        align(&turn)
+        accept(command?.follow(peer.node, isWanted: peer.wantsWork, &turn), &turn)
+        align(&turn)
+        peer.finish(&turn.peer, using: &generator)
+        align(&turn)
+        advanceShutdown(&turn)
+        front.serve(by: &peer, &turn)
+        if let action = notifier?.advance(at: now) { turn.actions.hook.append(action) }
+        will.update(for: &peer, &turn)
+        return turn.peer.end(adding: turn.actions)
+    }
+
+    private mutating func take(_ input: ServiceInput, _ turn: inout ServiceTurn) {
+        switch input {
+        case .peer(let input):
+            if case .started = input {
+                turn.actions.notifications += [.ready, .status("no leader is known yet")]
+            }
+            if let query = peer.take(input, &turn.peer) { answer(query, &turn) }
+        case .signal(let signal): take(signal, &turn)
+        case .prepared(let commandProblem, let cleanupProblem):
+            if let name = command?.settings.name, let commandProblem {
+                turn.note(.commandMissing(name, commandProblem))
+            }
+            guard let cleanupProblem else { return }
+            if command == nil { turn.note(.cleanupFailed(cleanupProblem)) }
+            command?.failCleanup(cleanupProblem, &turn)
+        case .command(let command, let ticket):
+            peer.propose(command, ticket: front.room.admit(.socket(ticket)), &turn.peer)
+        case .read(let ticket):
+            peer.read(ticket: front.room.admitReader(.socket(ticket)), &turn.peer)
+        case .list(let request): front.room.queue(.socket(request))
+        case .withdrawn(let request): front.room.withdraw(.socket(request))
+        case .listed(let listing): front.finish(listing, by: &peer, &turn)
+        case .guardReport(let report):
+            if case .started(let term, _) = report { peer.noteWorkStarted(in: term, at: turn.now) }
+            accept(command?.take(report, &turn), &turn)
+        case .guardGone:
+            if command == nil { turn.note(.guardLost(running: nil)) }
+            accept(command?.loseGuard(&turn), &turn)
+        case .guardFailed(let reason):
+            turn.note(.guardFailed(reason))
+            accept(command?.failGuard(reason, &turn), &turn)
+        case .socketFailed(let reason): command?.noteSocket(problem: reason, &turn)
+        case .socketRestored: command?.noteSocket(problem: nil, &turn)
+        case .hookEnded: notifier?.end()
+        case .hookFailed(let reason):
+            notifier?.end()
+            turn.note(.hookFailed(reason))
+        }
+    }
+
+    /// Tells the peer and the values beside it what has changed on the other side.
+    private mutating func align(_ turn: inout ServiceTurn) {
+        if !peer.wantsWork, command?.run?.isStopping == false { command?.stop(&turn) }
+        peer.work = command?.work ?? .ended
+        guard !turn.peer.changes.isEmpty else { return }
+        for change in turn.peer.changes {
+            turn.actions.notifications.append(.status(change.status(of: peer.node.id)))
+            notifier?.add(change)
+        }
+        turn.peer.changes = []
+    }
+
+    private mutating func accept(_ next: CommandHistory.Consequence?, _ turn: inout ServiceTurn) {
+        guard peer.wantsWork else { return }
+        switch next {
+        case nil, .restart: break
+        case .resign(let span): peer.resign(unpreferredUntil: turn.now + span)
+        case .exit(let status): leave(status: status, &turn)
+        }
+    }
+}
+
+// Clients that ask by datagram.
+extension ServiceServer {
+    private mutating func answer(_ query: ClientQuery, _ turn: inout ServiceTurn) {
+        switch query {
+        case .state(let asksForLease, let client):
+            peer.reply(state(at: turn.now), withLease: asksForLease, to: client, &turn.peer)
+        case .metrics(let line, let client):
+            peer.reply(prometheus(at: turn.now), afterLine: line, to: client, &turn.peer)
+        case .store(let inquiry, let client): front.take(inquiry, of: client, by: &peer, &turn)
+        }
+    }
+
+    /// The peer's view of the cluster, with the state of its command and its store.
+    func state(at now: Instant) -> StateReport {
+        var report = peer.state(at: now)
+        report.command = command?.report(of: peer.node, isWanted: peer.wantsWork, at: now)
+        report.store = peer.machine?.store?.report(in: peer.node)
+        return report
+    }
+
+    func prometheus(at now: Instant) -> PrometheusText {
+        var text = peer.prometheus(at: now)
+        front.addMetrics(of: peer.machine?.store, to: &text)
+        if let command {
+            let report = command.report(of: peer.node, isWanted: peer.wantsWork, at: now)
+            command.addMetrics(report, to: &text)
+        }
+        return text
+    }
+}
+
+extension ChangeNotice {
+    /// The change in words for the service manager, as this peer sees it.
+    fileprivate func status(of id: NodeID) -> String {
+        switch leader {
+        case nil: "no leader in term \(term)"
+        case id: "leads term \(term)"
+        case let leader?: "follows peer \(leader) in term \(term)"
+        }
+    }
+}

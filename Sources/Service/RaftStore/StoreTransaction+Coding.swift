@@ -1,0 +1,119 @@
+internal import Raft
+
+// The format in the log.
+extension StoreTransaction {
+    /// The request as a command of the log.
+    package var encoded: [UInt8] {
+        var writer = ByteWriter()
+        writer.add(once == nil ? 0 : 1)
+        if let once {
+            writer.add(once.number)
+            writer.add(once.since.number)
+        }
+        writer.add(term?.number ?? .max)
+        writer.add(UInt64(conditions.count))
+        for condition in conditions {
+            writer.add(text: condition.key.bytes)
+            if case .revision(let revision) = condition.expected {
+                writer.add(0)
+                writer.add(revision.number)
+            } else {
+                writer.add(1)
+                writer.add(0)
+            }
+        }
+        for change in changes {
+            writer.add(text: change.key.bytes)
+            switch change {
+            case .put(_, let value):
+                writer.add(1)
+                writer.add(text: value)
+            case .delete: writer.add(0)
+            }
+        }
+        return writer.bytes
+    }
+
+    /// Decodes a command of the log; `nil` if it is no valid request, or exceeds a limit.
+    package init?(_ command: [UInt8]) {
+        guard let request = ByteReader.decode(command, Self.read), request.exceededLimit == nil,
+            request.repeatedKey == nil
+        else { return nil }
+        self = request
+    }
+
+    private static func read(_ reader: inout ByteReader) throws -> StoreTransaction {
+        let once: Once? =
+            switch try reader.number() {
+            case 0: nil
+            case 1: try Once(number: reader.number(), since: reader.index())
+            case _: throw Malformed()
+            }
+        let term = try reader.number()
+        var conditions: [StoreCondition] = []
+        for _ in try 0..<reader.number() { conditions.append(try condition(&reader)) }
+        return StoreTransaction(
+            once: once, term: term == .max ? nil : Term(term), conditions: conditions,
+            changes: try reader.rest(change))
+    }
+
+    private static func condition(_ reader: inout ByteReader) throws -> StoreCondition {
+        switch try (reader.key(), reader.number(), reader.index()) {
+        case (let key, 0, let revision): StoreCondition(key, .revision(revision))
+        case (let key, 1, _): StoreCondition(key, .present)
+        case _: throw Malformed()
+        }
+    }
+
+    private static func change(_ reader: inout ByteReader) throws -> StoreChange {
+        switch try (reader.key(), reader.number()) {
+        case (let key, 0): .delete(key)
+        case (let key, 1): .put(key, value: try reader.text())
+        case _: throw Malformed()
+        }
+    }
+}
+
+extension StoreOutcome {
+    /// The outcome as the response to a command.
+    package var encoded: [UInt8] {
+        var writer = ByteWriter()
+        switch self {
+        case .done(let revision):
+            writer.add(0)
+            writer.add(revision.number)
+        case .conflict(let key, let revision):
+            writer.add(1)
+            writer.add(revision.number)
+            writer.add(text: key.bytes)
+        case .fenced(let term):
+            writer.add(2)
+            writer.add(term.number)
+        case .full: writer.add(3)
+        case .forgotten: writer.add(4)
+        }
+        return writer.bytes
+    }
+
+    /// Decodes the response to a command; `nil` if it is not valid.
+    package init?(_ response: [UInt8]) {
+        guard let outcome = ByteReader.decode(response, Self.read) else { return nil }
+        self = outcome
+    }
+
+    private static func read(_ reader: inout ByteReader) throws -> StoreOutcome {
+        let outcome: StoreOutcome
+        switch try reader.number() {
+        case 0: outcome = .done(try reader.index())
+        case 1:
+            let revision = try reader.index()
+            outcome = .conflict(try reader.key(), revision)
+        case 2: outcome = .fenced(Term(try reader.number()))
+        case 3: outcome = .full
+        case 4: outcome = .forgotten
+        case _: throw Malformed()
+        }
+        guard reader.isAtEnd else { throw Malformed() }
+        return outcome
+    }
+}

@@ -1,0 +1,54 @@
+internal import RaftPOSIX
+package import Raft
+package import RaftClient
+internal import RaftConfiguration
+package import RaftStore
+
+/// Reads and changes the store of a cluster; finds the leader by itself.
+package struct StoreClient {
+    package let client: ClusterClient
+
+    /// How long to wait for an answer, or for the next piece of a long one.
+    package let patience: Duration
+
+    /// The index of the peer that answered last.
+    private var leader: Int?
+
+    /// The window of the last exchange, because an export consists of many.
+    private var window = CongestionWindow.ofClient
+
+    /// As a local variable, this empty value would have no address, and crash the thread sanitizer.
+    private var generator = SystemRandomNumberGenerator()
+
+    package init(_ client: ClusterClient, patience: Duration) {
+        self.client = client
+        self.patience = patience
+    }
+
+    /// Asks a question that changes nothing.
+    package mutating func ask(_ question: StoreQuestion) throws -> StoreAnswer {
+        try reach(.answer(question))
+    }
+
+    /// Makes changes if the conditions are met, at most once.
+    package mutating func change(
+        in term: Term?, if conditions: [StoreCondition], _ changes: [StoreChange]
+    ) throws -> StoreAnswer {
+        try reach(.change(in: term, if: conditions, changes))
+    }
+
+    /// - Throws: ``StoreExchange/Failure``, or `SystemError` if a socket can no longer be used.
+    package mutating func reach(_ goal: StoreExchange.Goal) throws -> StoreAnswer {
+        var exchange = StoreExchange(
+            goal, of: client.configuration.peers.count, leader: leader, patience: patience,
+            at: .now, using: &generator)
+        if !window.isStale(at: .now) { exchange.window = window }
+        defer { (leader, window) = (exchange.leader, exchange.window) }
+        while true {
+            for request in exchange.requests(at: .now) { try client.transport.send(request) }
+            if let end = exchange.end { return try end.get() }
+            let events = try client.transport.receive(until: exchange.deadline)
+            for event in events { exchange.handle(event, at: .now) }
+        }
+    }
+}

@@ -1,0 +1,191 @@
+import Raft
+import RaftGuard
+import RaftWire
+import Testing
+
+@testable import RaftServer
+@testable import RaftService
+
+@Suite("When the command runs")
+struct CommandTests {
+    @Test("the command starts once when the lease begins, and each round extends its deadline")
+    func start() throws {
+        var rig = Rig.commanding()
+        rig.lead()
+        guard case .start(Term(5), let until)? = rig.orders.first else {
+            Issue.record("\(rig.orders)")
+            return
+        }
+        #expect(until > rig.now)
+        #expect(rig.state()?.command?.state == .starting)
+        rig.take(.guardReport(.started(Term(5), process: 812)))
+        #expect(
+            rig.messages(of: "commandStarted")
+                == ["started ./svc (pid 812): holds the lease of term 5"])
+        let before = rig.orders.count
+        rig.leadOn(for: .milliseconds(250))
+        let extensions = rig.orders[before...]
+        #expect(!extensions.isEmpty)
+        for order in extensions {
+            guard case .extend(let later) = order else {
+                Issue.record("\(order)")
+                return
+            }
+            #expect(later > until)
+        }
+        #expect(rig.state()?.command?.process == 812)
+        #expect(rig.state()?.command?.state == .running)
+        #expect(rig.metric("raft_command_state", ",state=\"running\"") == "1")
+    }
+
+    @Test("a lease that is too short for a clean-up is logged, with the setting to change")
+    func shortLease() {
+        let plan = GuardPlan(hasCleanup: true)
+        var rig = Rig(
+            Rig.settings(
+                timing: Timing(electionTimeout: .milliseconds(200) ... .milliseconds(300))),
+            command: CommandSettings(name: "./svc", exitPolicy: .restart, plan: plan))
+        rig.lead([2])
+        rig.leadOn(for: .seconds(2), [2])
+        #expect(
+            rig.messages(of: "leaseOutOfReach") == [
+                "cannot renew its lease in time: a majority takes 0 ms to answer; in "
+                    + "cluster.json, set \"electionTimeoutMilliseconds\": [410, 820]"
+            ])
+    }
+
+    @Test("a lone peer renews its lease continuously but notifies the guard only periodically")
+    func aloneInTheCluster() {
+        let command = CommandSettings(name: "./svc", exitPolicy: .restart)
+        var rig = Rig(Rig.settings(peers: [Rig.peer(1)]), command: command)
+        rig.lead()
+        rig.take(.guardReport(.started(Term(5), process: 812)))
+        let before = rig.orders.count
+        for _ in 1...200 {
+            rig.now = rig.now + .microseconds(100)
+            _ = rig.state()
+        }
+        #expect((1...2).contains(rig.orders.count - before))
+        rig.run(for: .seconds(10))
+        guard case .extend(let until)? = rig.orders.last else {
+            Issue.record("\(rig.orders.suffix(3))")
+            return
+        }
+        #expect(until > rig.now + GuardPlan().noticeBeforeEnd)
+    }
+
+    @Test("the command is not started if the lease is about to expire")
+    func endOfLease() {
+        let plan = GuardPlan(hasCleanup: true)
+        var rig = Rig(command: CommandSettings(name: "./svc", exitPolicy: .restart, plan: plan))
+        rig.lead()
+        rig.take(.guardGone)
+        while let lease = rig.server.node.lease(at: rig.now), lease > .milliseconds(149) {
+            rig.run(for: .milliseconds(1))
+        }
+        let orders = rig.orders.count
+        rig.take(.guardReport(.ready))
+        #expect(rig.orders.count == orders)
+        rig.leadOn(for: .milliseconds(200))
+        #expect(rig.orders.count > orders)
+    }
+
+    @Test("the end of a backoff remains the deadline until the server is called")
+    func endOfPause() {
+        var rig = Rig.running()
+        rig.take(.commandEnded(1, .itself))
+        let end = rig.now + .milliseconds(100)
+        while rig.server.deadline < end {
+            rig.now = rig.server.deadline
+            rig.take(.tick)
+            rig.oblige()
+        }
+        rig.now = end
+        #expect(rig.server.deadline == end)
+        let orders = rig.orders.count
+        rig.take(.tick)
+        #expect(rig.orders.count == orders + 1)
+        #expect(rig.server.deadline > end)
+    }
+
+    @Test("no order is sent until the guard is ready")
+    func unguarded() {
+        var rig = Rig.commanding()
+        while rig.server.node.lease(at: rig.now) == nil {
+            rig.now = max(rig.server.deadline, rig.now + .microseconds(1))
+            rig.take(.tick)
+            rig.oblige()
+        }
+        #expect(rig.orders.isEmpty)
+        rig.take(.guardReport(.ready))
+        #expect(rig.orders.count == 1)
+    }
+
+    @Test("a leader that loses its quorum stops extending the lease and stops the command")
+    func lostLease() {
+        var rig = Rig.running()
+        rig.leadOn(for: .milliseconds(300))
+        let orders = rig.orders.count
+        rig.run(for: .seconds(1))
+        #expect(!rig.server.node.isLeader)
+        let later = rig.orders.dropFirst(orders)
+        #expect(!later.isEmpty)
+        // The guard stops the command when the lease expires, if that is earlier.
+        for order in later {
+            guard case .stop(let limit) = order, limit <= rig.now + GuardPlan().grace else {
+                Issue.record("\(later)")
+                continue
+            }
+        }
+    }
+
+    @Test("a leader that sees a later term stops the command by the end of the lease")
+    func laterTerm() {
+        var rig = Rig.running()
+        rig.leadOn(for: .milliseconds(300))
+        guard case .extend(let until)? = rig.orders.last else {
+            Issue.record("\(rig.orders)")
+            return
+        }
+        rig.hear(.probe(Probe(term: Term(9))), from: 2, sequence: 1)
+        #expect(!rig.server.node.isLeader)
+        #expect(rig.orders.last == .stop(by: until))
+    }
+
+    @Test("history remembers when the command was first started under each leadership")
+    func firstStart() {
+        var rig = Rig.commanding()
+        rig.lead()
+        rig.leadOn(for: .milliseconds(20))
+        rig.take(.guardReport(.started(Term(5), process: 812)))
+        rig.leadOn(for: .milliseconds(30))
+        rig.take(.commandEnded(3, .itself))
+        rig.leadOn(for: .milliseconds(200))
+        rig.take(.guardReport(.started(Term(5), process: 813)))
+        rig.heartbeat(from: 2, term: 6)
+        rig.take(.guardReport(.started(Term(6), process: 814)))
+        guard case .history(let page)? = rig.ask(.history(after: 0)) else {
+            Issue.record("no answer")
+            return
+        }
+        let own = page.changes.filter { $0.leader == NodeID(1) }
+        #expect(own.map(\.commandAge) == [.milliseconds(230)])
+        #expect(page.changes.filter { $0.leader != NodeID(1) }.allSatisfy { $0.commandAge == nil })
+    }
+
+    @Test("a follower whose command is missing warns at its start")
+    func missing() {
+        var rig = Rig.commanding()
+        rig.take(.prepared(commandProblem: "no such file", cleanupProblem: nil))
+        #expect(
+            rig.messages(of: "commandMissing")
+                == ["will not be able to start ./svc if this peer leads: no such file"])
+    }
+
+    @Test("a clean-up that fails before startup is logged like any other")
+    func cleanupBeforeTheStart() {
+        var rig = Rig.commanding()
+        rig.take(.prepared(commandProblem: nil, cleanupProblem: "exited with status 3"))
+        #expect(rig.messages(of: "cleanupFailed") == ["the clean-up exited with status 3"])
+    }
+}

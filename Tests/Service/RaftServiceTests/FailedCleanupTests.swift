@@ -1,0 +1,126 @@
+import Raft
+import RaftGuard
+import RaftWire
+import Testing
+
+@testable import RaftServer
+@testable import RaftService
+
+@Suite("A clean-up that has failed")
+struct FailedCleanupTests {
+    private let failure = ServiceInput.guardReport(.cleanupFailed(.tookTooLong))
+    private let failed = ServiceInput.guardReport(.repeated(hasSucceeded: false))
+    private let succeeded = ServiceInput.guardReport(.repeated(hasSucceeded: true))
+    private let repetition = GuardOrder.cleanUp(after: Term(5))
+
+    /// A former leader whose clean-up has just missed the end of its lease.
+    private func deposed() -> Rig {
+        var rig = Rig.running(hasCleanup: true)
+        rig.heartbeat(from: 2, term: 6)
+        rig.take([failure, .commandEnded(143, .lease)])
+        return rig
+    }
+
+    /// A leader whose command has crashed, and whose clean-up is being repeated.
+    private func crashed() -> Rig {
+        var rig = Rig.running(hasCleanup: true)
+        rig.take([failure, .commandEnded(1, .itself)])
+        #expect(rig.orders.last == repetition)
+        return rig
+    }
+
+    /// Lets time pass until the next order, for at most 20 s; returns the milliseconds.
+    private func awaitOrder(_ rig: inout Rig) -> Int64? {
+        let (start, count) = (rig.now, rig.orders.count)
+        var ordered: Instant?
+        while ordered == nil, rig.now - start < .seconds(20) {
+            rig.run(for: .milliseconds(100)) { rig in
+                if rig.orders.count > count { ordered = ordered ?? rig.now }
+            }
+        }
+        return ordered.map { ($0 - start).milliseconds }
+    }
+
+    @Test("is shown, and repeated after growing pauses until it succeeds")
+    func repeated() {
+        var rig = deposed()
+        for pause: Int64 in [100, 200, 400, 800, 1_600, 3_200, 6_400, 10_000, 10_000] {
+            #expect(awaitOrder(&rig) == pause)
+            #expect(rig.orders.last == repetition)
+            rig.take([failure, failed])
+        }
+        #expect(rig.state()?.command?.cleanup == "took too long")
+        #expect(rig.metric("raft_cleanup_failed") == "1")
+        #expect(rig.messages(of: "cleanupFailed") == ["the clean-up took too long"])
+        _ = awaitOrder(&rig)
+        rig.take(succeeded)
+        #expect(rig.state()?.command?.cleanup == nil && rig.metric("raft_cleanup_failed") == "0")
+        #expect(rig.messages(of: "cleanupSucceeded").count == 1)
+        #expect(awaitOrder(&rig) == nil)
+    }
+
+    @Test("at the start is repeated without a term, as soon as there is a guard")
+    func atStart() {
+        var rig = Rig.commanding(hasCleanup: true)
+        rig.take(.prepared(commandProblem: nil, cleanupProblem: "exited with status 3"))
+        rig.run(for: .seconds(1))
+        #expect(rig.orders == [] && rig.state()?.command?.cleanup == "exited with status 3")
+        rig.take(.guardReport(.ready))
+        #expect(rig.orders == [.cleanUp(after: .zero)])
+    }
+
+    @Test("gets one more attempt before the command, which waits for it and starts anyway")
+    func beforeCommand() {
+        var rig = crashed()
+        rig.leadOn(for: .seconds(2))
+        #expect(rig.orders.last == repetition)
+        rig.take([failure, failed])
+        #expect(rig.state()?.command?.state == .starting)
+        rig.take(.guardReport(.started(Term(5), process: 900)))
+        rig.leadOn(for: .seconds(11))
+        #expect(rig.orders.count { $0 == repetition } == 1)
+        #expect(rig.state()?.command?.cleanup == nil)
+    }
+
+    @Test("is still repeated if the command cannot be started")
+    func cannotStart() {
+        var rig = crashed()
+        rig.leadOn(for: .seconds(1))
+        rig.take([failure, failed])
+        rig.take(.guardReport(.cannotStart(Term(5), errno: 2)))
+        rig.heartbeat(from: 2, term: 6)
+        #expect(awaitOrder(&rig) == 200 && rig.orders.last == repetition)
+    }
+
+    @Test("is repeated by the next guard if the guard dies during a repeat")
+    func guardLost() {
+        var rig = deposed()
+        _ = awaitOrder(&rig)
+        rig.take(.guardGone)
+        #expect(awaitOrder(&rig) == nil)
+        rig.take(.guardReport(.ready))
+        #expect(rig.orders.suffix(2) == [repetition, repetition])
+    }
+
+    @Test("makes a leader hand over if a repeat cannot be killed")
+    func stuck() {
+        var rig = crashed()
+        rig.leadOn(for: .milliseconds(10_999))
+        #expect(rig.messages(of: "transferStarted") == [])
+        rig.leadOn(for: .milliseconds(1))
+        #expect(rig.messages(of: "transferStarted").count == 1)
+        #expect(rig.orders.last == repetition)
+    }
+
+    @Test("delays the exit for one attempt, but not the hand-over", arguments: [false, true])
+    func stopping(isHurried: Bool) {
+        var rig = Rig.running(hasCleanup: true)
+        rig.take(.signal(.terminate))
+        rig.take([failure, .commandEnded()])
+        #expect(rig.orders.last == repetition && rig.messages(of: "transferStarted").count == 1)
+        rig.heartbeat(from: 2, term: 6)
+        #expect(rig.actions.exitStatus == nil)
+        rig.take(isHurried ? .signal(.terminate) : failed)
+        #expect(rig.actions.exitStatus == 0)
+    }
+}

@@ -1,0 +1,242 @@
+import Raft
+import RaftGuard
+import RaftWire
+import Testing
+
+@testable import RaftServer
+@testable import RaftService
+
+@Suite("What the guard reports")
+struct GuardReportTests {
+    @Test("a command is not shown as running during its clean-up")
+    func cleaning() {
+        var rig = Rig.running()
+        #expect(rig.state()?.command?.state == .running)
+        rig.take(.guardReport(.cleaning(Term(4))))
+        #expect(rig.state()?.command?.state == .running, "that was another run")
+        rig.take(.guardReport(.cleaning(Term(5))))
+        let report = rig.state()?.command
+        #expect(report?.state == .stopping)
+        #expect(report?.process == nil)
+        rig.take(.signal(.terminate))
+        #expect(rig.state()?.command?.process == nil, "nor does it if it is told to end")
+    }
+
+    @Test("the log distinguishes a check or clean-up that timed out from one that failed to start")
+    func failures() {
+        var rig = Rig.running()
+        rig.take(.guardReport(.checked(.failing(inARow: 1, .tookTooLong))))
+        rig.take(.guardReport(.checked(.failing(inARow: 2, .couldNotStart(errno: 12)))))
+        rig.take(.guardReport(.cleanupFailed(.tookTooLong)))
+        rig.take(.guardReport(.cleanupFailed(.couldNotStart(errno: 12))))
+        let room = "the system has no room for another process"
+        #expect(
+            rig.messages(of: "commandUnhealthy") == [
+                "the check of ./svc took too long, 1 times in a row",
+                "the check of ./svc could not be started: \(room), 2 times in a row",
+            ])
+        #expect(
+            rig.messages(of: "cleanupFailed") == [
+                "the clean-up took too long", "the clean-up could not be started: \(room)",
+            ])
+    }
+
+    @Test("a failing check is shown, and the resulting stop counts as an exit of the command")
+    func check() {
+        var rig = Rig.running()
+        rig.take(.guardReport(.checked(.failing(inARow: 2, .ended(.status(1))))))
+        #expect(rig.state()?.command?.state == .failingCheck)
+        #expect(
+            rig.messages(of: "commandUnhealthy")
+                == ["the check of ./svc exited with status 1, 2 times in a row"])
+        rig.take(.guardReport(.checked(.passing)))
+        #expect(rig.state()?.command?.state == .running)
+        rig.take(.commandEnded(143, .check))
+        #expect(rig.state()?.command?.exits == 1)
+        #expect(rig.state()?.command?.state == .backingOff)
+    }
+
+    @Test("a failing check's output appears in the log, and truncated in the state")
+    func output() {
+        var rig = Rig.running()
+        let output =
+            "curl: (22) The requested URL returned error: " + String(repeating: "5", count: 99)
+        rig.take(
+            .guardReport(.checked(.failing(inARow: 3, .ended(.status(22)), output: output))))
+        #expect(
+            rig.messages(of: "commandUnhealthy")
+                == ["the check of ./svc exited with status 22, 3 times in a row: \(output)"])
+        let reason = "exited with status 22: \(output.prefix(80))"
+        #expect(rig.state()?.command?.reason == reason)
+        rig.take(.guardReport(.checked(.passing)))
+        #expect(rig.state()?.command?.reason == nil)
+    }
+
+    @Test("a command that a signal has suspended is reported until it resumes")
+    func stopped() {
+        var rig = Rig.running()
+        #expect(rig.metric("raft_command_stopped") == "0")
+        for _ in 1...2 { rig.take(.guardReport(.stopped(process: 813))) }
+        #expect(
+            rig.messages(of: "commandStopped") == [
+                "a signal has stopped process 813 of ./svc; to let it continue, type "
+                    + "kill -CONT 813"
+            ])
+        #expect(rig.state()?.command?.state == .running)
+        #expect(
+            rig.state()?.command?.reason
+                == "process 813 is stopped by a signal: kill -CONT 813 lets it go on")
+        #expect(rig.metric("raft_command_stopped") == "1")
+        rig.take(.guardReport(.stopped(process: nil)))
+        #expect(rig.messages(of: "commandResumed") == ["./svc continues"])
+        #expect(rig.state()?.command?.reason == nil)
+    }
+
+    @Test("the time spent failing counts from the first failed check, not the last")
+    func failingSince() {
+        var rig = Rig.running()
+        for failures in UInt32(1)...3 {
+            rig.take(.guardReport(.checked(.failing(inARow: failures, .tookTooLong))))
+            rig.leadOn(for: .seconds(1))
+        }
+        #expect(rig.state()?.command?.since == .seconds(3))
+    }
+
+    @Test("a command that was ordered too late is logged as not started")
+    func tooLate() {
+        var rig = Rig.commanding()
+        rig.lead()
+        rig.take(.guardReport(.ended(Term(5), CommandEnd(nil, because: .lease))))
+        #expect(
+            rig.messages(of: "commandEnded")
+                == ["./svc was not started: its lease was about to end"])
+    }
+
+    @Test("the log says that no command was running when an idle guard is lost")
+    func idleGuardGone() {
+        var rig = Rig()
+        rig.take(.guardGone)
+        #expect(rig.messages(of: "guardLost") == ["the guard has ended; no command was running"])
+    }
+
+    @Test("the command dies with its guard and does not restart until there is a new guard")
+    func guardGone() {
+        var rig = Rig.running()
+        rig.take(.guardGone)
+        #expect(
+            rig.messages(of: "guardLost") == ["the guard of ./svc has ended, and ./svc with it"])
+        let before = rig.orders.count
+        rig.leadOn(for: .seconds(1))
+        #expect(rig.orders.count == before)
+        rig.take(.guardReport(.ready))
+        #expect(rig.orders.count == before + 1)
+    }
+
+    @Test("the command restarts after its guard is replaced, whatever the exit policy")
+    func guardKilled() {
+        for policy in CommandSettings.ExitPolicy.allCases {
+            var rig = Rig.running(policy)
+            rig.take(.guardGone)
+            rig.take(.guardReport(.ready))
+            rig.leadOn(for: .milliseconds(200))
+            #expect(rig.server.node.isLeader && rig.actions.exitStatus == nil)
+            #expect(rig.state()?.command?.state == .starting)
+        }
+    }
+
+    @Test("a command that repeatedly dies with its guard backs off")
+    func dyingWithItsGuard() {
+        var rig = Rig.running()
+        var pauses: [Int64] = []
+        for _ in 1...4 {
+            rig.take(.guardGone)
+            rig.take(.guardReport(.ready))
+            let (lost, before) = (rig.now, rig.orders.count)
+            while rig.orders.count == before { rig.leadOn(for: .milliseconds(50)) }
+            pauses.append((rig.now - lost).milliseconds)
+            rig.take(.guardReport(.started(Term(5), process: 813)))
+        }
+        #expect(pauses == pauses.sorted() && pauses[3] >= 800, "\(pauses)")
+    }
+
+    @Test("a leader without a guard hands over once a new guard has cleaned up or failed to start")
+    func cleansUpBeforeHandingOver() {
+        for input in [ServiceInput.guardReport(.ready), .guardFailed("clone: no room")] {
+            var rig = Rig.running(hasCleanup: true)
+            rig.take(.guardGone)
+            #expect(rig.state()?.command?.state == .stopping)
+            rig.take(.signal(.terminate))
+            #expect(rig.messages(of: "transferStarted") == [])
+            rig.take(input)
+            #expect(rig.messages(of: "transferStarted").count == 1)
+        }
+    }
+
+    /// A leader whose guard is gone and cannot be restarted.
+    private func unguarded(_ policy: CommandSettings.ExitPolicy) -> Rig {
+        var rig = Rig.running(policy)
+        rig.take(.guardGone)
+        rig.take(.guardFailed("clone: no room"))
+        rig.leadOn(for: .milliseconds(150))
+        return rig
+    }
+
+    @Test("a leader that cannot start a guard logs and shows that its command cannot start")
+    func noGuard() {
+        var rig = unguarded(.restart)
+        #expect(rig.state()?.command?.state == .cannotStart)
+        let reason = "its guard cannot be started: clone: no room"
+        #expect(rig.state()?.command?.reason == reason)
+        rig.leadOn(for: .seconds(30))
+        #expect(
+            rig.messages(of: "commandCannotStart")
+                == ["cannot start ./svc: \(reason); retrying, at most every 10 s"])
+        rig.take(.guardReport(.ready))
+        #expect(rig.state()?.command?.state == .starting, "it starts as soon as there is one")
+    }
+
+    @Test("a leader that cannot start a guard follows --on-exit")
+    func noGuardPolicy() {
+        let resigning = unguarded(.resign)
+        #expect(!resigning.messages(of: "transferStarted").isEmpty)
+        var leaving = unguarded(.exit)
+        leaving.heartbeat(from: 2, term: 6)
+        #expect(leaving.actions.exitStatus == 127)
+    }
+
+    @Test("a process that cannot be killed is logged, and shown until the next run starts")
+    func survivor() {
+        var rig = Rig.running()
+        rig.take(.guardReport(.cannotEnd(process: 815, errno: 1)))
+        #expect(rig.messages(of: "commandCannotEnd").count == 1)
+        let words = "process 815 cannot be ended: it has other rights than raftd"
+        #expect(rig.state()?.command?.reason == words)
+        rig.take(.commandEnded(143, .ordered))
+        #expect(rig.state()?.command?.reason == words, "it lives on")
+        rig.leadOn(for: .seconds(2))
+        rig.take(.guardReport(.started(Term(5), process: 816)))
+        #expect(rig.state()?.command?.state == .running)
+        #expect(rig.state()?.command?.reason == nil)
+    }
+
+    @Test("a guard that cannot be started again is an error in the log")
+    func guardFailed() {
+        var rig = Rig.running()
+        rig.take(.guardGone)
+        rig.take(.guardFailed("clone: Resource temporarily unavailable"))
+        #expect(
+            rig.messages(of: "guardFailed") == [
+                "cannot start another guard of the command: clone: Resource temporarily "
+                    + "unavailable; retrying every second"
+            ])
+    }
+
+    @Test("a report about an earlier run changes nothing")
+    func oldReport() {
+        var rig = Rig.running()
+        rig.take(.guardReport(.ended(Term(4), CommandEnd(.status(1), because: .itself))))
+        #expect(rig.state()?.command?.state == .running)
+        rig.take(.guardReport(.started(Term(4), process: 1)))
+        #expect(rig.state()?.command?.process == 812)
+    }
+}

@@ -1,0 +1,92 @@
+import Raft
+import RaftGuard
+import RaftWire
+import Testing
+
+@testable import RaftServer
+@testable import RaftService
+
+@Suite("A killed command that is stuck in the kernel")
+struct LingeringTests {
+    private static let lingers = ServiceInput.guardReport(.lingers(Term(5)))
+
+    /// The remaining lease time in each TimeoutNow that the last input produced.
+    private func handOvers(_ rig: Rig) -> [Duration?] {
+        var leases: [Duration?] = []
+        for sent in rig.sent {
+            if case .timeoutNow(let order) = sent.message { leases.append(order.lease) }
+        }
+        return leases
+    }
+
+    @Test("if the command lingers, the leader hands over without releasing its lease")
+    func byItself() {
+        var rig = Rig.running()
+        rig.leadOn(for: .seconds(1))
+        rig.take(Self.lingers)
+        #expect(handOvers(rig) == [nil])
+        #expect(rig.messages(of: "commandLingers").count == 1)
+        #expect(rig.state()?.command?.state == .stopping)
+        #expect(rig.state()?.command?.reason?.hasPrefix("it was killed") == true)
+    }
+
+    @Test("the log gives the guard's reason for a lingering process and does not guess one")
+    func reason() {
+        let words = "process 815 (svc) is held by a debugger"
+        let cases = [
+            (words, "something of it is still there: \(words)"),
+            ("", "something of it is still there"),
+        ]
+        for (reason, remainder) in cases {
+            var rig = Rig.running()
+            rig.take(.guardReport(.lingers(Term(5), because: reason)))
+            #expect(
+                rig.messages(of: "commandLingers") == [
+                    "./svc was killed, but \(remainder); hands over, and starts nothing here until "
+                        + "that is gone"
+                ])
+            #expect(rig.state()?.command?.reason == "it was killed, but \(remainder)")
+        }
+    }
+
+    @Test("without a successor, the leader stays and starts nothing until the process is gone")
+    func alone() {
+        var rig = Rig.running()
+        rig.isWillingToLead = false
+        rig.leadOn(for: .seconds(1))
+        let orders = rig.orders.count
+        rig.take(Self.lingers)
+        rig.leadOn(for: .seconds(30))
+        #expect(rig.server.node.isLeader)
+        #expect(rig.orders.count == orders)
+        #expect(rig.messages(of: "transferRefused").isEmpty)
+        rig.take(.commandEnded(3, .itself))
+        rig.leadOn(for: .milliseconds(200))
+        #expect(rig.orders.count > orders)
+    }
+
+    @Test(
+        "a transfer waits for the grace period and the clean-up, plus one second",
+        arguments: [false, true])
+    func transfer(hasCleanup: Bool) {
+        var rig = Rig.running(hasCleanup: hasCleanup)
+        rig.leadOn(for: .seconds(1))
+        _ = rig.ask(.transfer(to: NodeID(3)))
+        rig.leadOn(for: .milliseconds(hasCleanup ? 12_999 : 2_999))
+        #expect(handOvers(rig).isEmpty)
+        rig.pass(.milliseconds(1))
+        #expect(handOvers(rig) == [nil])
+        #expect(rig.messages(of: "commandLingers").count == 1)
+    }
+
+    @Test("a lingering command does not block shutdown")
+    func stop() {
+        var rig = Rig.running()
+        rig.leadOn(for: .seconds(1))
+        rig.take(.signal(.terminate))
+        rig.take(.signal(.terminate))
+        rig.leadOn(for: .milliseconds(1_001))
+        rig.heartbeat(from: 2, term: 6)
+        #expect(rig.actions.exitStatus == 0)
+    }
+}

@@ -1,0 +1,290 @@
+import RaftAuthentication
+import Raft
+import RaftStore
+import RaftWire
+import Testing
+
+@testable import RaftServer
+@testable import RaftService
+
+@Suite("Store queries over UDP")
+struct StoreQuestionTests {
+    private static let stranger = SocketAddress(.ipv4(0x0A00_0063), port: 4_000)
+    private static let key = StoreKey("a") ?? { preconditionFailure("it is a key") }()
+
+    /// Peer 1, as a leader with a lease or as a follower.
+    private func peer(leads: Bool = true) -> Rig {
+        var rig = Rig()
+        rig.server = ServiceServer(
+            Rig.settings(), restoring: Rig.voter, machine: RigMachine(Store()), at: rig.now,
+            using: &rig.generator)
+        if leads { rig.lead() } else { rig.heartbeat(from: 2) }
+        return rig
+    }
+
+    private func put(_ value: [UInt8] = [7], number: UInt64 = 5) -> StoreQuestion {
+        let once = StoreTransaction.Once(number: number, since: .zero)
+        return .change(
+            StoreTransaction(once: once, term: nil, changes: [.put(Self.key, value: value)]))
+    }
+
+    /// The reply to one piece of a question.
+    private func ask(
+        _ question: StoreQuestion, _ rig: inout Rig, _ number: UInt64 = 1, at offset: Int = 0,
+        from client: SocketAddress = Rig.client
+    ) -> StoreReply? {
+        let part = StoreDatagram.Part.question(Piece(of: question.encoded, at: offset))
+        return ask(part, &rig, number, from: client)
+    }
+
+    private func ask(
+        _ part: StoreDatagram.Part, _ rig: inout Rig, _ number: UInt64 = 1,
+        from client: SocketAddress = Rig.client
+    ) -> StoreReply? {
+        let reply = rig.ask(.store(StoreDatagram(number: number, part)), from: client)
+        return if case .store(let report)? = reply { report } else { nil }
+    }
+
+    /// The replies to the client in the last step.
+    private func told(_ rig: Rig) -> [StoreReply] {
+        rig.actions.datagrams.filter { $0.destination == Rig.client }.compactMap { datagram in
+            guard case .reply(.store(let report), _, _)? = try? Rig.codec.decode(datagram.bytes)
+            else { return nil }
+            return report
+        }
+    }
+
+    private func answer(_ answer: StoreAnswer) -> StoreReply {
+        .answer(Piece(of: answer.encoded, at: 0))
+    }
+
+    private func done(_ index: UInt64) -> StoreReply { answer(.outcome(.done(LogIndex(index)))) }
+
+    @Test(
+        "a change is confirmed once a majority has it, and applied once despite retries"
+    )
+    func change() {
+        var leader = peer()
+        #expect(ask(put(), &leader) == nil)
+        var other = leader
+        #expect(ask(put(), &other) == .pending)
+        leader.oblige([2])
+        #expect(told(leader) == [done(1)])
+        #expect(ask(put(), &leader) == done(1))
+        #expect(leader.server.node.log.last.index == LogIndex(1))
+        // The leader has forgotten the question and treats it as new, but the store remembers it.
+        leader.leadOn(for: StoreDesk.patience)
+        #expect(ask(put(), &leader) == nil)
+        leader.oblige([2])
+        #expect(told(leader) == [done(1)])
+        #expect(leader.server.peer.machine?.store?.revision == LogIndex(1))
+    }
+
+    @Test("a leader with a lease answers reads at once")
+    func read() {
+        var leader = peer()
+        #expect(ask(.position, &leader, 1) == answer(.position(.zero)))
+        _ = ask(put(), &leader, 2)
+        leader.oblige([2])
+        let entry = Store.Entry(value: [7], revision: LogIndex(1))
+        #expect(ask(.value(Self.key, unless: nil), &leader, 3) == answer(.value(entry)))
+        #expect(ask(.value(Self.key, unless: LogIndex(1)), &leader, 4) == answer(.unchanged))
+        #expect(ask(.position, &leader, 5) == answer(.position(LogIndex(1))))
+    }
+
+    @Test("a new leader tells the position only after it has applied the entries of earlier terms")
+    func positionAfterRestart() {
+        let request = StoreTransaction(term: nil, changes: [.put(Self.key, value: [7])])
+        let command = [EntryKind.command.rawValue] + request.encoded
+        var leader = Rig()
+        leader.server = ServiceServer(
+            Rig.settings(), restoring: Rig.voter,
+            log: Log([LogEntry(term: Term(1), index: LogIndex(1), command: command)]),
+            machine: RigMachine(Store()), at: leader.now, using: &leader.generator)
+        while !leader.server.node.isLeader {
+            leader.now = leader.server.deadline
+            leader.take(.tick)
+            leader.oblige([2])
+        }
+        #expect(leader.server.node.commitIndex == .zero)
+        #expect(ask(.position, &leader) == nil)
+        leader.leadOn(for: .seconds(1))
+        #expect(ask(.position, &leader) == answer(.position(LogIndex(1))))
+    }
+
+    @Test("keys are listed beside the loop, for datagrams and the socket in the order of arrival")
+    func listing() throws {
+        var leader = peer()
+        let question = StoreQuestion.keys(withPrefix: "", hasValues: false)
+        let empty = answer(.keys(StoreListing(revision: .zero, elements: [])))
+        func socket(_ ticket: UInt64, in term: UInt64 = 5) -> SocketListing {
+            SocketListing(question, in: Term(term), ticket: ticket, withSpaces: nil)
+        }
+        func finish() throws {
+            try #require(leader.jobs.count == 1, "one list at a time")
+            leader.take(leader.jobs.removeFirst())
+        }
+        #expect(ask(question, &leader, 1) == nil)
+        #expect(ask(question, &leader, 1) == .pending)
+        leader.take([.list(socket(7)), .list(socket(8)), .list(socket(9, in: 4))])
+        #expect(ask(question, &leader, 2) == nil)
+        leader.take([.list(socket(1)), .withdrawn(socket(8))])
+        #expect(ask(.position, &leader, 3) == answer(.position(.zero)))
+        try finish()
+        #expect(told(leader) == [empty])
+        try finish()
+        #expect(leader.actions.listings.map(\.request) == [socket(7)])
+        try finish()
+        #expect(told(leader) == [empty])
+        try finish()
+        #expect(leader.actions.listings.map(\.request) == [socket(1)])
+        #expect(leader.jobs.isEmpty)
+    }
+
+    @Test("mutated questions never trap, hold bounded memory, and leave the leader able to answer")
+    func fuzz() {
+        var (leader, chance) = (peer(), SplitMix64(seed: 1))
+        let questions = [
+            put(), put([UInt8](repeating: 3, count: 1_500)), .position,
+            .value(Self.key, unless: LogIndex(1)), .keys(withPrefix: "a", hasValues: true),
+        ]
+        var kinds: Set<String> = []
+        for round in 0..<3_000 {
+            var bytes = questions[round % questions.count].encoded
+            for _ in 0..<Int.random(in: 0..<3, using: &chance) {
+                let place = Int.random(in: 0..<min(bytes.count, 40), using: &chance)
+                bytes[place] = UInt8.random(in: .min ... .max, using: &chance)
+            }
+            if round.isMultiple(of: 7) { bytes.removeLast(bytes.count / 2) }
+            let number = UInt64.random(in: 1...UInt64(round + 1), using: &chance)
+            let offset = Piece.offsets(of: bytes.count).randomElement(using: &chance) ?? 0
+            let part: StoreDatagram.Part =
+                round.isMultiple(of: 11)
+                ? .answer(from: .random(in: 0..<2_000, using: &chance))
+                : .question(Piece(of: bytes, at: offset))
+            kinds.insert(String("\(ask(part, &leader, number) ?? .pending)".prefix { $0 != "(" }))
+            if let job = leader.jobs.popLast() { leader.take(job) }
+            if round.isMultiple(of: 20) { leader.leadOn(for: .milliseconds(100)) }
+        }
+        #expect(kinds.isSuperset(of: ["answer", "incomplete", "pending", "unknownQuestion"]))
+        leader.leadOn(for: StoreDesk.patience)
+        #expect(leader.server.front.desk.deadline == nil && leader.server.peer.requests.bytes == 0)
+        guard case .answer? = ask(.position, &leader, 1 << 40) else {
+            return #expect(Bool(false), "the leader answers")
+        }
+    }
+
+    @Test("a 65,536-byte value is transferred in pieces, despite reordering and duplicates")
+    func pieces() {
+        var leader = peer()
+        let value = (0..<65_536).map { UInt8(truncatingIfNeeded: $0 / 7) }
+        let question = put(value)
+        let offsets = Piece.offsets(of: question.encoded.count).reversed()
+        for offset in offsets.dropLast() {
+            #expect(ask(question, &leader, at: offset) == .incomplete)
+            #expect(ask(question, &leader, at: offset) == .incomplete)
+        }
+        #expect(ask(question, &leader, at: 0) == nil)
+        for _ in 0..<1_000 where told(leader).isEmpty { leader.oblige([2]) }
+        guard case .answer(let first)? = ask(.value(Self.key, unless: nil), &leader, 2) else {
+            Issue.record("no answer")
+            return
+        }
+        var joined = JoinedPieces(wholeBytes: first.wholeBytes)
+        for offset in Piece.offsets(of: first.wholeBytes) {
+            guard case .answer(let piece)? = ask(.answer(from: offset), &leader, 2) else {
+                continue
+            }
+            joined.add(piece)
+        }
+        guard case .value(let entry)? = joined.whole.flatMap({ StoreAnswer($0) }) else {
+            Issue.record("not all pieces came")
+            return
+        }
+        #expect(entry?.value == value)
+    }
+
+    @Test("a peer that does not lead names the one that does, and one without a store says so")
+    func elsewhere() {
+        var follower = peer(leads: false)
+        #expect(ask(put(), &follower) == .notLeader(NodeID(2)))
+        #expect(ask(.position, &follower) == .notLeader(NodeID(2)))
+        var other = Rig()
+        #expect(ask(put(), &other) == .noStore)
+    }
+
+    @Test("a change stays undecided if leadership ends before it commits")
+    func undecided() {
+        var leader = peer()
+        _ = ask(put(), &leader)
+        _ = ask(.value(Self.key, unless: nil), &leader, 2)
+        leader.heartbeat(from: 2, term: 9)
+        #expect(told(leader) == [.undecided, .notLeader(NodeID(2))])
+        #expect(ask(put(), &leader) == .undecided)
+        #expect(ask(put(), &leader, 3) == .notLeader(NodeID(2)))
+    }
+
+    @Test("without keys, only peers' hosts are served, and no reply is larger than its query")
+    func strangers() {
+        var leader = peer()
+        let other = SocketAddress(.ipv4(0x0A00_0002), port: 4_000)
+        #expect(ask(put(), &leader, from: Self.stranger) == .forbidden)
+        #expect(ask(.position, &leader, from: Self.stranger) == .forbidden)
+        #expect(ask(.position, &leader, from: other) == answer(.position(.zero)))
+        let inquiry = StoreDatagram(
+            number: 9, .question(Piece(of: StoreQuestion.position.encoded, at: 0)))
+        #expect(leader.ask(.store(inquiry), bytes: 120) == nil)
+        #expect(leader.dropped(.shortQuery) == "1")
+    }
+
+    @Test("with keys, one challenge covers many queries, and a replayed read reveals nothing")
+    func keys() {
+        var keyed = KeyedRig()
+        keyed.rig.server = ServiceServer(
+            Rig.settings(keys: KeySettings(.test(1))), restoring: Rig.voter,
+            machine: RigMachine(Store()),
+            at: keyed.rig.now, using: &keyed.rig.generator)
+        var client = keyed.client()
+        func query(_ number: UInt64) -> [UInt8] {
+            let part = StoreDatagram.Part.question(Piece(of: StoreQuestion.position.encoded, at: 0))
+            let query = Datagram.query(.store(StoreDatagram(number: number, part)), sequence: 9)
+            return (try? Rig.codec.encode(query)) ?? []
+        }
+        #expect(keyed.ask(query(1)) == [])
+        let opening = client.sign(query(1))
+        #expect(client.receive(keyed.ask(opening).first ?? []) == .challenged)
+        for number in 1...UInt64(100) {
+            let question = client.sign(query(number))
+            let answer = keyed.ask(question).first ?? []
+            #expect(client.receive(answer) == .reply && answer.count <= question.count)
+            let replayed = keyed.ask(question).first ?? []
+            #expect(replayed.isEmpty || client.receive(replayed) == .challenged)
+        }
+    }
+
+    @Test("at most 256 questions are open at a time, and answered ones free their slots")
+    func room() {
+        var leader = peer()
+        let long = put([UInt8](repeating: 0, count: 1_000))
+        for number in 1...UInt64(StoreDesk.count) {
+            #expect(ask(.position, &leader, number) == answer(.position(.zero)))
+        }
+        for number in 1...UInt64(StoreDesk.count) {
+            #expect(ask(long, &leader, 1_000 + number) == .incomplete)
+        }
+        #expect(ask(.position, &leader, 2_000) == .busy)
+        leader.leadOn(for: StoreDesk.patience)
+        #expect(ask(.position, &leader, 2_000) == answer(.position(.zero)))
+        #expect(ask(.answer(from: 0), &leader, 1_001) == .unknownQuestion)
+    }
+
+    @Test("a malformed question is rejected and not appended to the log")
+    func nonsense() {
+        var leader = peer()
+        let piece = Piece(of: [9, 9], at: 0)
+        #expect(ask(.question(piece), &leader) == answer(.notUnderstood))
+        let endless = Piece(offset: 0, wholeBytes: 1 << 40, data: .init(repeating: 0, count: 624))
+        #expect(ask(.question(endless), &leader, 2) == answer(.notUnderstood))
+        #expect(leader.server.node.log.last == .zero)
+    }
+}

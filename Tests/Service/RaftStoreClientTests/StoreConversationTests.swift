@@ -1,0 +1,120 @@
+import Raft
+import RaftClient
+import RaftWire
+import Testing
+
+@testable import RaftStoreClient
+
+@Suite("A conversation about the store")
+struct StoreConversationTests {
+    private var generator = SplitMix64(seed: 7)
+
+    private mutating func conversation(_ bytes: Int, to peers: [Int]) -> StoreConversation {
+        StoreConversation([UInt8](repeating: 5, count: bytes), to: peers, using: &generator)
+    }
+
+    private func reply(
+        _ report: StoreReply, to request: PeerQuery.Request
+    ) -> PeerQuery.Event {
+        .reply(.store(report), from: request.peerIndex, sequence: request.sequence)
+    }
+
+    @Test("all peers are asked, and non-leaders are retried until the leader answers")
+    mutating func search() {
+        var conversation = conversation(10, to: [0, 1, 2])
+        let first = conversation.requests(at: instant(0))
+        #expect(first.map(\.peerIndex) == [0, 1, 2])
+        conversation.handle(reply(.notLeader(NodeID(2)), to: first[0]), at: instant(1))
+        conversation.handle(.unreachable(.refused, 2), at: instant(1))
+        #expect(conversation.end == nil)
+        #expect(conversation.requests(at: instant(26)).map(\.peerIndex) == [0, 2])
+        conversation.handle(
+            reply(.answer(Piece(of: [1, 2], at: 0)), to: first[1]), at: instant(27))
+        #expect(conversation.end == .answer([1, 2]))
+        #expect(conversation.leader == 1)
+    }
+
+    @Test("a long exchange survives loss and duplication, with at most 32 datagrams in flight")
+    mutating func loss() {
+        var conversation = conversation(100_000, to: [0])
+        let answer = (0..<100_000).map { UInt8(truncatingIfNeeded: $0 / 3) }
+        var question = JoinedPieces(wholeBytes: 100_000)
+        var now: UInt64 = 0
+        while conversation.end == nil, now < 60_000 {
+            now += 10
+            let requests = conversation.requests(at: instant(now))
+            #expect(requests.count <= 32)
+            for request in requests {
+                guard case .store(let inquiry) = request.query else { continue }
+                let chance = UInt64.random(in: 0..<3, using: &generator)
+                guard chance > 0 else { continue }
+                var report = StoreReply.incomplete
+                switch inquiry.part {
+                case .question(let piece):
+                    question.add(piece)
+                    if question.whole != nil { report = .answer(Piece(of: answer, at: 0)) }
+                case .answer(let from): report = .answer(Piece(of: answer, at: from))
+                }
+                for _ in 0..<chance {
+                    conversation.handle(reply(report, to: request), at: instant(now))
+                }
+            }
+        }
+        #expect(conversation.end.map { $0 == .answer(answer) } == true)
+    }
+
+    @Test(
+        "a long answer fills a link of 2 Mbit/s, and keeps its queue short",
+        arguments: [0, 60] as [UInt64])
+    mutating func slowLink(roundTrip: UInt64) {
+        var conversation = conversation(10, to: [0])
+        let answer = [UInt8](repeating: 3, count: 200 * Limits.pieceBytes)
+        var replies: [(at: UInt64, event: PeerQuery.Event)] = []
+        var (now, linkFree, longestQueue): (UInt64, UInt64, UInt64) = (0, 0, 0)
+        while conversation.end == nil, now < 60_000 {
+            now += 1
+            while let first = replies.first, first.at <= now {
+                conversation.handle(replies.removeFirst().event, at: instant(now))
+            }
+            for request in conversation.requests(at: instant(now)) {
+                guard case .store(let inquiry) = request.query else { continue }
+                let offset = if case .answer(let from) = inquiry.part { from } else { 0 }
+                linkFree = max(linkFree, now) + 5
+                longestQueue = max(longestQueue, linkFree - now)
+                let event = reply(.answer(Piece(of: answer, at: offset)), to: request)
+                replies.append((linkFree + roundTrip, event))
+            }
+        }
+        #expect(conversation.end.map { $0 == .answer(answer) } == true)
+        #expect(longestQueue <= 60)
+        #expect(now < 200 * 5 * 3 / 2)
+    }
+
+    @Test("a conversation with one peer ends when that peer declines")
+    mutating func declined() {
+        for (report, attempts) in [
+            (StoreReply.notLeader(nil), 1), (.busy, 1), (.notLeader(nil), 2), (.undecided, 1),
+            (.unknownQuestion, 1),
+        ] {
+            var conversation = conversation(10, to: [0])
+            #expect(!conversation.isAsked)
+            let request = conversation.requests(at: instant(0))[0]
+            #expect(conversation.isAsked)
+            if attempts == 2 { #expect(conversation.requests(at: instant(50)) == [request]) }
+            conversation.handle(reply(.pending, to: request), at: instant(60))
+            #expect(conversation.end == nil)
+            conversation.handle(reply(report, to: request), at: instant(60))
+            #expect(conversation.end == .declined)
+        }
+    }
+
+    @Test("the conversation ends as soon as all peers have refused")
+    mutating func refused() {
+        var conversation = conversation(10, to: [0, 1])
+        let requests = conversation.requests(at: instant(0))
+        conversation.handle(reply(.forbidden, to: requests[0]), at: instant(1))
+        #expect(conversation.end == nil)
+        conversation.handle(reply(.forbidden, to: requests[1]), at: instant(1))
+        #expect(conversation.end == .refused(.forbidden))
+    }
+}

@@ -1,0 +1,98 @@
+import Raft
+import RaftClient
+import RaftStore
+import RaftWire
+import Testing
+
+@testable import RaftStoreClient
+
+@Suite("A change of the store, from the first question to the answer")
+struct StoreExchangeTests {
+    private var generator = SplitMix64(seed: 7)
+
+    private mutating func change() throws -> StoreExchange {
+        let key = try #require(StoreKey("a"))
+        return StoreExchange(
+            .change(in: nil, if: [], [.put(key, value: [1])]), of: 3, leader: nil,
+            patience: .seconds(2), at: instant(0), using: &generator)
+    }
+
+    private func answer(
+        _ answer: StoreAnswer, to request: PeerQuery.Request
+    ) -> PeerQuery.Event {
+        .reply(
+            .store(.answer(Piece(of: answer.encoded, at: 0))), from: request.peerIndex,
+            sequence: request.sequence)
+    }
+
+    /// The change that a request carries.
+    private func change(in request: PeerQuery.Request) -> StoreTransaction? {
+        guard case .store(let inquiry) = request.query, case .question(let piece) = inquiry.part,
+            case .change(let change)? = StoreQuestion(piece.data)
+        else { return nil }
+        return change
+    }
+
+    @Test("the leader is found first, and the change carries the log position that it reported")
+    mutating func position() throws {
+        var exchange = try change()
+        let search = exchange.requests(at: instant(0))
+        #expect(search.map(\.peerIndex) == [0, 1, 2])
+        exchange.handle(answer(.position(LogIndex(8)), to: search[1]), at: instant(1))
+        let request = try #require(exchange.requests(at: instant(1)).first)
+        #expect(request.peerIndex == 1)
+        #expect(change(in: request)?.once?.since == LogIndex(8))
+        exchange.handle(answer(.outcome(.done(LogIndex(9))), to: request), at: instant(2))
+        #expect(exchange.requests(at: instant(2)).isEmpty)
+        #expect(exchange.end == .success(.outcome(.done(LogIndex(9)))))
+        #expect(exchange.leader == 1)
+    }
+
+    @Test(
+        "a refused change stays undecided, because a copy may arrive later",
+        arguments: [StoreReply.busy, .notLeader(nil)])
+    mutating func lateCopy(refusal: StoreReply) throws {
+        var exchange = try change()
+        let search = exchange.requests(at: instant(0))
+        exchange.handle(answer(.position(LogIndex(8)), to: search[1]), at: instant(1))
+        let request = exchange.requests(at: instant(1))[0]
+        exchange.handle(
+            .reply(.store(refusal), from: 1, sequence: request.sequence), at: instant(2))
+        #expect(exchange.requests(at: instant(2_100)).isEmpty)
+        #expect(exchange.end == .failure(.noAnswer(isUndecided: true)))
+    }
+
+    @Test("a machine that a majority does not serve learns that, even while a peer is down")
+    mutating func forbidden() throws {
+        for (refusals, end) in [
+            (1, StoreExchange.Failure.noAnswer(isUndecided: false)), (2, .refused(.forbidden)),
+        ] {
+            var exchange = try change()
+            for request in exchange.requests(at: instant(0)).prefix(refusals) {
+                exchange.handle(
+                    .reply(.store(.forbidden), from: request.peerIndex, sequence: request.sequence),
+                    at: instant(1))
+            }
+            #expect(exchange.requests(at: instant(2_100)).isEmpty)
+            #expect(exchange.end == .failure(end))
+        }
+    }
+
+    @Test("if the leader dies, the same request goes to the next one, and may stay undecided")
+    mutating func secondLeader() throws {
+        var exchange = try change()
+        let search = exchange.requests(at: instant(0))
+        exchange.handle(answer(.position(LogIndex(8)), to: search[1]), at: instant(1))
+        let first = change(in: exchange.requests(at: instant(1))[0])
+        let again = exchange.requests(at: instant(501))
+        #expect(again.map(\.peerIndex) == [0, 1, 2])
+        exchange.handle(answer(.position(LogIndex(20)), to: again[2]), at: instant(502))
+        let second = exchange.requests(at: instant(502))
+        #expect(second.map(\.peerIndex) == [2])
+        #expect(first != nil && change(in: second[0]) == first)
+        #expect(exchange.requests(at: instant(2_100)).isEmpty)
+        #expect(exchange.end == .failure(.noAnswer(isUndecided: true)))
+    }
+}
+
+func instant(_ milliseconds: UInt64) -> Instant { .zero + .milliseconds(milliseconds) }
