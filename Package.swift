@@ -45,6 +45,7 @@ let package = Package(
     name: "raft",
     products: [
         .library(name: "Raft", targets: ["Raft"]),
+        .library(name: "RaftPeer", targets: ["RaftPeer"]),
         .executable(name: "raftd", targets: ["raftd"]),
         .executable(name: "raftctl", targets: ["raftctl"]),
     ],
@@ -70,6 +71,9 @@ let package = Package(
         module(
             "Peer/RaftHost", "Raft", "RaftAuthentication", "RaftConfiguration", "RaftPOSIX",
             "RaftServer", "RaftStorage", "RaftWire"),
+        module(
+            "Peer/RaftPeer", "Raft", "RaftConfiguration", "RaftHost", "RaftPOSIX", "RaftServer",
+            "RaftStorage"),
         module("Service/RaftGuard", "Raft"),
         module("Service/RaftStore", "Raft", "RaftJSON"),
         module(
@@ -103,8 +107,8 @@ let package = Package(
 
         program(
             "Proof/raftbench", "Raft", "RaftAuthentication", "RaftClient", "RaftCommandLine",
-            "RaftHTTP", "RaftJSON", "RaftPOSIX", "RaftStore", "RaftStoreClient", "RaftTesting",
-            "RaftWire"),
+            "RaftHTTP", "RaftJSON", "RaftPOSIX", "RaftPeer", "RaftStore", "RaftStoreClient",
+            "RaftTesting", "RaftWire"),
         program(
             "Proof/raftlab", "Raft", "RaftCommandLine", "RaftJSON", "RaftPOSIX", "RaftServer",
             "RaftStorage"),
@@ -135,6 +139,9 @@ let package = Package(
             of: "Peer/RaftServer", "Raft", "RaftAuthentication", "RaftGuard", "RaftServer",
             "RaftService", "RaftStore", "RaftWire"),
         tests(of: "Peer/RaftStorage", "Raft", "RaftPOSIX", "RaftStorage"),
+        tests(
+            of: "Peer/RaftPeer", "Raft", "RaftClient", "RaftPOSIX", "RaftPeer", "RaftTesting",
+            "RaftWire"),
         tests(of: "Service/RaftGuard", "Raft", "RaftGuard"),
         tests(of: "Service/RaftStore", "Raft", "RaftStore"),
         tests(

@@ -1,11 +1,11 @@
 import RaftCommandLine
+import RaftStoreClient
 import RaftHTTP
 import RaftJSON
 import RaftPOSIX
 import Raft
 import RaftClient
 import RaftStore
-import RaftStoreClient
 import RaftTesting
 import RaftWire
 
@@ -41,12 +41,13 @@ struct Log {
         let log = Log(
             cluster: try .started(options.plan(), guarding: CommandStart.stamp), progress: progress)
         let flushes = try log.flushes()
-        let commands = try log.commands(options.rounds)
+        let commands = try log.commands(options.rounds, beside: LibraryCluster(options.plan()))
         let failovers = try log.failovers(options.rounds)
         let catchUps = try log.catchUps()
         let samples = [
             ("flush", "a flush of this disk", flushes),
             ("command", "a command of 100 bytes, one after the other", commands.single),
+            ("proposal", "the same through RaftPeer, in one process", commands.proposals),
             (
                 "processorTime", "processor time of all peers for one of 32 at a time",
                 commands.costs
@@ -90,20 +91,23 @@ struct Log {
     }
 
     /// Measures commands one after the other, and their rate and processor time under load.
-    private func commands(_ rounds: Int) throws -> (
-        single: [Duration], rates: [Int], costs: [Duration]
+    private func commands(_ rounds: Int, beside library: LibraryCluster) throws -> (
+        single: [Duration], proposals: [Duration], rates: [Int], costs: [Duration]
     ) {
+        defer { library.stop() }
+        var proposals: [Duration] = []
         let clients = try connect(Self.writers)
         var (single, rates, costs) = ([Duration](), [Int](), [Duration]())
         try progress.rounds(rounds, "commands, round") {
             single += try HTTPClient.ask([clients[0]], for: .milliseconds(100), Self.changes)
+            proposals += try library.propose(for: .milliseconds(100))
             let before = try processorTime()
             let (rate, count) = try HTTPClient.rate(
                 of: clients, for: .milliseconds(200), Self.changes)
             rates.append(rate)
             costs.append(.microseconds((try processorTime() - before) / count))
         }
-        return (single, rates, costs)
+        return (single, proposals, rates, costs)
     }
 
     /// The total processor time of all peers, in microseconds.

@@ -1,0 +1,149 @@
+@_exported public import struct Raft.LogIndex
+@_exported public import struct Raft.LogPosition
+@_exported public import struct Raft.NodeID
+@_exported public import protocol Raft.StateMachine
+@_exported public import struct Raft.Term
+internal import RaftConfiguration
+internal import RaftHost
+internal import RaftPOSIX
+
+/// One peer of a Raft cluster, with UDP, disk and keys, inside this process.
+///
+/// It is the peer that `raftd` runs, on a thread of its own. It starts no process, takes no signal,
+/// and writes to no stream. Several peers can live in one process.
+public final class Peer<Machine: StateMachine>: Sendable {
+    private let mailbox: Mailbox<Machine>
+    private let log: (@Sendable (String) -> Void)?
+
+    /// Reads the configuration and the keys, and locks and reads the data directory.
+    ///
+    /// - Parameters:
+    ///   - machine: The state machine in its initial state, which is the same on all peers.
+    ///   - configuration: The path of `cluster.json`.
+    ///   - id: The id of this peer in that file.
+    ///   - dataDirectory: The directory for the peer's durable state, created if it is missing.
+    ///   - keyFile: The path of the key file; by default, the `keyFile` of the configuration.
+    ///   - log: Receives the lines of the peer's log, on the peer's thread. It must not block.
+    /// - Throws: ``PeerError/failed(_:)``, if a file cannot be used.
+    public init(
+        _ machine: Machine, configuration: String, id: NodeID, dataDirectory: String,
+        keyFile: String? = nil, log: (@Sendable (String) -> Void)? = nil
+    ) throws {
+        self.log = log
+        mailbox = try PeerError.describing {
+            let cluster = try ClusterConfiguration.load(configuration)
+            guard cluster.peer(id) != nil else {
+                throw PeerError.failed("\(configuration) has no peer with the id \(id)")
+            }
+            let files = try PeerFiles(
+                id, of: cluster, directory: dataDirectory, keyFile: keyFile ?? cluster.keyFile,
+                patience: .zero)
+            return try Mailbox(machine, files)
+        }
+    }
+
+    /// Runs the peer until the task is cancelled.
+    ///
+    /// Then a leader hands over. When this returns or throws, the port and the directory are free.
+    ///
+    /// - Throws: ``PeerError/failed(_:)`` if the port is in use, the disk fails, or the state machine
+    ///   refuses a snapshot. A second call throws ``PeerError/alreadyRunning`` or
+    ///   ``PeerError/stopped``.
+    public func run() async throws {
+        try mailbox.start()
+        let (end, mailbox, log) = (Promise<Void>(), mailbox, log)
+        do {
+            try SystemThread.startWithoutSignals {
+                end.resolve(Result { try PeerThread.run(mailbox, log: log) })
+            }
+        } catch {
+            mailbox.close(with: nil)
+            throw PeerError.failed("\(error)")
+        }
+        try await end.value { _ = mailbox.post(.stop) }
+    }
+
+    /// Appends a command to the log, and returns the response of the state machine when the command
+    /// is committed and applied.
+    ///
+    /// - Throws: ``PeerError/outcomeUnknown`` if the command may still take effect, as when the task
+    ///   is cancelled. After any other ``PeerError``, nothing was done.
+    @discardableResult
+    public func propose(_ command: [UInt8]) async throws -> [UInt8] {
+        let response = Promise<[UInt8]>()
+        if Task.isCancelled { response.fail(PeerError.outcomeUnknown) }
+        try mailbox.ask(.propose(command, response))
+        return try await response.value { response.fail(PeerError.outcomeUnknown) }
+    }
+
+    /// Reads the state machine of the leader, with every command that was confirmed before the call.
+    ///
+    /// `body` runs on the peer's thread, so keep it short. For long work, return a copy: `{ $0 }`.
+    ///
+    /// - Throws: ``PeerError/notLeader(_:)``, ``PeerError/stopped``, `CancellationError`, or the error
+    ///   of `body`.
+    public func read<Value: Sendable>(
+        _ body: @escaping @Sendable (Machine) throws -> Value
+    ) async throws -> Value {
+        let result = Promise<Value>()
+        try mailbox.ask(.read { machine in result.resolve(Result { try body(machine.get()) }) })
+        return try await result.value { result.fail(CancellationError()) }
+    }
+
+    /// Reads this peer's copy of the state machine, which may be old.
+    ///
+    /// It works on any peer, even before and after ``run()``. As in ``read(_:)``, keep `body` short.
+    public func readLocally<Value: Sendable>(
+        _ body: @escaping @Sendable (Machine) -> Value
+    ) async -> Value {
+        await withCheckedContinuation { continuation in
+            mailbox.readLocally { continuation.resume(returning: body($0)) }
+        }
+    }
+
+    /// The term and the leader, as far as this peer knows them.
+    public var status: PeerStatus { get async { mailbox.status } }
+
+    /// The present status, and then the newest after each change; it ends when the peer has stopped.
+    public var statuses: AsyncStream<PeerStatus> { mailbox.observe() }
+
+    /// Waits until this peer holds the lease, and runs the work once, with the term of that lease.
+    ///
+    /// The work is cancelled 50 ms before the lease can end, before a hand-over, and with the calling
+    /// task. A hand-over waits until the work has returned, but at most 10 s. A second call waits
+    /// until the first has returned.
+    ///
+    /// Nothing can kill work that ignores its cancellation, so use the term as a fencing token.
+    ///
+    /// - Returns: The result of the work.
+    /// - Throws: The error of the work; before it starts, ``PeerError/stopped`` or `CancellationError`.
+    @discardableResult
+    public func lead<Value: Sendable>(
+        _ work: sending @escaping @isolated(any) (Term) async throws -> Value
+    ) async throws -> Value {
+        let (leadership, term) = try await waitForLease()
+        defer { _ = mailbox.post(.release(leadership)) }
+        // The work has a task of its own, so that its cancellation does not reach the caller.
+        let task = Task { try await work(term) }
+        leadership.attach { task.cancel() }
+        defer { leadership.cancel(at: .zero) }
+        return try await withTaskCancellationHandler {
+            try await task.value
+        } onCancel: {
+            task.cancel()
+        }
+    }
+
+    /// Waits for a lease that is still valid when this task gets a processor.
+    private func waitForLease() async throws -> (Leadership, Term) {
+        while true {
+            let leadership = try PeerError.describing { try Leadership() }
+            guard mailbox.post(.lead(leadership)) else { throw PeerError.stopped }
+            var isKept = false
+            defer { if !isKept { _ = mailbox.post(.release(leadership)) } }
+            let term = try await leadership.term.value { leadership.term.fail(CancellationError()) }
+            isKept = try PeerError.describing { try leadership.startWatchdog() }
+            if isKept { return (leadership, term) }
+        }
+    }
+}

@@ -1,0 +1,109 @@
+import RaftPeer
+import RaftTesting
+import Testing
+import RaftPOSIX
+
+/// A state machine that reads no snapshot.
+private struct Stranger: StateMachine {
+    init() {}
+    init?(snapshot: [UInt8]) { nil }
+    func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] { [] }
+    func snapshot() -> [UInt8] { [] }
+}
+
+@Suite("Bad input gets an error", .serialized)
+struct ErrorTests {
+    private func reason(_ call: () async throws -> Void) async -> String {
+        do { try await call() } catch PeerError.failed(let reason) { return reason } catch {}
+        return "no failure"
+    }
+
+    @Test("init names a missing file, an unknown id, and a directory that is locked or another's")
+    func files() async throws {
+        let trio = try Trio()
+        func open(_ id: UInt64, _ configuration: String? = nil, keys: String? = nil) async -> String
+        {
+            await reason {
+                _ = try Peer(
+                    Tally(), configuration: configuration ?? trio.configuration, id: NodeID(id),
+                    dataDirectory: trio.cluster.directory.file("data-1"), keyFile: keys)
+            }
+        }
+        #expect(await open(1, "/no/cluster.json").contains("/no/cluster.json"))
+        #expect(await open(1, keys: "/no/keys").contains("/no/keys"))
+        #expect(await open(9).hasSuffix("has no peer with the id 9"))
+        var holder: Peer<Tally>? = try trio.make(Tally(), NodeID(1))
+        #expect(await open(1).contains("in use"))
+        _ = holder.take()
+        #expect(await open(2).contains("peer 1 of cluster test"))
+    }
+
+    @Test("run throws if the port is in use, and frees the directory")
+    func port() async throws {
+        try await Trio.running(count: 1) { trio in
+            _ = try await trio.leader()
+            for _ in 1...2 {
+                let twin = try Peer(
+                    Tally(), configuration: trio.configuration, id: NodeID(1),
+                    dataDirectory: trio.cluster.directory.file("twin"))
+                #expect(await reason { try await twin.run() }.contains("running already"))
+                await #expect(throws: PeerError.stopped) { try await twin.lead { _ in } }
+            }
+        }
+    }
+
+    @Test("calls before, during and after run get their own errors")
+    func phases() async throws {
+        let trio = try Trio(count: 1)
+        let peer = try trio.make(Tally(), NodeID(1))
+        await #expect(throws: PeerError.notLeader(nil)) { try await peer.propose([1]) }
+        await #expect(throws: PeerError.notLeader(nil)) { try await peer.read { $0.sum } }
+        #expect(await peer.readLocally { $0.sum } == 0)
+
+        let run = Task { try await peer.run() }
+        try await peer.lead { _ in }
+        try await peer.propose([3])
+        await #expect(throws: PeerError.alreadyRunning) { try await peer.run() }
+        await #expect(throws: PeerError.commandTooLong(limit: 163_840)) {
+            try await peer.propose([UInt8](repeating: 0, count: 163_841))
+        }
+        run.cancel()
+        try await run.value
+
+        await #expect(throws: PeerError.stopped) { try await peer.run() }
+        await #expect(throws: PeerError.stopped) { try await peer.propose([1]) }
+        await #expect(throws: PeerError.stopped) { try await peer.read { $0.sum } }
+        await #expect(throws: PeerError.stopped) { try await peer.lead { _ in } }
+        #expect(await peer.readLocally { $0.sum } == 3)
+        #expect(await peer.statuses.reduce(0) { count, _ in count + 1 } == 1)
+    }
+
+    @Test("a cancelled proposal returns at once, and its outcome is unknown")
+    func cancelled() async throws {
+        try await Trio.running(count: 1) { trio in
+            let (peer, command) = (try await trio.leader().peer, [Tally.block, 2])
+            defer { _ = Tally.gate.withLock { $0.insert(command) } }
+            let proposal = Task { try await peer.propose(command) }
+            try await Task.sleep(for: .milliseconds(20))
+            proposal.cancel()
+            await #expect(throws: PeerError.outcomeUnknown) { try await proposal.value }
+        }
+    }
+
+    @Test("run throws if the state machine refuses the leader's snapshot, or the saved one")
+    func refusedSnapshot() async throws {
+        try await Trio.running(timing: Trio.patient) { trio in
+            let leader = try await trio.leader().id
+            let follower = try #require(trio.cluster.ids.first { $0 != leader })
+            try await trio.stop(follower)
+            try await trio.fillLog()
+            try await waitUntil("a snapshot") { try trio.hasSnapshot(leader) }
+            trio.cluster.directory.remove("data-\(follower)")
+            let told = await reason { try await trio.make(Stranger(), follower).run() }
+            #expect(told.hasPrefix("Stranger refuses the snapshot of the leader"))
+            try await trio.stop(leader)
+            let saved = await reason { try await trio.make(Stranger(), leader).run() }
+            #expect(saved.hasPrefix("Stranger refuses the snapshot in the data directory"))
+        }
+    }
+}

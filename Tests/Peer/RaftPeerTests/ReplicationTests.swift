@@ -1,0 +1,103 @@
+import RaftPeer
+import RaftTesting
+import Testing
+
+@Suite("Peers in one process replicate a state machine", .serialized)
+struct ReplicationTests {
+    @Test(
+        "a proposal returns its response, every peer applies it, and a follower names the leader",
+        arguments: [[], [String(repeating: "5a", count: 32)]])
+    func proposal(keys: [String]) async throws {
+        try await Trio.running(keys: keys, timing: Trio.patient) { trio in
+            let (id, leader) = try await trio.leader()
+            #expect(try await leader.propose([7]) == Array("7".utf8))
+            #expect(try await leader.read { $0.sum } == 7)
+            for (other, peer) in trio.peers where other != id {
+                try await waitUntil("the command") { await peer.readLocally { $0.sum } == 7 }
+                await #expect(throws: PeerError.notLeader(id)) { try await peer.propose([1]) }
+                await #expect(throws: PeerError.notLeader(id)) { try await peer.read { $0.sum } }
+            }
+        }
+    }
+
+    @Test("a leader that stops hands over with every command, and starts again from its disk")
+    func failover() async throws {
+        try await Trio.running(timing: Trio.patient) { trio in
+            let (id, old) = try await trio.leader()
+            try await old.propose([5])
+            let term = await old.status.term
+            try await trio.stop(id)
+            let new = try await trio.leader().peer
+            #expect(try await new.propose([1]) == Array("6".utf8))
+            #expect(await new.status.term > term)
+            // The old peer still exists, but no longer has the port or the directory.
+            let again = try trio.start(id)
+            try await waitUntil("the commands") { await again.readLocally { $0.sum } == 6 }
+            #expect(await old.readLocally { $0.sum } == 5)
+        }
+    }
+
+    @Test("a peer with a replaced disk gets a snapshot, and finds it again after a restart")
+    func snapshot() async throws {
+        try await Trio.running(timing: Trio.patient) { trio in
+            let (leader, peer) = try await trio.leader()
+            let follower = try #require(trio.cluster.ids.first { $0 != leader })
+            try await peer.propose([9])
+            try await trio.stop(follower)
+            try await trio.fillLog()
+            try await waitUntil("a snapshot") { try trio.hasSnapshot(leader) }
+            trio.cluster.directory.remove("data-\(follower)")
+            let emptied = try trio.start(follower)
+            try await waitUntil("the snapshot") {
+                await emptied.readLocally { $0.isRestored && $0.sum == 9 }
+            }
+            try await trio.insist(on: [0])
+            for id in trio.cluster.ids { try await trio.stop(id) }
+            let alone = try trio.start(leader)
+            try await waitUntil("the saved snapshot") { await alone.readLocally { $0.sum } == 9 }
+        }
+    }
+
+    @Test("a burst of proposals that is larger than the peer's room waits, and each applies once")
+    func burst() async throws {
+        try await Trio.running(count: 1) { trio in
+            let peer = try await trio.leader().peer
+            let responses = try await withThrowingTaskGroup(of: [UInt8].self) { group in
+                for _ in 0..<300 {
+                    group.addTask { try await peer.propose([UInt8](repeating: 1, count: 2_000)) }
+                }
+                return try await group.reduce(into: Set<[UInt8]>()) { $0.insert($1) }
+            }
+            #expect(responses == Set((1...300).map { Array("\($0)".utf8) }))
+        }
+    }
+
+    @Test("statuses begin with the present one, show the election, and end with the peer")
+    func statuses() async throws {
+        let trio = try Trio(count: 1)
+        let peer = try trio.make(Tally(), NodeID(1))
+        var statuses = peer.statuses.makeAsyncIterator()
+        let first = await statuses.next()
+        #expect(first?.term == Term(0) && first?.leader == nil && first?.isLeader == false)
+        let run = Task { try await peer.run() }
+        while await statuses.next()?.isLeader == false {}
+        #expect(await peer.status.leader == NodeID(1))
+        run.cancel()
+        var last = first
+        while let status = await statuses.next() { last = status }
+        #expect(last?.term == Term(1) && last?.isLeader == false)
+        try await run.value
+    }
+
+    @Test("a snapshot that is too large to send shows in the status, and the peer goes on")
+    func largeSnapshot() async throws {
+        try await Trio.running(count: 1) { trio in
+            try await trio.insist(on: [Tally.swell])
+            try await trio.fillLog()
+            let peer = try await trio.leader().peer
+            try await waitUntil("the status") { await peer.status.isSnapshotTooLarge }
+            #expect(try await peer.propose([2]) == Array("2".utf8))
+            #expect(try !trio.hasSnapshot(NodeID(1)))
+        }
+    }
+}
