@@ -116,6 +116,8 @@ def moves_each_service_at_most_once(site, services):
          pause=0.1)
     check(site.type(1, UNDRAIN)[0] == 0, "db1 is undrained")
     wait(site.is_well, "the check passes", pause=0.1)
+    # The check passes while a new leader still waits for its lease.
+    wait(lambda: services[0].starts()[before[0]:] and services[3].starts()[before[3]:], "the moved services run")
     moves = [one.starts()[count:] for one, count in zip(services, before)]
     check(moves == [[2], [], [], [3], []], f"the moves: {moves}")
 
