@@ -63,8 +63,9 @@ class Manual:
         return text.splitlines()
 
     def untyped(self):
+        # several.py types its own section.
         return [f"{title}:\n{text}" for title, name, text in self.blocks
-                if name == "sh" and (title, text) not in self.typed]
+                if name == "sh" and title != "Run several services" and (title, text) not in self.typed]
 
 
 # A heading, or a block. Blocks are matched as a whole, so that a comment in one is no heading.
