@@ -22,6 +22,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
     ///   - configuration: The path of `cluster.json`.
     ///   - id: The id of this peer in that file.
     ///   - dataDirectory: The directory for the peer's durable state, created if it is missing.
+    ///     If the path is relative, the working directory must not change while the peer runs.
     ///   - keyFile: The path of the key file; by default, the `keyFile` of the configuration.
     ///   - log: Receives the lines of the peer's log, on the peer's thread. It must not block.
     /// - Throws: ``PeerError/failed(_:)``, if a file cannot be used.

@@ -120,8 +120,8 @@ struct NeverCame: Error { let expected: String }
 /// Repeats a look until it finds something.
 func eventually<Value>(_ expected: String, _ look: () async throws -> Value?) async throws -> Value
 {
-    let end = Instant.now + .seconds(120)
-    while Instant.now < end {
+    // The limit counts looks, because other tests may occupy all threads for minutes.
+    for _ in 0..<20_000 {
         if let value = try await look() { return value }
         try await Task.sleep(for: .milliseconds(5))
     }

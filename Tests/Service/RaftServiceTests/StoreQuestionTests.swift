@@ -185,7 +185,10 @@ struct StoreQuestionTests {
             #expect(ask(question, &leader, at: offset) == .incomplete)
         }
         #expect(ask(question, &leader, at: 0) == nil)
-        for _ in 0..<1_000 where told(leader).isEmpty { leader.oblige([2]) }
+        // The rig answers only the last datagrams, so the leader has to repeat the others.
+        for _ in 0..<100 where leader.server.peer.requests.bytes > 0 {
+            leader.leadOn(for: .milliseconds(100))
+        }
         guard case .answer(let first)? = ask(.value(Self.key, unless: nil), &leader, 2) else {
             Issue.record("no answer")
             return
