@@ -84,6 +84,10 @@ class Counters(Cluster):
         lines = re.findall(r"^peer (\d), term (\d+): (\d+)\n", self.read("output"), re.MULTILINE)
         return [tuple(map(int, line)) for line in lines]
 
+    def insist(self, *words):
+        """Repeats a command of raftctl, which fails until a restarted peer has caught up."""
+        wait(lambda: self.attempt(1, *words, "--timeout", "10s", stderr=subprocess.DEVNULL)[0] == 0, words, 60, 0.1)
+
     def next_counter(self, other_than=None):
         seen = len(self.counts())
         return wait(lambda: [line for line in self.counts()[seen:] if line[0] != other_than], "a count", 60)[0][0]
@@ -94,9 +98,9 @@ def counts_on(cluster):
     cluster.kill(first)
     second = cluster.next_counter(other_than=first)
     cluster.start_peer(first)
-    wait(lambda: cluster.attempt(1, "transfer", "--to", str(first))[0] == 0, "a transfer")
+    cluster.insist("transfer", "--to", str(first))
     wait(lambda: cluster.next_counter(other_than=second) == first, "the restarted peer counts")
-    wait(lambda: cluster.attempt(1, "drain", str(first))[0] == 0, "a drain")
+    cluster.insist("drain", str(first))
     cluster.next_counter(other_than=first)
     _, terms, counts = zip(*cluster.counts())
     check(list(terms) == sorted(terms) and len(set(terms)) >= 4, f"the terms are {terms}")
@@ -104,10 +108,10 @@ def counts_on(cluster):
 
 
 def answers_raftctl(cluster):
-    wait(lambda: cluster.attempt(1, "state")[0] == 0, "a majority agrees")
-    metrics = cluster.control("metrics")
+    cluster.insist("state")
+    metrics = cluster.control("metrics", "--timeout", "20s")
     check(all(f'raft_term{{cluster="counter",peer="{id}"}}' in metrics for id in IDS), metrics)
-    refused = cluster.attempt(1, "put", "a", "1", stderr=subprocess.STDOUT)
+    refused = cluster.attempt(1, "put", "a", "1", "--timeout", "20s", stderr=subprocess.STDOUT)
     check(refused[0] != 0 and "store" in refused[1], refused)
 
 
@@ -116,7 +120,8 @@ def main():
         program, raftctl = build(place), sys.argv[1]
         write(f"{place}/cluster.key", subprocess.check_output([raftctl, "keygen"], text=True))
         os.chmod(f"{place}/cluster.key", 0o600)
-        with Counters(program, raftctl, "counter", keyFile=f"{place}/cluster.key") as cluster:
+        with Counters(program, raftctl, "counter", keyFile=f"{place}/cluster.key",
+                      electionTimeoutMilliseconds=[1000, 2000]) as cluster:
             for test in (counts_on, answers_raftctl):
                 test(cluster)
                 print(f"the counter {test.__name__.replace('_', ' ')}")
