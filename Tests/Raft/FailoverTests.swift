@@ -1,7 +1,7 @@
 import Raft
 import Testing
 
-@Suite("An in-memory cluster elects a leader and replaces it when it fails")
+@Suite("An in-memory cluster elects a leader and replaces it when it fails", .long)
 struct FailoverTests {
     static let seeds = UInt64(1)...10
 

@@ -2,7 +2,7 @@ import Raft
 import Testing
 
 /// All times are simulated, so they are the same in every run.
-@Suite("Data uses the link, and never costs the lease")
+@Suite("Data uses the link, and never costs the lease", .long)
 struct LinkTests {
     private typealias Network = LinkedCluster.Network
 

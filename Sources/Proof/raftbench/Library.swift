@@ -31,7 +31,7 @@ final class LibraryCluster {
 
     /// Proposes commands of 100 bytes one after the other, and returns how long each took.
     func propose(for span: Duration) throws -> [Duration] {
-        let leader = try cluster.waitForLeader().leader
+        let leader = try cluster.waitForLeader(among: cluster.ids).leader
         let peer = peers[cluster.ids.firstIndex(of: leader) ?? 0]
         return try waiting {
             try await peer.read { _ in }

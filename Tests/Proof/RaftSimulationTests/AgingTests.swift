@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftSimulation
 
-@Suite("A cluster whose disks fill up, or whose timing changes")
+@Suite("A cluster whose disks fill up, or whose timing changes", .long)
 struct AgingTests {
     @Test("nothing counts as saved while a snapshot that found no room is written again")
     func repeatedSnapshots() {

@@ -2,7 +2,7 @@ import Raft
 @testable import RaftSimulation
 import Testing
 
-@Suite("Recordings")
+@Suite("Recordings", .long)
 struct RecordingTests {
     private func recording(of scenario: ScriptedCluster) throws -> Recording {
         try #require(scenario.cluster.recording)

@@ -7,7 +7,7 @@ import Testing
 
 @testable import RaftSimulation
 
-@Suite("Programs that use the store")
+@Suite("Programs that use the store", .long)
 struct StoreClientTests {
     private let key = SimulatedClient.keys[0]
 

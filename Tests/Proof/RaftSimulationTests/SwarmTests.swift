@@ -7,7 +7,7 @@ import Testing
 
 @testable import RaftSimulation
 
-@Suite("A cluster under every kind of fault")
+@Suite("A cluster under every kind of fault", .long)
 struct SwarmTests {
     @Test("keeps every promise, and recovers when it is healed", arguments: [3, 5])
     func keepsPromises(peers: Int) {
@@ -70,7 +70,7 @@ struct SwarmTests {
         }
     }
 
-    @Test("clients' proposals are committed, and nothing is lost", .long)
+    @Test("clients' proposals are committed, and nothing is lost")
     func commits() {
         var settings = Settings(peers: 5, seed: 1)
         settings.proposalsPerSecond = 50

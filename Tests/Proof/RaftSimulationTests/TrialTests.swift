@@ -1,7 +1,7 @@
 @testable import RaftSimulation
 import Testing
 
-@Suite("Trials measure the time without a leader")
+@Suite("Trials measure the time without a leader", .long)
 struct TrialTests {
     private func study(_ trial: Trial, peers: Int) -> TrialStudy {
         TrialStudy(trial, peers: peers, roundTrip: 1_000, runs: 20)
