@@ -94,7 +94,7 @@ extension RaftServer {
 
     /// Admits a datagram for the store, or replies that its sender may not use the store.
     ///
-    /// With keys, even reading needs a fresh signature. Otherwise, somebody could send a recorded
+    /// With keys, even reading needs a fresh signature. Otherwise, an attacker could send a recorded
     /// question again, and read the present data.
     mutating func admit(
         _ inquiry: StoreDatagram, _ sequence: UInt64, in datagram: ArrivedDatagram, _ proof: Proof,

@@ -45,7 +45,7 @@ enum FileName: String {
 
     case log
 
-    /// The last log that could not be read, for a person to look at.
+    /// The last log that could not be read, kept for the operator.
     case damagedLog = "log.damaged"
 
     /// The peer's memory of the others; this file may be missing.

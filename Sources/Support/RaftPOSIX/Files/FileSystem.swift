@@ -58,7 +58,7 @@ package protocol Directory {
 
     func status() throws(SystemError) -> FileStatus
 
-    /// How many more bytes fit on its file system; `nil` if the system does not say.
+    /// The free bytes of its file system; `nil` if the system does not report them.
     var freeBytes: Int? { get }
 
     /// Returns when the entries of the directory are on the disk.
