@@ -1,6 +1,7 @@
 package import RaftAuthentication
 package import Raft
 internal import RaftConfiguration
+internal import RaftPOSIX
 internal import RaftWire
 
 /// Signs requests, and checks the signatures of replies; without keys, it accepts everything.
@@ -21,7 +22,7 @@ package struct SignedRequests: Sendable {
     private var sent: [[UInt8]?]
 
     init(_ configuration: ClusterConfiguration, _ keys: KeyRing?) {
-        var generator = SystemRandomNumberGenerator()
+        var generator = SystemGenerator()
         self.init(
             to: configuration.peers.map(\.id), of: configuration.cluster, keys,
             acceptsUnsigned: configuration.unsigned == .accepted, using: &generator)

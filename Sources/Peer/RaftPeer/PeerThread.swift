@@ -41,7 +41,7 @@ struct PeerThread<Machine: StateMachine>: Host, ~Copyable {
             let binding = try Binding.bind(
                 files, patience: .zero, unless: { mailbox.isAskedToStop })
         else { return }
-        var (settings, generator) = (files.settings, SystemRandomNumberGenerator())
+        var (settings, generator) = (files.settings, SystemGenerator())
         settings.timing.leaseNotice = LeaseOrder.notice
         var loop = EventLoop(
             EmbeddedServer(

@@ -51,7 +51,7 @@ private struct SigningPair {
             + #"{"term":3,"leaderId":1,"prevLogIndex":0,"prevLogTerm":0,"entries":[],"#
             + #""leaderCommit":0}}"#).utf8)
 
-    private var generator = SystemRandomNumberGenerator()
+    private var generator = SystemGenerator()
     private var sender: Authenticator
     private var receiver: Authenticator
 

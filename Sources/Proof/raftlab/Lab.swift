@@ -9,7 +9,7 @@ struct Lab: ~Copyable {
     private let peers: [NodeID]
     private var loop: EventLoop<EmbeddedServer<Service>>
     private var storage: Storage
-    private var generator = SystemRandomNumberGenerator()
+    private var generator = SystemGenerator()
 
     /// How many commands the last snapshot has, and where those after it stand in the log.
     private var snapshotCount: UInt64 = 0

@@ -87,7 +87,7 @@ package struct Daemon: ~Copyable {
         guard cleanup != .stopped else { return 0 }
         let (number, lock) = (binding.sockets.descriptors[0], files.storage.lockDescriptor)
         let storeDoor = StoreDoor(for: options.guarding, lock: lock, in: options.directory)
-        var (settings, generator) = (files.settings, SystemRandomNumberGenerator())
+        var (settings, generator) = (files.settings, SystemGenerator())
         settings.version = options.version
         var loop = EventLoop(
             ServiceServer(

@@ -17,8 +17,7 @@ package struct StoreClient {
     /// The window of the last exchange, because an export consists of many.
     private var window = CongestionWindow.ofClient
 
-    /// As a local variable, this empty value would have no address, and crash the thread sanitizer.
-    private var generator = SystemRandomNumberGenerator()
+    private var generator = SystemGenerator()
 
     package init(_ client: ClusterClient, patience: Duration) {
         self.client = client
