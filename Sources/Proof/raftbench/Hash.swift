@@ -1,4 +1,5 @@
 import RaftAuthentication
+import RaftPOSIX
 import RaftCommandLine
 import RaftJSON
 import RaftTesting
