@@ -50,6 +50,22 @@ groups:
         labels: { severity: page }
         annotations:
           summary: The command of peer {{ $labels.peer }} has failed more than four times in 5 min.
+      - alert: RaftLeaderWarming
+        expr: >
+          max by (cluster, exported_cluster) (raft_standby_state{state="warming"} == 1
+            and on (cluster, exported_cluster, peer) raft_role{role="leader"} == 1)
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: No standby of cluster {{ or $labels.exported_cluster $labels.cluster }} asks to lead, so no service works.
+      - alert: RaftNoStandbyReady
+        expr: >
+          max by (cluster, exported_cluster) (raft_standby_state{state="warming"}) == 1
+            unless max by (cluster, exported_cluster) (raft_standby_state{state="ready"}) == 1
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: No standby of cluster {{ or $labels.exported_cluster $labels.cluster }} is ready, so a failover would be slow.
       - alert: RaftCleanupFails
         expr: max by (cluster, exported_cluster, peer) (raft_cleanup_failed) == 1
         for: 30s

@@ -13,6 +13,7 @@ extension RequestVote: WireObject {
             isPreVote: try fields.flagIfPresent("preVote"),
             isLeadershipTransfer: try fields.flagIfPresent("handOver"),
             lease: try fields.microsecondsIfPresent("leaseMicroseconds"))
+        isReady = try fields.flagIfPresent("ready")
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -20,6 +21,7 @@ extension RequestVote: WireObject {
         try fields.write(candidate, "candidateId")
         try fields.write(lastLog, "lastLogTerm", "lastLogIndex")
         fields.writeIfSet(isPreVote, "preVote")
+        fields.writeIfSet(isReady, "ready")
         fields.writeIfSet(isLeadershipTransfer, "handOver")
         try fields.writeMicrosecondsIfPresent(lease, "leaseMicroseconds")
     }
@@ -99,6 +101,7 @@ extension AppendEntries.Reply: WireObject {
             received: (try fields.numberIfPresent("received") as UInt64?).map { Int($0) },
             isAhead: try fields.flagIfPresent("ahead"))
         hasFailedLately = try fields.flagIfPresent("failedLately")
+        if fields.contains("ready") { readiness = try fields.flag("ready") ? .ready : .warming }
         held = min(try fields.microsecondsIfPresent("heldMicroseconds") ?? .zero, Limits.roundTrip)
     }
 
@@ -108,6 +111,7 @@ extension AppendEntries.Reply: WireObject {
         try fields.writeIfPresent(conflict, "conflictIndex")
         fields.writeIfSet(!isWilling, "unwilling")
         fields.writeIfSet(hasFailedLately, "failedLately")
+        if readiness != .cold { fields.write(readiness == .ready, "ready") }
         try fields.writeIfPresent(match, "matchIndex")
         try fields.writeIfPresent(received.map { UInt64($0) }, "received")
         fields.writeIfSet(isAhead, "ahead")

@@ -32,6 +32,11 @@ extension Flag {
         "--on-change", .required("COMMAND"),
         "run in a shell on every change of leader, with RAFT_LEADER, RAFT_LEADER_ADDRESS, "
             + "RAFT_TERM and RAFT_REASON in its environment", mayBeEmpty: true)
+    static let standby = Flag(
+        "--standby",
+        "start the command at once on every peer, with RAFT_STANDBY=1 and without RAFT_TERM. When "
+            + "it is warm, it waits for the lease and its term with raftctl lead, or POST /lead on "
+            + "RAFT_SOCKET")
     static let onExit = Flag(
         "--on-exit", .choice(CommandSettings.ExitPolicy.allCases.map(\.rawValue)),
         "what to do when the command exits by itself: restart it, resign the leadership, or exit "
@@ -80,7 +85,8 @@ let syntax = ProgramSyntax(
         """,
     flags: [
         .configuration, .id, .directory, .listen, .keyFile, .logLevel, .logFormat, .onChange,
-        .onExit, .grace, .stopSignal, .stopMainFirst, .cleanup, .checkCommand, .checkInterval,
+        .standby, .onExit, .grace, .stopSignal, .stopMainFirst, .cleanup, .checkCommand,
+        .checkInterval,
         .checkTimeout, .checkFailures,
         .checkGrace, .check,
     ],

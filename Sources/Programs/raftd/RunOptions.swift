@@ -31,6 +31,10 @@ struct RunOptions {
         var options = DaemonOptions.defaults
         options.listening = try arguments.address(.listen)
         try options.guarding.read(arguments)
+        options.isStandby = arguments.has(.standby)
+        guard !options.isStandby || !options.guarding.command.isEmpty else {
+            throw UsageError("--standby needs a command: raftd --standby -- COMMAND")
+        }
         options.exitPolicy = try arguments.choice(.onExit) ?? options.exitPolicy
         options.onChange = arguments.shellCommand(.onChange)
         options.logLevel = try arguments.choice(.logLevel)

@@ -31,6 +31,8 @@ extension Flag {
     static let burst = Flag(
         "--burst", .required("N"),
         "in runs without a store, propose up to N commands at once, 1 to 1024")
+    static let standby = Flag(
+        "--standby", .none, "run a command with --standby, which asks, withdraws and freezes")
     static let jobs = Flag(
         "--jobs", .required("N"), "how many processes share the work of --seeds (default 1)")
     static let with = Flag(
@@ -67,7 +69,7 @@ let syntax = ProgramSyntax(
     flags: [],
     withoutCommand: [
         .seed, .seeds, .shrink, .stories, .speed, .peers, .seconds, .pace, .clients, .burst, .jobs,
-        .with, .without, .trace, .details, .page, .picture, .worker, .noBytes,
+        .standby, .with, .without, .trace, .details, .page, .picture, .worker, .noBytes,
     ],
     commands: [Explore.syntax, Distance.syntax],
     sections: [

@@ -16,6 +16,7 @@ struct Options {
     /// The most commands to propose at once; `nil` proposes one at a time.
     let burst: Int?
 
+    let hasStandbys: Bool
     let showsTrace: Bool
     let showsDetails: Bool
     let page, picture: String?
@@ -28,6 +29,7 @@ struct Options {
         pace = try arguments.count(.pace, in: 1...64) ?? 1
         clients = try arguments.count(.clients, in: 0...64)
         burst = try arguments.count(.burst, in: 1...1_024)
+        hasStandbys = arguments.has(.standby)
         showsTrace = arguments.has(.trace)
         showsDetails = arguments.has(.details)
         page = arguments.value(.page)
@@ -95,6 +97,7 @@ extension Options {
         simulation.settings.recordsDatagrams = page != nil || picture != nil
         if let burst { simulation.settings.proposeInBursts(of: burst) }
         for kind in with { simulation.settings.require(kind) }
+        if hasStandbys { simulation.settings.useStandbys() }
         for kind in without { simulation.settings.mix[kind] = 0 }
         return simulation
     }
@@ -122,5 +125,6 @@ extension Options {
             .without: list(without),
         ]
         return values.flatMap { flag, value in value.map { [flag.name, $0] } ?? [] }
+            + (hasStandbys ? [Flag.standby.name] : [])
     }
 }

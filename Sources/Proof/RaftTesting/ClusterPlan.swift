@@ -41,6 +41,12 @@ package struct ClusterPlan: Sendable {
     /// exec `raftd`, so that the process stays the same.
     package var wrapper: (@Sendable (_ id: NodeID, _ path: String) -> [String])?
 
+    /// A wrapper that runs the peers and their commands in the cluster's directory.
+    package static let inDirectory: @Sendable (NodeID, String) -> [String] = { _, path in
+        let directory = path.split(separator: "/").dropLast().joined(separator: "/")
+        return ["/bin/sh", "-c", "cd /\(directory) && exec \"$0\" \"$@\""]
+    }
+
     /// Plans a cluster of this many peers, with the ids from 1 on.
     package init(_ program: String, peers count: Int) {
         self.program = program

@@ -4,7 +4,9 @@ import RaftPOSIX
 /// A command of `raftbench`: its syntax and its measurement.
 struct Benchmark: Sendable {
     /// The benchmarks, in the order of the help.
-    static let all: [Benchmark] = [.failover, .start, .rest, .calm, .service, .store, .log, .hash]
+    static let all: [Benchmark] = [
+        .failover, .start, .rest, .calm, .service, .standby, .store, .log, .hash,
+    ]
 
     let syntax: CommandSyntax
 
@@ -41,6 +43,8 @@ extension Flag {
         "--delay", .required("MS"), "delay each datagram by 0 to MS milliseconds")
     static let restarts = Flag(
         "--restarts", .required("N"), "kill and restart a follower N times, then stop")
+    static let megabytes = Flag(
+        "--megabytes", .required("N"), "the size of the service's cache (default 10)")
     static let busy = Flag("--busy", .required("N"), "keep N other processes busy")
 
     static func signal(_ signals: [Signal]) -> Flag {

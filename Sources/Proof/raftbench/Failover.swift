@@ -115,7 +115,7 @@ struct Failover {
         }
     }
 
-    private func report(of variant: Variant) -> Report {
+    func report(of variant: Variant) -> Report {
         let sample = Sample(rounds.map(\.span))
         let terms = rounds.map(\.terms).reduce(0, +)
         // These terms had no leader, or lost their leader at once.

@@ -20,6 +20,7 @@ struct Options {
     let delay: Int
     let restarts: Int
     let busy: Int
+    let megabytes: Int
 
     init(_ arguments: ParsedArguments) throws(UsageError) {
         guard let benchmark = Benchmark.all.first(where: { $0.syntax.name == arguments.command })
@@ -43,6 +44,7 @@ struct Options {
         loss = try arguments.count(.loss, in: 0...99, default: 0)
         delay = try arguments.count(.delay, in: 0...10_000, default: 0)
         restarts = try arguments.count(.restarts, in: 1...100_000, default: 0)
+        megabytes = try arguments.count(.megabytes, in: 0...4_096, default: 10)
         busy = try arguments.count(.busy, in: 1...1_024, default: 0)
     }
 

@@ -40,8 +40,9 @@ extension RaftNode {
         let isOpen = follower.failureDetector.awaitsContradiction(at: step.now)
         role.follower?.preVote?.requests.noteSent(
             at: step.now, longestPause: timing.heartbeatInterval)
-        let request = RequestVote(
+        var request = RequestVote(
             term: durable.term.next, candidate: id, lastLog: log.last, isPreVote: true)
+        request.isReady = readiness == .ready
         for peer in others where isOpen || !campaign.granted.contains(peer) {
             step.send(.requestVote(request), to: peer)
         }
@@ -60,7 +61,9 @@ extension RaftNode {
     /// Lets a candidate go first if this peer is about to stand for election, too.
     ///
     /// If two requests for pre-votes cross, the peer with the older log withdraws its own, or
-    /// else the one that is later in the order. It tries again if there is no new leader after two
+    /// else the one that is not ready, or else the one that is later in the order.
+    ///
+    /// It tries again if there is no new leader after two
     /// round trips, or after an election timeout. It then yields to nobody until there is a new
     /// leader or a new term.
     mutating func yield(to request: RequestVote, _ step: inout Step) {
@@ -73,7 +76,10 @@ extension RaftNode {
             request.lastLog == log.last
             && membership.rank(of: id, after: lost)
                 < membership.rank(of: request.candidate, after: lost)
-        guard follower.preVote == nil || !isFirst else { return }
+        let isReady = readiness == .ready
+        let staysFirst =
+            isReady == request.isReady ? isFirst : isReady && request.lastLog == log.last
+        guard follower.preVote == nil || !staysFirst else { return }
         role.follower?.timer.yieldedUntil = until
         role.follower?.timer.turn = max(until, follower.timer.turn ?? until)
         role.follower?.preVote = nil

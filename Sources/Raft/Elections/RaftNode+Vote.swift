@@ -33,6 +33,8 @@ extension RaftNode {
         if let refusal {
             step.observe(.preVoteRefused(peer, request.term, refusal))
             respond(to: refusal, of: request, &step)
+        } else if goesFirst(before: request, at: step.now) {
+            return startPreVote(&step)
         } else {
             yield(to: request, &step)
         }

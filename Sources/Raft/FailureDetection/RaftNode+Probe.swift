@@ -106,7 +106,7 @@ extension RaftNode {
     /// When it is this peer's turn to stand for election after this leader.
     func turn(after leader: NodeID?, _ step: inout Step) -> Instant {
         let rank = membership.rank(of: id, after: leader)
-        return step.now + Timing.stagger * rank + step.draw(from: Timing.turnJitter)
+        return step.now + Timing.stagger * rank + step.draw(from: Timing.turnJitter) + turnDelay
     }
 }
 

@@ -31,7 +31,8 @@ extension RaftNode {
     ///
     /// They answered within the minimum election timeout, and want to lead. First come those whose
     /// disks keep up with the log, and then the others, by what is on their disks. Among equals,
-    /// those come first that answered one of the last two rounds. Then the priority decides.
+    /// those come first that answered one of the last two rounds. Then the readiness of their
+    /// standbys decides, and then the priority.
     public func successors(at now: Instant) -> [NodeID] {
         guard let leader = role.leader, leader.transfer == nil else { return [] }
         return successors(of: leader, now)
@@ -63,7 +64,7 @@ extension RaftNode {
             let keepsUp = follower.keepsUp(at: leader.present(at: now), timing)
             return (
                 keepsUp ? 0 : log.last.index.number - follower.match.number,
-                follower.isUpToDate(with: log) ? 0 : 1, isRecent ? 0 : 1,
+                follower.isUpToDate(with: log) ? 0 : 1, isRecent ? 0 : 1, follower.readiness,
                 -membership.priority(of: follower.peer), peer: follower.peer
             )
         }
@@ -178,6 +179,7 @@ extension RaftNode {
             shortenLease(order.lease, &step)
             startElection(order.cause, obeying: order, &step)
         }
+        noteLaterWill(order, &step)
         let reply = TimeoutNow.Reply(term: durable.term)
         step.answer(.timeoutNowReply(reply), to: peer)
     }

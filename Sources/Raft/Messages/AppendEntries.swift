@@ -63,6 +63,9 @@ public struct AppendEntries: Hashable, Sendable {
         /// Whether the follower's service failed recently, so that it should not be preferred.
         public var hasFailedLately = false
 
+        /// How soon the follower's service would work if it led.
+        package var readiness = RaftNode.Readiness.cold
+
         /// The last entry up to which the follower's disk matches the request; `nil` if its log
         /// does not match, or if the follower does not say.
         public let match: LogIndex?

@@ -76,6 +76,9 @@ public struct RaftNode: Hashable, Sendable {
     /// How long a client or a service may still rely on a lease of this peer, whatever it does.
     package var leaseUse = LeaseUse.until(.zero)
 
+    /// How soon this peer's service would work if it led; the owner keeps it current.
+    package var readiness = Readiness.cold
+
     /// How many elections in a row this peer has lost.
     var failedElections = 0
 

@@ -120,7 +120,9 @@ extension DaemonOptions {
     /// The command as the server needs to know it; `nil` if there is none.
     fileprivate var command: CommandSettings? {
         guarding.command.first.map {
-            CommandSettings(name: $0.printable, exitPolicy: exitPolicy, plan: guarding.plan)
+            CommandSettings(
+                name: $0.printable, exitPolicy: exitPolicy, plan: guarding.plan,
+                isStandby: isStandby)
         }
     }
 
@@ -141,6 +143,7 @@ extension Environment {
         environment["RAFT_LEADER_ADDRESS"] = "\(peer.address)"
         // If another `raftd` has started this one, the variable names the other's socket.
         environment["RAFT_SOCKET"] = nil
+        environment["RAFT_STANDBY"] = nil
         // The service manager waits for `raftd`, so the command must not report in its place.
         environment["NOTIFY_SOCKET"] = nil
         return environment

@@ -19,6 +19,9 @@ package struct DaemonOptions: Sendable {
     /// The command that runs while this peer holds the lease, with its check and its clean-up.
     package var guarding = GuardOptions.defaults
 
+    /// Whether the command starts on every peer, and asks for the lease when it is warm.
+    package var isStandby = false
+
     /// How to react when the command ends by itself.
     package var exitPolicy = CommandSettings.ExitPolicy.restart
 

@@ -6,6 +6,7 @@ extension Guard {
     var phaseDeadline: Instant? {
         switch phase {
         case .idle, .starting: nil
+        case .running(let run, _) where run.isStandby: run.nextLook
         case .running(let run, let checks):
             min(termination(of: run), checks?.deadline ?? .distantFuture)
         case .terminating(let run, _, let killAt): min(killAt, lastInstant(of: run))

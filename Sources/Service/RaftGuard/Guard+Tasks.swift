@@ -8,8 +8,9 @@ extension Guard {
     ) {
         guard task == .command, case .starting(let run) = phase else { return }
         actions.append(.report(.started(run.term, process: process)))
-        phase = .running(run, plan.check.map { CheckSchedule($0, from: now) })
-        change { $0.nextLook = now + GuardPlan.lookInterval }
+        let check = run.isStandby ? nil : plan.check
+        phase = .running(run, check.map { CheckSchedule($0, from: now) })
+        change { ($0.nextLook, $0.process) = (now + GuardPlan.lookInterval, process) }
         if let stopBy = run.stopBy { stop(by: stopBy, at: now, &actions) }
     }
 

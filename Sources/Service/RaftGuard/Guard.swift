@@ -14,6 +14,10 @@ package struct Guard: Hashable, Sendable {
     private(set) var isReady = false
     /// The term of the last command, if the clean-up after it has failed.
     var uncleanedTerm: Term?
+    /// The repeat of the clean-up that runs beside a standby, if any.
+    var besideStandby: Repeat?
+    /// Until when to open the will once more if the command ends; later, its lease is over anyway.
+    private var laterWillUntil: Instant?
     /// Whether the guard has repeated the clean-up without an order.
     private var hasMadeLastAttempt = false
 
@@ -34,10 +38,13 @@ package struct Guard: Hashable, Sendable {
         case cleaning(Run, CommandEnd, limit: Instant)
     }
 
-    /// A command that runs for a leadership.
+    /// A command that runs for a leadership, or stands by for one.
     struct Run: Hashable {
-        let term: Term
+        var term: Term
         var leaseUntil: Instant
+        var process: UInt32 = 0
+        /// Whether the command has no lease yet, and whether it began without one.
+        var isStandby = false, wasStandby = false
         var stopBy: Instant?
         var exit: ProcessEnd?
         /// Whether the main process succeeded and left something running.
@@ -70,18 +77,19 @@ package struct Guard: Hashable, Sendable {
 
     /// Whether a repeat of the clean-up runs, or a part of it.
     package var isRepeating: Bool {
-        switch phase {
+        guard besideStandby == nil else { return true }
+        return switch phase {
         case .cleaning(let run, _, _), .killing(let run, _, _, _): run.isRepeat
         case .idle, .starting, .running, .terminating: false
         }
     }
 
-    /// Whether another peer may start its command; it does not have to wait for a repeat.
-    private var hasCommandEnded: Bool { !isBusy || isRepeating }
+    /// Whether another peer may start its command; it waits neither for a repeat nor for a standby.
+    private var hasCommandEnded: Bool { !isBusy || isRepeating || isStandingBy }
 
     /// When the guard next needs ``GuardInput/clockAdvanced``; `nil` if nothing is under way.
     package var deadline: Instant? {
-        [phaseDeadline, daemonDeadline].compactMap { $0 }.min()
+        [phaseDeadline, daemonDeadline, besideStandby?.limit].compactMap { $0 }.min()
     }
 
     /// Takes one step: handles an event, and returns the actions that follow, in order.
@@ -94,6 +102,10 @@ package struct Guard: Hashable, Sendable {
         case .order(let order): obey(order, at: now, &actions)
         case .daemonDied: loseDaemon(at: now, &actions)
         case .spawned(let task, let process): note(task, startedAs: process, at: now, &actions)
+        case .spawnFailed(.cleanup, let errno) where besideStandby != nil:
+            endRepeat(.couldNotStart(errno: errno), &actions)
+        case .taskEnded(.cleanup, let end, _) where besideStandby != nil:
+            endRepeat(TaskFailure(end), &actions)
         case .spawnFailed(let task, let errno): note(task, failedWith: errno, at: now, &actions)
         case .taskEnded(let task, let end, let leavingOthers):
             if leavingOthers { change { $0.hasLeftOthers = true } }
@@ -104,6 +116,7 @@ package struct Guard: Hashable, Sendable {
         case .looked(let stopped): note(stopped: stopped, &actions)
         }
         advance(at: now, &actions)
+        limitRepeat(at: now, &actions)
         reportReadiness(&actions)
         makeLastAttempt(at: now, &actions)
         carryOutWill(at: now, &actions)
@@ -133,13 +146,18 @@ package struct Guard: Hashable, Sendable {
         guard daemon == .alive else { return }
         switch order {
         case .start(let term, let until): start(term, until, at: now, &actions)
+        case .standBy(let run): standBy(run: run, &actions)
+        case .lead(let term, let until): lead(term, until, at: now, &actions)
         case .extend(let until): extend(until)
         case .stop(let limit): stop(by: limit, at: now, &actions)
+        case .cleanUp(let term) where isStandingBy:
+            repeatBesideStandby(after: term, at: now, &actions)
         case .cleanUp(let term): cleanUp(after: term, isRepeat: true, at: now, &actions)
         case .will(let will): self.will = will
         case .quit:
             daemon = .gone(since: now)
-            stop(by: .distantFuture, at: now, &actions)
+            // No lease limits a standby.
+            stop(by: isStandingBy ? now + GuardPlan.notice : .distantFuture, at: now, &actions)
         }
     }
 
@@ -163,17 +181,28 @@ package struct Guard: Hashable, Sendable {
         case .gone(let since): since + plan.patienceForEnd
         case .told(_, _, _, isDone: true): exitLimit
         case .told(_, let opened, let last, isDone: false):
-            will.nextDelay(after: last).map { opened + $0 }
+            will.nextDelay(after: last).map { opened + $0 } ?? laterWillUntil
         }
     }
 
     /// Opens the will, sends the messages that are due, and ends the guard.
     ///
-    /// The will opens when nothing is left of the command, or when that takes too long.
+    /// The will opens when nothing is left of the command, or when that takes too long. In that
+    /// case it opens again at the end of a command that was a standby, because its successor is
+    /// warm and only waits for the lease.
     private mutating func carryOutWill(at now: Instant, _ actions: inout [GuardAction]) {
+        if let until = laterWillUntil, case .told(let since, _, _, _) = daemon,
+            hasCommandEnded || now >= until
+        {
+            laterWillUntil = nil
+            if hasCommandEnded { daemon = .gone(since: since) }
+        }
         if case .gone(let since) = daemon, hasCommandEnded || now >= since + plan.patienceForEnd {
             daemon = .told(
                 since: since, opened: now, upTo: .microseconds(-1), isDone: false)
+            if !hasCommandEnded, let run, run.wasStandby {
+                laterWillUntil = min(run.leaseUntil, since + GuardPlan.longestAfterDeath)
+            }
         }
         guard case .told(let since, let opened, let last, let wasDone) = daemon else { return }
         let span = now - opened
@@ -185,7 +214,7 @@ package struct Guard: Hashable, Sendable {
                 }
                 actions.append(.send(bytes, to: message.address))
             }
-            let isDone = will.nextDelay(after: span) == nil
+            let isDone = will.nextDelay(after: span) == nil && laterWillUntil == nil
             daemon = .told(since: since, opened: opened, upTo: span, isDone: isDone)
             if isDone { actions.append(.closeSocket) }
         }

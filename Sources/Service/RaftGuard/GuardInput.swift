@@ -60,6 +60,9 @@ package enum GuardAction: Hashable, Sendable {
     /// ``GuardInput/spawnFailed(_:errno:)``) before you handle any other event.
     case spawn(GuardTask, Term)
 
+    /// Start the command as a standby, and report the outcome as for ``spawn(_:_:)``.
+    case spawnStandby(run: UInt64)
+
     /// Send the stop signal to the command's main process alone.
     case terminateMain
 

@@ -11,6 +11,17 @@ package enum GuardOrder: Hashable, Sendable {
     /// or ``GuardReport/cannotStart(_:errno:because:)``.
     case start(Term, leaseUntil: Instant)
 
+    /// Run the command without a lease; the number of this run is the name of its socket.
+    ///
+    /// The guard obeys and answers as for ``start(_:leaseUntil:)``, with the term zero.
+    case standBy(run: UInt64)
+
+    /// The standby becomes the command of this leadership, whose lease holds until this instant.
+    ///
+    /// The guard obeys only while a standby runs. It confirms the lease with
+    /// ``GuardReport/started(_:process:)``.
+    case lead(Term, leaseUntil: Instant)
+
     /// The lease of the running command holds at least until this instant.
     ///
     /// This has no effect after the command was asked to end because of its lease.
@@ -23,7 +34,7 @@ package enum GuardOrder: Hashable, Sendable {
 
     /// Repeat the clean-up after the command of this term; zero if no command has run.
     ///
-    /// The guard obeys only while nothing runs. It answers with
+    /// The guard obeys only while nothing runs except a standby. It answers with
     /// ``GuardReport/repeated(hasSucceeded:)``.
     case cleanUp(after: Term)
 
@@ -41,6 +52,8 @@ extension GuardOrder: GuardLine {
     package var line: String {
         switch self {
         case .start(let term, let until): "start \(term) \(until.microseconds)"
+        case .standBy(let run): "stand-by \(run)"
+        case .lead(let term, let until): "lead \(term) \(until.microseconds)"
         case .extend(let until): "extend \(until.microseconds)"
         case .stop(let limit): "stop \(limit.microseconds)"
         case .cleanUp(let term): "clean-up \(term)"
@@ -61,6 +74,10 @@ extension GuardOrder: GuardLine {
         case "start":
             guard let term = words.number(), let until = words.instant() else { return nil }
             return .start(Term(term), leaseUntil: until)
+        case "stand-by": return words.number().map { .standBy(run: $0) }
+        case "lead":
+            guard let term = words.number(), let until = words.instant() else { return nil }
+            return .lead(Term(term), leaseUntil: until)
         case "extend": return words.instant().map { .extend(until: $0) }
         case "stop": return words.instant().map { .stop(by: $0) }
         case "clean-up": return words.number().map { .cleanUp(after: Term($0)) }

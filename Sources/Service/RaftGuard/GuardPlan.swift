@@ -59,7 +59,7 @@ extension GuardPlan {
 
     /// How often a guard looks whether a signal has stopped its command.
     ///
-    /// It does not wake up for this.
+    /// It wakes up for this only while its command is a standby.
     static let lookInterval = Duration.seconds(1)
 
     /// The pauses between attempts to kill a command that has not ended: the first and the longest.

@@ -1,6 +1,8 @@
 package import Raft
 
 /// A report of the guard to the daemon, on one line.
+///
+/// The term zero stands for a standby that has no lease yet.
 package enum GuardReport: Hashable, Sendable {
     /// The guard can start a command, because everything that a lost guard left behind is cleaned
     /// up.

@@ -157,7 +157,12 @@ package struct GuardSupervisor: Hashable, Sendable {
             guard watchdog.isIdle else { return [] }
             uncleanedTerm = plan.hasCleanup ? term : nil
         }
-        if case .cleanUp = order, !watchdog.isIdle { return [] }
+        if case .lead(let term, _) = order {
+            guard watchdog.isStandingBy else { return [] }
+            uncleanedTerm = plan.hasCleanup ? term : nil
+        }
+        if case .standBy = order, !watchdog.isIdle { return [] }
+        if case .cleanUp = order, !watchdog.isIdle, !watchdog.isStandingBy { return [] }
         watch { $0.note(order, at: now) }
         return [.tell(order)]
     }

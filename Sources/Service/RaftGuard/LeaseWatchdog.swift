@@ -10,6 +10,8 @@ struct LeaseWatchdog: Hashable, Sendable {
         case starting(readyBy: Instant)
         /// No command was ordered, or the last one has ended.
         case idle
+        /// A standby was ordered, which has no lease; the instants are as below.
+        case standingBy(stopBy: Instant?, startBy: Instant?)
         /// A command was ordered. It must run by `startBy`, which is `nil` when it does.
         case active(leaseUntil: Instant, stopBy: Instant?, startBy: Instant?)
         /// The command has ended, and its clean-up runs.
@@ -60,10 +62,16 @@ struct LeaseWatchdog: Hashable, Sendable {
     /// command.
     var isIdle: Bool { phase == .idle }
 
+    /// Whether the daemon may order the command to lead.
+    var isStandingBy: Bool { if case .standingBy = phase { true } else { false } }
+
     /// Notes an order to the guard.
     mutating func note(_ order: GuardOrder, at now: Instant) {
         switch (order, phase) {
-        case (.start(_, let until), .idle):
+        case (.standBy, .idle): phase = .standingBy(stopBy: nil, startBy: now + Self.longestStart)
+        case (.stop(let limit), .standingBy(let stopBy, let startBy)):
+            phase = .standingBy(stopBy: min(limit, stopBy ?? limit), startBy: startBy)
+        case (.start(_, let until), .idle), (.lead(_, let until), .standingBy):
             phase = .active(leaseUntil: until, stopBy: nil, startBy: now + Self.longestStart)
         case (.extend(let until), .active(let lease, let stopBy, let startBy)):
             phase = .active(leaseUntil: max(lease, until), stopBy: stopBy, startBy: startBy)
@@ -79,13 +87,18 @@ struct LeaseWatchdog: Hashable, Sendable {
             // A repeat has no lease, so only its own time limits it.
             let limit = now + GuardPlan.longestCleanup + Self.patience
             phase = .cleaning(leaseUntil: limit + Self.margin, limit: limit)
-        case (.start, _), (.extend, _), (.stop, _), (.cleanUp, _), (.will, _), (.quit, _): break
+        case (.start, _), (.extend, _), (.stop, _), (.cleanUp, _), (.will, _), (.quit, _),
+            (.standBy, _), (.lead, _):
+            break
         }
     }
 
     /// Notes a report of the guard.
     mutating func note(_ report: GuardReport, at now: Instant) {
         switch (report, phase) {
+        case (.repeated, .standingBy): break
+        case (.started, .standingBy(let stopBy, _)):
+            phase = .standingBy(stopBy: stopBy, startBy: nil)
         case (.ended, _), (.cannotStart, _), (.ready, _), (.repeated, _): phase = .idle
         case (.started, .active(let lease, let stopBy, _)):
             phase = .active(leaseUntil: lease, stopBy: stopBy, startBy: nil)
@@ -103,6 +116,8 @@ struct LeaseWatchdog: Hashable, Sendable {
         switch phase {
         case .idle: nil
         case .starting(let readyBy): readyBy
+        case .standingBy(let stopBy, let startBy):
+            stopBy.map { ($0 + Self.patience).orEarlier(startBy) } ?? startBy
         case .active(let lease, let stopBy, let startBy):
             min(lease - Self.margin, stopBy.map { $0 + Self.patience } ?? lease, startBy ?? lease)
         case .cleaning(let lease, let limit): min(lease - Self.margin, limit)
@@ -119,6 +134,8 @@ struct LeaseWatchdog: Hashable, Sendable {
         case .idle: return .nothing
         case .starting: return .replaceGuard
         case .active(_, _, let startBy?) where startBy == deadline: return .replaceGuard
+        case .standingBy(_, let startBy?) where startBy == deadline: return .replaceGuard
+        case .standingBy: phase = .overdue(since: now, leaseUntil: .distantFuture, killed: now)
         case .active(let lease, _, _), .cleaning(let lease, _):
             phase = .overdue(since: now, leaseUntil: lease, killed: now)
         case .overdue(let since, _, _) where now >= since + Self.longestSilence:

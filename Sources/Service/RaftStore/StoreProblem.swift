@@ -10,6 +10,8 @@ package struct StoreProblem: Error, Hashable, Sendable {
         case badRequest, notFound, methodNotAllowed, forbidden, conflict, tooLarge, full
         /// The leadership that the request belongs to is over.
         case fenced
+        /// The request comes from a standby, which has no leadership yet.
+        case standby
         /// The leader is busy: try again.
         case busy
         /// The changes may have been made, or not.

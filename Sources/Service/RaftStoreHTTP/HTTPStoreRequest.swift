@@ -88,6 +88,7 @@ extension HTTPStoreRequest {
 
     /// The methods that a path allows; `nil` if it is no path of the store.
     static func methods(of path: String) -> [Request.Method]? {
+        if path == StoreService.leadPath { return [.post] }
         if path == "/store" { return [.get, .head, .options, .post] }
         return path.hasPrefix("/store/") ? [.get, .head, .options, .put, .delete] : nil
     }

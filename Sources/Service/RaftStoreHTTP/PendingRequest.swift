@@ -14,14 +14,16 @@ enum PendingRequest {
     case watch(HTTPStoreRequest.Read, until: Instant)
     /// The listing waits for its turn, or is being made.
     case listing(SocketListing)
+    /// The command has asked to lead.
+    case lead
 
-    /// When the request has taken too long; `nil` while its listing is being made.
+    /// When the request has taken too long; `nil` if it has no limit.
     var until: Instant? {
         switch self {
         case .change(_, _, let until), .retry(_, let until), .read(_, _, let until),
             .watch(_, let until):
             until
-        case .listing: nil
+        case .listing, .lead: nil
         }
     }
 
@@ -29,6 +31,8 @@ enum PendingRequest {
     var isUnasked: Bool {
         if case .read(_, nil, _) = self { true } else { false }
     }
+
+    var isLead: Bool { if case .lead = self { true } else { false } }
 
     var isRetry: Bool { if case .retry = self { true } else { false } }
 }

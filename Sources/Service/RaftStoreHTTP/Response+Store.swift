@@ -98,7 +98,7 @@ extension Status {
             case .forbidden: .forbidden
             case .notFound: .notFound
             case .methodNotAllowed: .methodNotAllowed
-            case .fenced: .conflict
+            case .fenced, .standby: .conflict
             case .conflict: .preconditionFailed
             case .tooLarge: .contentTooLarge
             case .busy: .serviceUnavailable
@@ -141,6 +141,14 @@ extension StoreProblem {
     /// The outcome of a change is not known.
     static let unknown = StoreProblem(
         .unknown, "the change may or may not have been made; read the key to find out")
+
+    /// A standby wants a change.
+    static let standby = StoreProblem(
+        .standby, "a standby cannot change anything: run raftctl lead, or send POST /lead, first")
+
+    /// A standby wants to read a copy that may still lack confirmed changes.
+    static let catchingUp = StoreProblem(
+        .busy, "this peer has not caught up with a leader since its start; try again")
 
     /// The read belongs to an earlier leadership.
     static let fenced = StoreProblem(.fenced, "this leadership is over")

@@ -15,8 +15,15 @@ package struct StoreService: Sendable {
     /// The connections.
     package var server = HTTPServer(.store)
 
-    /// The term of the leadership, to which all changes belong.
-    package let term: Term
+    /// The term of the leadership, to which all changes belong; `nil` until a standby is answered.
+    package internal(set) var term: Term?
+
+    /// The run of the standby that this socket belongs to, and whether the server knows that it asks.
+    let run: UInt64
+    var isAsking = false
+
+    /// Whether a question to lead has come since the server last gave its answer.
+    var hasNewQuestion = false
 
     /// The requests that are being answered, by their connections.
     var requests: [Int: PendingRequest] = [:]
@@ -45,7 +52,13 @@ package struct StoreService: Sendable {
     /// The most bytes that may wait for clients before listings are rejected.
     private static let unsentBytes = 1 << 24
 
-    package init(in term: Term) { self.term = term }
+    package init(in term: Term) { (self.term, run) = (term, 0) }
+
+    /// The service for a standby.
+    ///
+    /// Its tickets begin at the number of its run, which is a time in microseconds. So a late answer
+    /// for an earlier run in the same term matches none of them.
+    package init(standby run: UInt64) { (self.run, lastTicket) = (run, run) }
 
     /// When to go on even if nothing comes in.
     package var deadline: Instant? {
@@ -57,6 +70,7 @@ package struct StoreService: Sendable {
 
     /// Whether there is a new request, or one that can go on.
     private var hasNews: Bool {
+        if hasQuestionChanged { return true }
         if !withdrawn.isEmpty || requests.values.contains(where: \.isUnasked) { return true }
         return server.waitingNumbers.contains { requests[$0]?.isRetry ?? true }
     }
@@ -65,8 +79,13 @@ package struct StoreService: Sendable {
 
     /// Takes the new requests.
     ///
+    /// - Parameters:
+    ///   - now: The time.
+    ///   - isFromCommand: Whether the guard has started the client of a connection.
     /// - Returns: The inputs for this peer's server.
-    package mutating func takeRequests(at now: Instant) -> [ServiceInput] {
+    package mutating func takeRequests(
+        at now: Instant, isFromCommand: (Int) -> Bool = { _ in false }
+    ) -> [ServiceInput] {
         var inputs = withdrawn.map(ServiceInput.withdrawn)
         withdrawn = []
         let readTicket = lastTicket + 1
@@ -84,12 +103,17 @@ package struct StoreService: Sendable {
                 continue
             }
             do throws(StoreProblem) {
+                guard request.path != Self.leadPath else {
+                    try takeQuestion(request, of: number, isFromCommand: isFromCommand(number))
+                    continue
+                }
                 switch try HTTPStoreRequest(request) {
                 case .read(let read):
                     requests[number] = .read(
                         read, ticket: readTicket, until: now + Self.patience)
                     hasReads = true
                 case .change(let edit):
+                    guard term != nil else { throw .standby }
                     if let problem = self.request(for: edit).problem { throw problem }
                     inputs.append(propose(edit, for: number, until: now + Self.patience))
                 }
@@ -98,7 +122,10 @@ package struct StoreService: Sendable {
             }
         }
         // A single question to the leader serves all reads.
-        return inputs + (hasReads ? [.read(ticket: readTicket)] : [])
+        if hasReads {
+            inputs.append(term == nil ? .readStale(ticket: readTicket) : .read(ticket: readTicket))
+        }
+        return inputs + takeQuestionNews()
     }
 
     /// The request needs no identity, because a stream delivers nothing twice.
@@ -145,7 +172,7 @@ package struct StoreService: Sendable {
             case .refused, .busy:
                 endCommand(answer.ticket, nil, else: .busy, at: now)
                 for (number, _) in reads(of: answer.ticket) {
-                    respond(Response(.fenced), to: number, at: now)
+                    respond(Response(term == nil ? .catchingUp : .fenced), to: number, at: now)
                 }
             case .readable:
                 for (number, read) in reads(of: answer.ticket) {
@@ -207,7 +234,8 @@ package struct StoreService: Sendable {
             }
             lastTicket += 1
             let listing = SocketListing(
-                .keys(withPrefix: prefix, hasValues: withValues), in: term, ticket: lastTicket,
+                .keys(withPrefix: prefix, hasValues: withValues), in: term ?? .zero,
+                ticket: lastTicket,
                 withSpaces: read.withSpaces)
             requests[number] = .listing(listing)
             return .list(listing)
@@ -221,12 +249,17 @@ package struct StoreService: Sendable {
                 let hasRoom = server.unsentBytes <= Self.unsentBytes
                 respond(
                     hasRoom ? Response(.ok, .json, listing.json) : Response(.busy), to: number,
-                    at: now)
+                    isStale: listing.request.isStale, at: now)
             }
         }
     }
 
-    private mutating func respond(_ response: Response, to number: Int, at now: Instant) {
+    /// Answers a request; before a standby has its term, every response is marked as stale.
+    mutating func respond(
+        _ response: Response, to number: Int, isStale: Bool = false, at now: Instant
+    ) {
+        var response = response
+        if isStale || term == nil { response.fields.append("Raft-Stale: true") }
         requests[number] = nil
         answered.append(number)
         server.respond(response, to: number, at: now)
@@ -253,7 +286,7 @@ package struct StoreService: Sendable {
                 // "Nothing has changed" is a read like any other: there may be a new leader.
                 read.wait = .zero
                 requests[number] = .read(read, ticket: nil, until: now + Self.patience)
-            case .listing: break
+            case .listing, .lead: break
             }
         }
     }
@@ -266,12 +299,13 @@ package struct StoreService: Sendable {
         server.forget(number)
     }
 
-    /// Answers all requests, because the leadership is over.
+    /// Answers all requests, because the leadership or the standby's run is over.
     package mutating func end(at now: Instant) {
         for number in server.waitingNumbers {
             switch requests[number] {
             case .change: respond(Response(.unknown), to: number, at: now)
             case .read, .watch, .listing: respond(Response(.fenced), to: number, at: now)
+            case .lead: respond(Response(.askedToEnd), to: number, at: now)
             case .retry, nil: respond(Response(.busy), to: number, at: now)
             }
         }

@@ -9,6 +9,9 @@ package struct Response: Hashable, Sendable {
     /// The value of `ETag`, without its quotation marks; `nil` if there is none.
     package var tag: String?
 
+    /// Further fields of the head, such as `Raft-Stale: true`.
+    package var fields: [String] = []
+
     /// The value of `Content-Security-Policy`, which limits what a page may do.
     package let policy: String
 
@@ -56,7 +59,7 @@ package struct Response: Hashable, Sendable {
         if isOptions || status == .methodNotAllowed {
             fields.append("Allow: " + methods.map(\.rawValue).joined(separator: ", "))
         }
-        return head(date, keepsAlive: keepsAlive, fields)
+        return head(date, keepsAlive: keepsAlive, fields + self.fields)
     }
 
     /// The status line, the common fields and these, and the empty line.

@@ -47,6 +47,11 @@ package struct HTTPSockets: ~Copyable {
         (listener, deadline) = (other, nil)
     }
 
+    /// The process at the other end of a connection; `nil` if it is not on this machine.
+    package func client(of number: Int) -> LocalClient? {
+        connections[number].flatMap { LocalClient(of: $0.stream) }
+    }
+
     // MARK: Receiving
 
     /// Accepts the connections that `next` returns, and reads what the clients have sent.

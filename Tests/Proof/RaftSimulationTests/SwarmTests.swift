@@ -32,6 +32,15 @@ struct SwarmTests {
         #expect(simulation.run().violations == [])
     }
 
+    @Test("keeps every promise with standbys that ask, withdraw and freeze")
+    func standbys() {
+        var simulation = Simulation(peers: 3, seed: 1, seconds: 2)
+        simulation.settings.useStandbys()
+        let cluster = simulation.run()
+        #expect(cluster.violations == [])
+        #expect(cluster.peers.contains { $0.command?.standby != nil })
+    }
+
     @Test("has the same history under the same seed")
     func sameSeedSameHistory() {
         let one = Simulation(peers: 5, seed: 7, seconds: 4).run()

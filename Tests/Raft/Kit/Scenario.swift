@@ -59,6 +59,9 @@ struct Scenario {
         step(.clockAdvanced)
     }
 
+    /// Sets what the peer's owner knows about its standby.
+    mutating func become(_ readiness: RaftNode.Readiness) { node.readiness = readiness }
+
     /// Takes one step, saves its change, and notifies the peer of the save.
     @discardableResult
     mutating func step(_ event: Event) -> Outcome {

@@ -15,6 +15,8 @@ struct StoreDesk {
     var unanswered: [ServiceInput] = []
     /// The term of the entries that the leader appends.
     var term = Term(3)
+    /// Whether the guard has started the clients.
+    var isFromCommand = true
     private var index: UInt64 = 0
     private var lastConnection = 0
 
@@ -30,7 +32,7 @@ struct StoreDesk {
         lastConnection += 1
         service.server.open(lastConnection, at: now)
         service.server.receive(bytes, from: lastConnection, at: now)
-        unanswered += service.takeRequests(at: now)
+        unanswered += service.takeRequests(at: now) { [isFromCommand] _ in isFromCommand }
         return lastConnection
     }
 
@@ -61,7 +63,8 @@ struct StoreDesk {
             let position = LogPosition(term: term, index: LogIndex(index))
             let response = store.apply(command, at: position)
             return ClientAnswer(ticket: ticket, outcome: .applied(position, response: response))
-        case .read(let ticket): return ClientAnswer(ticket: ticket, outcome: .readable)
+        case .read(let ticket), .readStale(let ticket):
+            return ClientAnswer(ticket: ticket, outcome: .readable)
         case _: return nil
         }
     }

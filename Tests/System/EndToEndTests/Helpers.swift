@@ -32,12 +32,6 @@ func startedCluster(
 }
 
 extension ClusterPlan {
-    /// A wrapper that runs the peers and their commands in the cluster's directory.
-    static let inDirectory: @Sendable (NodeID, String) -> [String] = { _, path in
-        let directory = path.split(separator: "/").dropLast().joined(separator: "/")
-        return ["/bin/sh", "-c", "cd /\(directory) && exec \"$0\" \"$@\""]
-    }
-
     /// A shell command that runs until there is a file `fail`, and removes that file, so that only
     /// one peer's command fails.
     static func runUntilTold(exit status: Int) -> String {

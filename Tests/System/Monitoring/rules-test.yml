@@ -1,6 +1,27 @@
 rule_files: [rules.yml]
 evaluation_interval: 5s
 tests:
+  # In cluster a, a follower's standby keeps restarting. In b, so does the only other one. In c, the leader's does.
+  - interval: 1m
+    input_series:
+      - { series: 'raft_role{cluster="a",peer="1",role="leader"}', values: 1x10 }
+      - { series: 'raft_role{cluster="a",peer="2",role="leader"}', values: 0x10 }
+      - { series: 'raft_standby_state{cluster="a",peer="2",state="warming"}', values: 1x10 }
+      - { series: 'raft_standby_exits_total{cluster="a",peer="2"}', values: 0+6x10 }
+      - { series: 'raft_standby_state{cluster="a",peer="3",state="ready"}', values: 1x10 }
+      - { series: 'raft_standby_state{cluster="b",peer="2",state="warming"}', values: 1x10 }
+      - { series: 'raft_standby_state{cluster="b",peer="2",state="ready"}', values: 0x10 }
+      - { series: 'raft_role{cluster="c",peer="1",role="leader"}', values: 1x10 }
+      - { series: 'raft_standby_state{cluster="c",peer="1",state="warming"}', values: 1x10 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: RaftNoStandbyReady, exp_alerts: [] }
+      - { eval_time: 6m, alertname: RaftCommandKeepsFailing, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: RaftNoStandbyReady
+        exp_alerts:
+          - { exp_labels: {severity: ticket, cluster: b}, exp_annotations: {summary: "No standby of cluster b is ready, so a failover would be slow."} }
+          - { exp_labels: {severity: ticket, cluster: c}, exp_annotations: {summary: "No standby of cluster c is ready, so a failover would be slow."} }
+      - { eval_time: 6m, alertname: RaftLeaderWarming, exp_alerts: [ { exp_labels: {severity: page, cluster: c}, exp_annotations: {summary: "No standby of cluster c asks to lead, so no service works."} } ] }
   - interval: 5s
     input_series:
       - series: 'raft_role{cluster="a",peer="1",role="leader"}'

@@ -83,7 +83,9 @@ extension RaftServer {
             if canHandOver(at: turn.now) { resign(&turn) }
             return
         }
-        guard let succession = preferredSuccession(at: turn.now) else { return }
+        guard let succession = preferredSuccession(at: turn.now) else {
+            return handOverWhileWarming(&turn)
+        }
         turn.note(.givesWay(succession))
         lifecycle = .givingWay(to: succession.successor)
     }

@@ -53,6 +53,7 @@ extension RaftServer {
             }
             step(.received(message, from: from, sequence: sequence), &turn)
             requestMemory(by: from, &turn)
+            noteCatchUp(after: message)
             return nil
         case .query(.store(let inquiry), let sequence):
             return try admit(inquiry, sequence, in: datagram, proof, &turn)

@@ -32,6 +32,12 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// Until when no leader should hand over to this peer for its priority alone.
     var unpreferredUntil = Instant.zero
 
+    /// When this peer may next hand over because it is warming.
+    var nextWarmingHandOver = Instant.zero
+
+    /// Whether the state machine has had every committed change at some time since the start.
+    package internal(set) var hasCaughtUp = false
+
     /// Until when a client may rely on a lease that it was told of.
     package internal(set) var toldUntil = Instant.zero
 
@@ -147,6 +153,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         }
         advanceLifecycle(&turn)
         serveClients(&turn)
+        noteCatchUp()
         guard repair == nil else { return }
         health.update(node, peers, &turn)
         if let change = promise.update(for: node) { turn.save(change) }

@@ -19,7 +19,20 @@ package struct CommandReport: Hashable, Sendable {
         case failingCheck = "failing-check"
     }
 
+    /// The state of a peer that runs with `--standby`.
+    package enum Standby: String, Hashable, Sendable, CaseIterable {
+        /// The command cannot take over: it has not asked to lead, or its peer would not lead.
+        case warming
+        /// The command has asked to lead, and waits for the answer.
+        case ready
+        /// The command has got its term, so ``CommandReport/state`` has the rest.
+        case answered
+    }
+
     package var state: State
+
+    /// `nil` without `--standby`, on a witness, and from an earlier version.
+    package var standby: Standby?
 
     /// The process id of the command, while it runs.
     package var process: UInt64?
@@ -71,6 +84,7 @@ extension CommandReport: WireObject {
             reason: try fields.textIfPresent("reason"))
         failures = try fields.numberIfPresent("failures")
         cleanup = try fields.textIfPresent("cleanup")
+        standby = try fields.textIfPresent("standby").flatMap(Standby.init)
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -83,5 +97,6 @@ extension CommandReport: WireObject {
         fields.writeIfPresent(reason, "reason")
         try fields.writeIfPresent(failures, "failures")
         fields.writeIfPresent(cleanup, "cleanup")
+        fields.writeIfPresent(standby?.rawValue, "standby")
     }
 }

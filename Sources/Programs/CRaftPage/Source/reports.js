@@ -33,7 +33,8 @@ function machinesOf(report) {
 
 /** The state of a peer by its report. The beginning of its lease is only known from its last state. */
 function reportedState(peer, before, now) {
-  const isSameRun = before.pid === (peer.command?.pid ?? null) && before.command === peer.command?.state;
+  const command = peer.command?.state === "idle" ? peer.command.standby ?? "idle" : peer.command?.state;
+  const isSameRun = before.pid === (peer.command?.pid ?? null) && before.command === command;
   return {
     led: peer.role === "leader" ? peer.term : before.led,
     role: peer.role, term: peer.term, vote: peer.votedFor, leader: peer.leader,
@@ -41,7 +42,7 @@ function reportedState(peer, before, now) {
     ...(peer.store?.revision && { store: `${peer.store.keys} keys, revision ${peer.store.revision}` }),
     lease: peer.holdsLease ? before.lease ?? [now, null] : null,
     ...(peer.command && {
-      command: peer.command.state, pid: peer.command.pid ?? null,
+      command, pid: peer.command.pid ?? null,
       // A service ends before the lease does. A peer that says otherwise was frozen, and has not noticed yet.
       since: !peer.holdsLease ? Infinity : before.since < Infinity && isSameRun ? before.since : now - peer.command.since * 1000,
     }),

@@ -241,6 +241,8 @@ function clockWords(event) {
 /** What the guard beside a peer does with its command, by the words of `raftctl state --json`. */
 const COMMAND_NEWS = {
   idle: { rule: "oneCommand", text: "does not run its command", what: "Its command is not wanted where there is no lease." },
+  warming: { rule: "oneCommand", text: "has a standby that is warming", what: "Its standby cannot take over yet, so a ready peer is preferred as the leader." },
+  ready: { rule: "oneCommand", text: "has a standby that is ready", what: "Its standby has asked to lead, and waits until this peer holds the lease." },
   starting: { rule: "oneCommand", text: "starts its command", what: "It holds the lease, so its command is started." },
   running: { rule: "oneCommand", text: "runs its command", mark: "start", what: "It holds the lease, and its command runs." },
   stopping: { rule: "oneCommand", text: "ends its command", what: "Its command was asked to end, and is gone before the lease is." },

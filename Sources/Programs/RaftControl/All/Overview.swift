@@ -70,6 +70,7 @@ extension StateReport {
         guard let command else { return .init(role.rawValue, isLeader ? .good : .faint) }
         if command.cleanup != nil { return .init("clean-up failed", .bad) }
         if command.keepsFailing != nil { return .init("keeps failing", .bad) }
+        if let standby = command.standbyCell { return standby }
         let word = command.state.rawValue
         return switch command.state {
         case .idle: .init(word, command.reason == nil ? .faint : .bad)

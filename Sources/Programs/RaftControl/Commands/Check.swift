@@ -51,6 +51,7 @@ extension Command {
             roundTrips: query.targets.compactMap(\.roundTrip), client.configuration.timing, in: view
         )
         checklist.add(storeOf: view)
+        if let advice = view.mixedStandbys { checklist.add(.doubtful, advice) }
         checklist.add(view.isHealthy ? .good : .bad, view.verdict)
         return checklist
     }

@@ -10,7 +10,7 @@ package enum Raftctl {
     /// To add one, add a file in `Commands` and its name here.
     static let commands: [Command] =
         [.state, .leader, .wait, .transfer, .drain, .undrain, .vouch, .watch, .history, .metrics]
-        + storeCommands + [.check, .serve, .keygen, .completions]
+        + storeCommands + [.lead, .check, .serve, .keygen, .completions]
 
     /// The commands whose errors are JSON objects under `--json`.
     private static let storeCommands: [Command] = [.get, .put, .delete, .keys, .export, .import]
@@ -95,7 +95,8 @@ package enum Raftctl {
                 71  a system call failed, for example because the disk is full
                 73  the store is full
                 75  no peer answered in time, or the outcome of a change is unknown
-                77  the leadership of a change is over, or the store needs a key file
+                77  the leadership of a change is over or has not begun, or the store
+                    needs a key file
                 78  bad configuration, or a key file that is missing or bad
                 """),
         ], examples: ["raftctl state", "raftctl help wait"])

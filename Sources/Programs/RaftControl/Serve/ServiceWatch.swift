@@ -76,6 +76,11 @@ struct ServiceWatch {
             return Headline(
                 text: "\(service) cannot start on \(machine): "
                     + (command.reason?.printable ?? "unknown reason"), tone: .bad)
+        case .idle where command.waiting == .warming:
+            return Headline(
+                text: "\(service) has been warming up on \(machine) for {for}",
+                tone: command.reason == nil ? .unknown : .bad, since: now - command.since,
+                advice: [command.reason?.printable].compactMap(\.self))
         case .idle, .starting, .stopping:
             guard isOverdue(at: now) else {
                 let verb = command.state == .starting ? "starts on" : "moves to"

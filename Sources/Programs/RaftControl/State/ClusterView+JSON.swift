@@ -93,6 +93,7 @@ extension CommandReport {
         json.write(milliseconds: nextTry, "nextTry")
         json.write(reason, "reason")
         if let failures { json.write(failures, "failures") }
+        if let waiting { json.write(waiting.rawValue, "standby") }
         if let cleanup { json.write(cleanup, "cleanup") }
     }
 }

@@ -124,6 +124,10 @@ extension CommandReport {
     }
 
     private var cellOfRun: Table.Cell {
+        if let word = standbyCell {
+            let detail = reason.map { ": \($0.printable)\(next)" } ?? " for \(since.inWords)"
+            return .init(word.text + detail, word.colour)
+        }
         if reason == nil, let keepsFailing { return .init(keepsFailing, .bad) }
         return switch state {
         case .idle: .init(text, reason == nil ? .faint : .bad)

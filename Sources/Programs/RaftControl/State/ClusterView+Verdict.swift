@@ -38,8 +38,7 @@ extension ClusterView {
     var warnings: [String] {
         differentFiles + diskFaults + catchingUp
             + [withoutVote, withoutRoom, hung, drained, withoutService, uncleaned, fullStore]
-            .compactMap(
-                \.self)
+            .compactMap(\.self) + [withoutStandby].compactMap(\.self)
     }
 
     /// The ids of the peers whose reports satisfy a condition.

@@ -11,6 +11,9 @@ final class DatagramStore: StoreAccess {
     private var store: StoreClient
     private let term: Term?
 
+    /// Whether the caller began as a standby and names no term, so that nothing would fence it.
+    var isReadOnly = false
+
     /// Creates a store whose changes take effect only in `term`, or in any term if it is `nil`.
     init(_ client: ClusterClient, in term: Term?, patience: Duration) {
         store = StoreClient(client, patience: patience)
@@ -22,6 +25,12 @@ final class DatagramStore: StoreAccess {
     }
 
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex {
+        guard !isReadOnly else {
+            throw StoreProblem(
+                .standby,
+                "nothing was changed: without RAFT_SOCKET, a standby needs --term with the term of "
+                    + "raftctl lead, or --unfenced")
+        }
         let request = StoreTransaction(term: term, conditions: conditions, changes: changes)
         if let problem = request.problem { throw problem }
         let answer = try reach(

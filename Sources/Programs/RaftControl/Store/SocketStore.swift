@@ -52,6 +52,16 @@ struct SocketStore: StoreAccess {
         return LogIndex(number)
     }
 
+    /// Asks to lead, once, and waits for the term without a limit.
+    func lead() throws -> Term {
+        let closed = StoreProblem(.fenced, "raftd has closed its socket, so this run cannot lead")
+        guard let response = try? exchange(.post, "/lead", [], until: nil) else { throw closed }
+        guard response.status == 200, let object = try? JSONParser.value(of: response.body),
+            let term = object["term"]?.number
+        else { throw StoreProblem(.fenced, response.problem.message) }
+        return Term(term)
+    }
+
     /// Sends a request, and repeats it while the leader is busy.
     ///
     /// It stops before the deadline, because a change that is sent too late has an unknown outcome.
@@ -67,7 +77,7 @@ struct SocketStore: StoreAccess {
     }
 
     private func exchange(
-        _ method: Request.Method, _ target: String, _ body: [UInt8], until deadline: Instant
+        _ method: Request.Method, _ target: String, _ body: [UInt8], until deadline: Instant?
     ) throws -> ReceivedResponse {
         let connection = try connect()
         var rest = method.request(target, fields: ["Connection: close"], content: body)[...]

@@ -44,8 +44,13 @@ extension CommandContext {
         }
         let configuration = try ClusterConfiguration.load(configurationPath)
         try checkKeyFile(of: configuration)
-        return DatagramStore(
+        let store = DatagramStore(
             try connect(), in: try term(of: configuration, environment), patience: patience)
+        store.isReadOnly =
+            environment["RAFT_STANDBY"]?.isEmpty == false
+            && environment["RAFT_CLUSTER"] == configuration.cluster
+            && !arguments.has(.term) && !arguments.has(.unfenced)
+        return store
     }
 
     /// The only term in which changes take effect; `nil` for any.
@@ -123,7 +128,7 @@ extension ExitStatus {
             case .badRequest, .methodNotAllowed, .tooLarge: .usage
             case .full: .full
             case .busy, .unknown: .tryAgain
-            case .fenced, .forbidden: .forbidden
+            case .fenced, .standby, .forbidden: .forbidden
             }
     }
 }

@@ -45,12 +45,12 @@ struct CommandChecker: Sendable {
     {
         let until: Instant
         switch order {
-        case .start(_, let leaseUntil):
+        case .standBy: return noteOrderToStart(of: index, at: now)
+        case .start(_, let leaseUntil), .lead(_, let leaseUntil):
             until = leaseUntil
             promised[index] = until
-            stopped.remove(index)
-            if let end = ownEnds[index], now < end + Self.leastPause {
-                return ["it starts its command again \((now - end).milliseconds) ms after its end"]
+            if case let broken = noteOrderToStart(of: index, at: now), !broken.isEmpty {
+                return broken
             }
         case .extend(let leaseUntil):
             until = leaseUntil
@@ -67,6 +67,12 @@ struct CommandChecker: Sendable {
             return ["it promises its command a longer lease than it has"]
         }
         return []
+    }
+
+    private mutating func noteOrderToStart(of index: Int, at now: Instant) -> [String] {
+        stopped.remove(index)
+        guard let end = ownEnds[index], now < end + Self.leastPause else { return [] }
+        return ["it starts its command again \((now - end).milliseconds) ms after its end"]
     }
 
     /// Takes a guard's report, and returns whether the command ended without being asked to.

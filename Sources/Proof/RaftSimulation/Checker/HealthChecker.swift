@@ -66,7 +66,11 @@ struct HealthChecker: Sendable {
             return lateness(at: now, plan)
         case .report(.ended(_, let end)) where end.reason == .check && !hasFailed:
             return ["its command is stopped before enough checks in a row have failed"]
-        case .spawn, .kill, .look, .report, .send, .closeSocket, .exit: return []
+        case .report(.started(let term, _)):
+            // The checks of a standby begin with its lease.
+            run = term == .zero ? nil : (now, 0)
+            return []
+        case .spawn, .spawnStandby, .kill, .look, .report, .send, .closeSocket, .exit: return []
         }
     }
 

@@ -145,7 +145,9 @@ extension SimulationChecker {
         guard order.lease != nil else { return [] }
         leases.noteWill(of: peer.node.id.index, in: order.term, at: now)
         // A guard does not know of a command that an earlier guard could not kill.
-        guard let command = peer.command, command.guardian == peer.guardian?.life else { return [] }
+        guard let command = peer.command, command.guardian == peer.guardian?.life,
+            !command.isStandingBy
+        else { return [] }
         return ["its will says when its lease ends, but its command runs"]
     }
 
@@ -161,6 +163,8 @@ extension SimulationChecker {
         if peer.isCleaningUp {
             broken.append("its command starts beside a clean-up, which is not gone")
         }
+        // A standby counts when its guard confirms a lease.
+        guard term != .zero else { return broken }
         return broken + commands.noteStart(of: peer.node.id.index, in: term, at: now)
     }
 }

@@ -46,7 +46,7 @@ extension SimulatedCluster {
     /// The leadership of a peer that believes that it leads.
     private mutating func randomLeadership() -> Leadership? {
         let homes = peers.indices.compactMap { index in
-            peers[index].storeService.map { Leadership(peer: index, term: $0.term) }
+            peers[index].storeService?.term.map { Leadership(peer: index, term: $0) }
         }
         return homes.isEmpty ? nil : chance.clients.pick(homes)
     }

@@ -100,6 +100,7 @@ extension SimulatedCluster {
     /// Drops all connections of a process that has ended.
     mutating func closeSocket(of index: Int) {
         peers[index].storeService = nil
+        peers[index].standbySocket = nil
         for client in clients.indices
         where clients[client].connection != nil && clients[client].home?.peer == index {
             end(.unknown, of: client)

@@ -15,7 +15,8 @@ extension SimulatedCluster {
         if isFaulty, chance.processes.oneIn(16) { return .spawnFailed(.command, errno: 2) }
         children += 1
         statistics[.commands] += 1
-        record(.commandStarted(term), at: index)
+        record(
+            term == .zero ? .told(.command, "'s standby starts") : .commandStarted(term), at: index)
         report(checker.noteCommandStart(of: peers[index], in: term, at: clock(index)), by: index)
         peers[index].command = newCommand(of: index)
         if suffers(.commandEnd), chance.processes.oneIn(4) {

@@ -77,13 +77,23 @@ extension SimulatedCluster {
     private mutating func perform(_ action: GuardAction, byGuardOf index: Int) -> [GuardInput] {
         switch action {
         case .spawn(let task, let term): return [spawn(task, in: term, at: index)]
+        case .spawnStandby(let number):
+            let outcome = spawn(.command, in: .zero, at: index)
+            if case .spawned = outcome { beginStandby(number, at: index) }
+            return [outcome]
         case .terminateMain: terminateCommand(of: index, isMainAlone: true)
         case .terminateAll: terminateCommand(of: index, isMainAlone: false)
-        case .look: return [.looked(stopped: nil)]
+        case .look:
+            let frozen = peers[index].command.flatMap {
+                $0.standby?.isFrozen == true ? $0.run : nil
+            }
+            return [.looked(stopped: frozen.map { UInt32($0) })]
         case .killAll: killWhatIsFound(of: index)
         case .kill(let task):
             if peers[index].guardian?.shell?.task == task { killShell(of: index) }
-        case .report(let report): say(.report(report), to: index)
+        case .report(let report):
+            if case .started(let term, _) = report { noteLease(ofStandbyOf: index, in: term) }
+            say(.report(report), to: index)
         case .send(let bytes, let address): sendWill(bytes, to: address, from: index)
         case .closeSocket: peers[index].guardian?.holdsSocket = false
         case .exit: noteGuardEnd(of: index)

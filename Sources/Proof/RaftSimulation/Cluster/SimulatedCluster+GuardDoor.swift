@@ -2,6 +2,7 @@ internal import Raft
 internal import RaftService
 internal import RaftGuard
 internal import RaftServer
+internal import RaftStoreHTTP
 
 // The peer's side of the connection to its guard, as in the daemon.
 extension SimulatedCluster {
@@ -10,6 +11,9 @@ extension SimulatedCluster {
         for order in orders {
             let node = peers[index].node
             report(checker.commands.note(order, of: node, index, at: clock(index)), by: index)
+            if case .standBy(let run) = order {
+                peers[index].standbySocket = (run, StoreService(standby: run))
+            }
             supervise(.order(order), at: index)
         }
     }
@@ -72,6 +76,7 @@ extension SimulatedCluster {
         if case .ended(_, let end) = report, end.reason == .check {
             statistics[.sickCommands] += 1
         }
+        if case .ended(.zero, _) = report { return }
         guard settings.command?.exitPolicy == .exit else { return }
         expectExit(of: index, after: hookTime, peers[index].hindrances)
     }

@@ -14,7 +14,9 @@ extension SimulatedCluster {
 
     mutating func startCleanup(at index: Int) -> GuardInput {
         checker.commands.noteCleanup(of: index)
-        if let command = peers[index].command, command.peerLife == peers[index].guardian?.peerLife {
+        if let command = peers[index].command, command.peerLife == peers[index].guardian?.peerLife,
+            !command.isStandingBy
+        {
             report(["its clean-up starts beside its command"], by: index)
         }
         // A clean-up that has failed once is likely to fail again.
@@ -36,7 +38,9 @@ extension SimulatedCluster {
 
     /// The peers that run no command, but still have what the last one left behind.
     var dirtyPeers: [Int] {
-        peers.indices.filter { checker.commands.dirty.contains($0) && peers[$0].command == nil }
+        peers.indices.filter {
+            checker.commands.dirty.contains($0) && peers[$0].command?.isStandingBy != false
+        }
     }
 
     private mutating func start(

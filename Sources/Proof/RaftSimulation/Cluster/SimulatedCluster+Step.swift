@@ -136,6 +136,7 @@ extension SimulatedCluster {
 
     private mutating func finish(_ actions: ServiceActions, at index: Int) {
         serve(actions.answers, at: index)
+        serveStandby(at: index)
         for other in actions.peer.lookups { startLookup(of: other.index, at: index) }
         if actions.exitStatus != nil { leave(index) }
         for action in actions.hook { perform(action, at: index) }

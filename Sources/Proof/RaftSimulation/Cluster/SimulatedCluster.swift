@@ -117,7 +117,7 @@ package struct SimulatedCluster: Sendable {
         server.keepsSteps = true
         server.leastLogBytes = settings.leastLogBytes
         return ServiceServer(
-            server, command: settings.command, hasHook: settings.mix[.hook] > 0,
+            server, command: settings.command(of: index), hasHook: settings.mix[.hook] > 0,
             restoring: disk.state, log: disk.readable.log, snapshot: disk.readable.snapshot,
             machine: newMachine, at: clock.instant(at: now), using: &chance.starts)
     }

@@ -26,7 +26,7 @@ extension Operator {
     /// With the `resign` policy, every peer might have just resigned. With the `exit` policy, a
     /// peer that is needed might be exiting and waiting for a hook that hangs. After a change of
     /// the timing, peers first keep their earlier promises.
-    private var bound: Int64 {
+    var bound: Int64 {
         let elections = max(5_000_000, settings.longestTimeout * 10)
         let names: Int64 = settings.usesNames ? 6_000_000 : 0
         let policy = settings.command?.exitPolicy

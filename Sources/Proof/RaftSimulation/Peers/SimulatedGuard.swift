@@ -40,6 +40,9 @@ struct SimulatedCommand: Sendable {
     /// Whether the main process has ended, and only the rest is left.
     var isMainGone = false
 
+    /// `nil` unless the command has started without a lease.
+    var standby: SimulatedStandby?
+
     /// Whether its guard has killed it before.
     var wasKilled = false
 

@@ -70,6 +70,12 @@ struct SimulatedPeer: Sendable {
     /// The socket for the service of the leadership that this peer has, or has just had.
     var storeService: StoreService?
 
+    /// The socket of a standby, and the number of its run.
+    var standbySocket: (run: UInt64, service: StoreService)?
+
+    /// Whether a healed standby stays warming.
+    var holdsStandbyBack = false
+
     /// The serial number of the running hook, if any.
     var hook: Int?
 

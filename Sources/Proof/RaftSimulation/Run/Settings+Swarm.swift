@@ -72,6 +72,13 @@ extension Settings {
         }
     }
 
+    /// Runs the command with `--standby`; under one seed in four, the first peer runs without it.
+    package mutating func useStandbys() {
+        requireCommand(hasCheck: false)
+        command?.isStandby = true
+        coldPeers = seed % 4 == 3 && peers > 1 ? 1 : 0
+    }
+
     private mutating func requireCommand(hasCheck: Bool) {
         var chance = SeededGenerator(seed: seed ^ 0x434F_4D4D_0000_0000)
         hasGuards = true

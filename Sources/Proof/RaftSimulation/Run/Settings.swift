@@ -87,6 +87,9 @@ package struct Settings: Hashable, Sendable {
     /// The command that runs on the leader, if there is one; it needs guards.
     var command: CommandSettings?
 
+    /// How many of the first peers run without `--standby`, although the command has it.
+    var coldPeers = 0
+
     /// Whether the peers sign their datagrams and accept only signed ones.
     var hasKeys = false
 
@@ -122,6 +125,13 @@ package struct Settings: Hashable, Sendable {
             return Membership.defaultPriority
         }
         return priorities[index]
+    }
+
+    /// The command of a peer; an old version knows no standby.
+    func command(of index: Int) -> CommandSettings? {
+        var command = command
+        if index < max(coldPeers, oldPeers) { command?.isStandby = false }
+        return command
     }
 
     func timing(of index: Int) -> Timing {

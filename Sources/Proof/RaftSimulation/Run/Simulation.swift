@@ -19,6 +19,7 @@ package struct Simulation: Hashable, Sendable {
         run.cluster.run(for: .milliseconds(faultyMilliseconds))
         run.proveLiveness()
         run.healEverybody()
+        run.proveStandbys()
         run.provePriorities()
         run.proveTrial()
         run.proveMemory()

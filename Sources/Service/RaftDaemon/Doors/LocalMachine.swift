@@ -87,7 +87,9 @@ struct LocalMachine: DaemonHost, ~Copyable {
         if inputs.contains(where: \.isEndOfCommand) { log.followsCommand = true }
         inputs += results
         if isDue || doors.isReady(storeDoor.descriptor) {
-            inputs += storeDoor.receive { $0.isPrivileged || guardDoor.hasStarted($0) }
+            inputs += storeDoor.receive(
+                from: { $0.isPrivileged || guardDoor.hasStarted($0) },
+                isCommand: { guardDoor.hasStarted($0) })
         }
         if doors.isReady(lister.descriptor), let result = lister.next() { inputs.append(result) }
         return inputs

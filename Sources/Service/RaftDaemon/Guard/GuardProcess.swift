@@ -165,6 +165,7 @@ package struct GuardProcess: ~Copyable {
     private mutating func perform(_ action: GuardAction) -> [GuardInput] {
         switch action {
         case .spawn(let task, let term): return [tasks.spawn(task, in: term)]
+        case .spawnStandby(let run): return [tasks.spawnStandby(run: run)]
         case .terminateMain: tasks.terminateMain()
         case .terminateAll: tasks.terminateAll()
         case .killAll: return tasks.killAll()

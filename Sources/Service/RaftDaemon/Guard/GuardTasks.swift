@@ -20,6 +20,9 @@ struct GuardTasks {
     /// Whether the command has already been killed once.
     private var hasKilled = false
 
+    /// The number of the latest run, if the command starts as a standby.
+    private var standby: UInt64?
+
     /// The output of the latest check.
     private(set) var checkOutput: ProgramOutput?
 
@@ -30,6 +33,12 @@ struct GuardTasks {
         try ThisProcess.adoptOrphans()
     }
 
+    /// Starts the command without a term; its checks get the same socket.
+    mutating func spawnStandby(run: UInt64) -> GuardInput {
+        standby = run
+        return spawn(.command, in: .zero)
+    }
+
     /// Starts a process; returns whether that worked.
     mutating func spawn(_ task: GuardTask, in term: Term) -> GuardInput {
         guard var launch = launch(task) else { return .spawnFailed(task, errno: 0) }
@@ -37,7 +46,9 @@ struct GuardTasks {
         // In the guard's own environment, this is the directory of the sockets. A clean-up gets no
         // socket, because it may run longer than the socket exists.
         let directory = task == .cleanup ? nil : launch.environment["RAFT_SOCKET"]
-        launch.environment["RAFT_SOCKET"] = directory.map { "\($0)/\(term)" }
+        let owner = standby.map { StoreDoor.Owner.standby(run: $0) } ?? .leadership(term)
+        launch.environment["RAFT_SOCKET"] = directory.map { "\($0)/\(owner.name)" }
+        if task == .command, standby != nil { launch.environment["RAFT_STANDBY"] = "1" }
         do throws(SystemError) {
             let process = try start(task, launch)
             running.append((task, process))

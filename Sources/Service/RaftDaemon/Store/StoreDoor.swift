@@ -4,10 +4,34 @@ internal import RaftGuard
 internal import RaftServer
 internal import RaftService
 internal import RaftStore
+internal import RaftStoreHTTP
 
 /// The guarded command's access to the store: one socket for each leadership, which exists before
 /// the command starts and is closed when the leadership ends.
+///
+/// A standby has a socket of its own, which is also closed when its run ends.
 struct StoreDoor {
+    /// What a socket belongs to.
+    enum Owner: Hashable {
+        case leadership(Term)
+        case standby(run: UInt64)
+
+        /// The name of the socket in its directory.
+        var name: String {
+            switch self {
+            case .leadership(let term): "\(term)"
+            case .standby(let run): "s\(run)"
+            }
+        }
+
+        fileprivate var service: StoreService {
+            switch self {
+            case .leadership(let term): StoreService(in: term)
+            case .standby(let run): StoreService(standby: run)
+            }
+        }
+    }
+
     /// The directory of the sockets; `nil` if there is no command, or no suitable directory.
     private let directory: SocketDirectory?
 
@@ -16,8 +40,8 @@ struct StoreDoor {
 
     private var socket: StoreSocket?
 
-    /// The leadership that needs a socket, and when to look next whether its path still exists.
-    private var wanted: (term: Term, nextLook: Instant)?
+    /// What needs a socket, and when to look next whether its path still exists.
+    private var wanted: (owner: Owner, nextLook: Instant)?
 
     /// Whether the last attempt to make the socket has failed.
     private var hasFailed = false
@@ -67,27 +91,27 @@ struct StoreDoor {
     /// The descriptor to wait on; `nil` if there is no socket.
     var descriptor: CInt? { socket?.descriptor }
 
-    /// When to call ``receive(from:)``, if nothing comes in before.
+    /// When to call ``receive(from:isCommand:)``, if nothing comes in before.
     var deadline: Instant? { socket?.deadline }
 
-    /// Opens the socket of a leadership if its command is about to start, or if it has vanished.
+    /// Opens a socket if its command is about to start, or if it has vanished.
     ///
     /// - Returns: The news for the server.
     mutating func open(for orders: [GuardOrder], at now: Instant) -> [ServiceInput] {
-        for case .start(let term, _) in orders {
-            if wanted?.term != term { closeSocket() }
-            wanted = (term, now)
+        for owner in orders.compactMap(\.socketOwner) {
+            if wanted?.owner != owner { closeSocket() }
+            wanted = (owner, now)
         }
-        guard let directory, let (term, nextLook) = wanted, now >= nextLook else { return [] }
-        wanted = (term, now + Self.lookInterval)
-        let path = "\(directory.path)/\(term)"
+        guard let directory, let (owner, nextLook) = wanted, now >= nextLook else { return [] }
+        wanted = (owner, now + Self.lookInterval)
+        let path = "\(directory.path)/\(owner.name)"
         let isRestored =
             hasFailed || !directory.isIntact || socket != nil && !WholeFile.exists(path)
         guard socket == nil || isRestored else { return [] }
         do throws(SystemError) {
             try directory.restore()
             try socket?.listenAgain()
-            if socket == nil { socket = try StoreSocket(at: path, in: term) }
+            if socket == nil { socket = try StoreSocket(at: path, owner.service) }
             hasFailed = false
             return isRestored ? [.socketRestored] : []
         } catch {
@@ -97,10 +121,12 @@ struct StoreDoor {
     }
 
     /// Reads the requests of the clients that are admitted, as inputs for the server.
-    func receive(from isAdmitted: (LocalClient) -> Bool) -> [ServiceInput] {
+    func receive(
+        from isAdmitted: (LocalClient) -> Bool, isCommand: (LocalClient) -> Bool = { _ in false }
+    ) -> [ServiceInput] {
         // After an error of the system, the next turn tries again; a client that waits too long
         // gets an error.
-        (try? socket?.receive(from: isAdmitted, at: .now)) ?? []
+        (try? socket?.receive(from: isAdmitted, isCommand: isCommand, at: .now)) ?? []
     }
 
     /// Answers clients, and closes the socket if the leadership is over.
@@ -109,10 +135,19 @@ struct StoreDoor {
     mutating func serve(_ actions: ServiceActions, by server: ServiceServer<Store>)
         -> [ServiceInput]
     {
-        guard let term = wanted?.term else { return [] }
-        defer { if !server.node.isLeader || server.node.durable.term != term { closeSocket() } }
+        guard let owner = wanted?.owner else { return [] }
+        var (term, isRunOver) = (socket?.term, false)
+        switch owner {
+        case .leadership(let own): term = own
+        case .standby(let run): isRunOver = run != server.run
+        }
+        let isDeposed = term.map { !server.node.isLeader || server.node.durable.term != $0 }
+        defer { if isRunOver || isDeposed == true { closeSocket() } }
         guard let store = server.peer.machine, let socket else { return [] }
-        return socket.take(actions.answers, actions.listings, from: store, at: .now)
+        let now = Instant.now
+        return socket.take(
+            actions.answers, actions.listings, from: store,
+            lead: isRunOver ? .fenced : server.leadAnswer(at: now), at: now)
     }
 
     private mutating func closeSocket() {
@@ -124,5 +159,16 @@ struct StoreDoor {
     mutating func close() {
         closeSocket()
         directory?.remove()
+    }
+}
+
+extension GuardOrder {
+    /// What needs a socket before the guard obeys this order, if anything.
+    fileprivate var socketOwner: StoreDoor.Owner? {
+        switch self {
+        case .start(let term, _): .leadership(term)
+        case .standBy(let run): .standby(run: run)
+        case .lead, .extend, .stop, .cleanUp, .will, .quit: nil
+        }
     }
 }

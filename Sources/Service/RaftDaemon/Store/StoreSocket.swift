@@ -7,9 +7,10 @@ internal import RaftService
 internal import RaftStore
 internal import RaftStoreHTTP
 
-/// The socket of one leadership, for the command that runs under its lease.
+/// The socket of one leadership or of one standby, for the guarded command.
 final class StoreSocket {
-    var term: Term { service.term }
+    /// The leadership; `nil` until a standby has its answer.
+    var term: Term? { service.term }
 
     private var listener: LocalListener
     private var sockets: HTTPSockets
@@ -32,11 +33,15 @@ final class StoreSocket {
         }
     }
 
-    init(at path: String, in term: Term) throws(SystemError) {
+    convenience init(at path: String, in term: Term) throws(SystemError) {
+        try self.init(at: path, StoreService(in: term))
+    }
+
+    init(at path: String, _ service: StoreService) throws(SystemError) {
         listener = try LocalListener(at: path)
         sockets = try HTTPSockets(
             listener: listener.descriptor, readBytes: 1 << 15, acceptances: 16)
-        service = StoreService(in: term)
+        self.service = service
     }
 
     /// Listens at the path again after it was removed; the clients stay connected.
@@ -48,7 +53,7 @@ final class StoreSocket {
     /// The descriptor to wait on: readable when a client has sent something.
     var descriptor: CInt { sockets.descriptor }
 
-    /// When to call ``receive(from:at:)`` even if nothing comes in.
+    /// When to call ``receive(from:isCommand:at:)`` even if nothing comes in.
     var deadline: Instant? {
         [service.deadline, sockets.deadline, strangers.first?.until].compactMap(\.self).min()
     }
@@ -57,9 +62,12 @@ final class StoreSocket {
 
     /// Reads the requests of the clients that are admitted, as inputs for the server.
     ///
+    /// Only a client that is part of the command may ask to lead.
+    ///
     /// - Throws: `SystemError`, if the system has no memory for another connection.
     func receive(
-        from isAdmitted: (LocalClient) -> Bool, at now: Instant
+        from isAdmitted: (LocalClient) -> Bool, isCommand: (LocalClient) -> Bool = { _ in false },
+        at now: Instant
     ) throws(SystemError) -> [ServiceInput] {
         strangers.removeAll { $0.until <= now }
         // Time may end any connection.
@@ -69,7 +77,9 @@ final class StoreSocket {
             try accept(isAdmitted, at: now)
         }
         service.advance(to: now)
-        let inputs = service.takeRequests(at: now)
+        let inputs = service.takeRequests(at: now) {
+            sockets.client(of: $0).map(isCommand) ?? false
+        }
         try send(to: concerned + service.takeAnswered(), at: now)
         return inputs
     }
@@ -96,8 +106,9 @@ final class StoreSocket {
     /// Answers clients, and returns their requests for listings.
     func take(
         _ answers: [ClientAnswer], _ listings: [FinishedListing] = [], from store: Store,
-        at now: Instant
+        lead: LeadAnswer = .notYet, at now: Instant
     ) -> [ServiceInput] {
+        service.answerQuestions(with: lead, at: now)
         service.finish(listings, at: now)
         let inputs = service.take(answers, from: store, at: now)
         // After an error of the system, a client that waits too long gets an error.

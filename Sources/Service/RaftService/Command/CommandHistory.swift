@@ -9,6 +9,10 @@ struct CommandHistory: Hashable, Sendable {
     /// How often the command has ended by itself.
     private(set) var exits: UInt64 = 0
 
+    /// How many of these ends came before the answer, and whether the last end did.
+    private(set) var standbyExits: UInt64 = 0
+    private(set) var wasStandby = false
+
     /// How many runs in a row have failed, and how long a run must last to end that series.
     private var failures: UInt64 = 0
     private var probation = Duration.zero
@@ -67,6 +71,8 @@ struct CommandHistory: Hashable, Sendable {
         let exitsBefore = exits
         let next = run.isStopping ? nil : consequence(of: end, in: run.term, policy, at: turn.now)
         count(runOf: length, hasFailed: exits > exitsBefore)
+        wasStandby = run.isStandby
+        if wasStandby { standbyExits += exits - exitsBefore }
         lateTerm = end.reason == .lease ? run.term : nil
         lastStatus = end.exit?.statusOfShell
         advice =
@@ -112,7 +118,8 @@ struct CommandHistory: Hashable, Sendable {
     ) -> Consequence? {
         if failure != loggedFailure { turn.note(.commandCannotStart(settings.name, failure)) }
         loggedFailure = wasStopping ? nil : failure
-        let next = pause(settings.exitPolicy, status: 127, at: turn.now)
+        let policy = settings.isStandby ? .restart : settings.exitPolicy
+        let next = pause(policy, status: 127, at: turn.now)
         return wasStopping ? nil : next
     }
 

@@ -3,8 +3,17 @@ internal import RaftWire
 
 /// One run of the command, for one leadership.
 struct CommandRun: Hashable, Sendable {
-    let term: Term
+    /// The leadership; zero for a standby, until the guard is told of a lease.
+    var term: Term
     let ordered: Instant
+    /// Whether the guard has confirmed the lease, so that the command may know its term.
+    var isAnswered = false
+    /// Whether a standby's question waits for its answer.
+    var isAsking = false
+    /// Whether the log says that the standby is ready, or that it takes long.
+    var hasAsked = false, isCalledSlow = false
+    /// Whether the guard has asked the command to end, because its check has failed too often.
+    var hasFailedCheck = false
     var leaseUntil: Instant
     var stage = Stage.starting
     var process: UInt32?
@@ -37,6 +46,12 @@ struct CommandRun: Hashable, Sendable {
     }
 
     var isStopping: Bool { stage == .stopping }
+
+    /// Whether the command runs without a lease.
+    var isStandby: Bool { term == .zero }
+
+    /// A number that no other run on this machine has.
+    var number: UInt64 { ordered.microseconds }
 
     var state: CommandReport.State {
         switch stage {

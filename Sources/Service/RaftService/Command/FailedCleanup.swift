@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftServer
 internal import RaftGuard
+internal import RaftWire
 
 /// A clean-up that has failed, and decides when to repeat it.
 ///
@@ -80,13 +81,18 @@ struct FailedCleanup: Hashable, Sendable {
     }
 }
 
-// The repeats of the clean-up, which never run beside the command.
+// The repeats of the clean-up, which never run beside a command that has a lease.
 extension LeaderCommand {
     /// Whether the guard has nothing else to do, so that it can repeat the clean-up.
-    var canRepeatCleanup: Bool { run == nil && guarding == .ready && departure != .hurried }
+    var canRepeatCleanup: Bool {
+        let isFree = run.map { $0.isStandby && $0.state == .running } ?? true
+        return isFree && guarding == .ready && departure != .hurried
+    }
 
-    /// Whether a stopping peer still has to make its last attempt, or to wait for its end.
+    /// Whether a stopping peer still has to make its last attempt, or to wait for the end of that
+    /// attempt or of its standby.
     var delaysExit: Bool {
+        if let run, run.isStandby, !run.isStuck { return true }
         guard let failedCleanup, canRepeatCleanup else { return false }
         return !failedCleanup.isStuck && !failedCleanup.hasTried(on: .leaving)
     }

@@ -8,6 +8,7 @@ extension LeaderCommand {
     mutating func take(_ report: GuardReport, _ turn: inout ServiceTurn) -> CommandHistory
         .Consequence?
     {
+        withdrawLease(after: report)
         switch report {
         case .ready:
             if case .impossible = guarding { history.endPause() }
@@ -39,7 +40,7 @@ extension LeaderCommand {
         guarding = .awaited
         failedCleanup?.end(at: turn.now)
         turn.note(.guardLost(running: run == nil ? nil : settings.name))
-        guard settings.plan.hasCleanup else { return finishLost(&turn) }
+        guard settings.plan.hasCleanup, run?.isStandby != true else { return finishLost(&turn) }
         let limit = turn.now + settings.plan.longestEnd
         run?.cleanUp()
         run?.expectEnd(by: limit)
@@ -76,6 +77,8 @@ extension LeaderCommand {
         case .stopping: break
         }
         self.run?.process = process
+        guard !run.isStandby else { return turn.note(.standbyStarted(settings.name, process)) }
+        self.run?.isAnswered = true
         // The machine is the leader's again, and the end of this run has its own clean-up.
         failedCleanup = nil
         turn.note(.commandStarted(settings.name, process, run.term))
@@ -93,6 +96,9 @@ extension LeaderCommand {
         let isFailing = result != .passing
         if isFailing != wasFailing { enter(.running(isFailingCheck: isFailing), at: turn.now) }
         run?.checkFailure = result.failure
+        if case .failing(let count, _, _) = result, count == settings.plan.check?.failures {
+            run?.hasFailedCheck = true
+        }
         turn.note(.commandChecked(settings.name, result))
     }
 
@@ -108,7 +114,7 @@ extension LeaderCommand {
         _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy, _ turn: inout ServiceTurn
     ) -> CommandHistory.Consequence? {
         guard let run else { return nil }
-        let next = history.finish(run, end, policy, &turn)
+        let next = history.finish(run, end, run.isStandby ? .restart : policy, &turn)
         enter(next == nil ? .idle : .backingOff, at: turn.now)
         return next
     }

@@ -14,7 +14,7 @@ struct LeaderCommand: Hashable, Sendable {
     var guarding = Guarding.awaited
     var history: CommandHistory
     /// When the server last checked for a start; one that was due before is no deadline.
-    private var lookedAt: Instant
+    var lookedAt: Instant
     /// The part of an earlier run that could not be ended, in words, until another run has started.
     var survivor: String?
     /// The clean-up that has to be repeated, until it succeeds or another run has started.
@@ -65,8 +65,13 @@ struct LeaderCommand: Hashable, Sendable {
     /// waits for it.
     var isStuck: Bool { run?.isStuck == true || failedCleanup?.isStuck == true }
 
-    /// The command as the peer sees it.
-    var work: Work { run?.isStuck == false ? .running : isStuck ? .stuck : .ended }
+    /// The command as the peer sees it; a standby does nothing that a hand-over has to wait for.
+    var work: Work {
+        guard run?.isStandby != true else {
+            return failedCleanup?.isStuck == true ? .stuck : .ended
+        }
+        return run?.isStuck == false ? .running : isStuck ? .stuck : .ended
+    }
 
     mutating func enter(_ next: Phase, at now: Instant) { (phase, since) = (next, now) }
 
@@ -77,7 +82,7 @@ struct LeaderCommand: Hashable, Sendable {
 
     /// When the command may start or must have ended, if nothing else wakes the server before.
     func deadline(of node: RaftNode) -> Instant? {
-        if let run { return run.limit }
+        if let run, !canRepeatCleanup { return run.limit }
         let cleanup = canRepeatCleanup ? failedCleanup?.deadline : nil
         guard guarding != .awaited, let start = earliestStart(of: node), start > lookedAt else {
             return cleanup
@@ -86,8 +91,18 @@ struct LeaderCommand: Hashable, Sendable {
     }
 
     /// When the pause is over and every earlier lease has expired, if this peer leads.
+    ///
+    /// A standby starts on every peer, and needs no lease for that.
     private func earliestStart(of node: RaftNode) -> Instant? {
-        node.leaseFreeFrom.map { max(history.pauseEnd, $0) }
+        guard !settings.isStandby || run != nil else { return history.pauseEnd }
+        return node.leaseFreeFrom.map { max(history.pauseEnd, $0) }
+    }
+
+    /// What is left of the lease, if that is enough for the command to begin its work.
+    func leaseForStart(of node: RaftNode, at now: Instant) -> Duration? {
+        node.lease(at: now).flatMap {
+            $0 >= settings.plan.noticeBeforeEnd + Self.leastRun ? $0 : nil
+        }
     }
 }
 
@@ -124,8 +139,7 @@ extension LeaderCommand {
     private mutating func start(
         _ node: RaftNode, _ turn: inout ServiceTurn
     ) -> CommandHistory.Consequence? {
-        guard turn.now >= history.pauseEnd, let lease = node.lease(at: turn.now),
-            lease >= settings.plan.noticeBeforeEnd + Self.leastRun
+        guard turn.now >= history.pauseEnd, let lease = leaseForStart(of: node, at: turn.now)
         else { return nil }
         switch guarding {
         case .awaited: return nil
@@ -157,7 +171,8 @@ extension LeaderCommand {
 
     /// Stops the command if it has no socket, and returns how long this peer resigns for that.
     mutating func resignWithoutSocket(_ turn: inout ServiceTurn) -> CommandHistory.Consequence? {
-        guard socketProblem != nil, run != nil, turn.now >= nextSocketResignation else {
+        guard socketProblem != nil, run?.isStandby == false, turn.now >= nextSocketResignation
+        else {
             return nil
         }
         nextSocketResignation = turn.now + Self.socketResignation
@@ -210,7 +225,7 @@ extension LeaderCommand {
             CommandReport.State.allCases, report.state)
         text.counter(
             "raft_command_exits_total", "How often the guarded command ended by itself.",
-            report.exits)
+            report.exits - history.standbyExits)
         text.gauge(
             "raft_command_last_status", "The status with which it ended last; -1 before.",
             report.lastStatus.map { "\($0)" } ?? "-1")
@@ -244,7 +259,13 @@ package struct CommandSettings: Hashable, Sendable {
     package let exitPolicy: ExitPolicy
     package let plan: GuardPlan
 
-    package init(name: String, exitPolicy: ExitPolicy, plan: GuardPlan = GuardPlan()) {
+    /// Whether the command starts on every peer, and asks for the lease when it is warm.
+    package var isStandby: Bool
+
+    package init(
+        name: String, exitPolicy: ExitPolicy, plan: GuardPlan = GuardPlan(), isStandby: Bool = false
+    ) {
+        self.isStandby = isStandby
         self.name = name
         self.exitPolicy = exitPolicy
         self.plan = plan

@@ -10,6 +10,25 @@ extension LogRecord {
             "started \(name) (pid \(process)): holds the lease of term \(term)")
     }
 
+    static func standbyStarted(_ name: String, _ process: UInt32) -> LogRecord {
+        LogRecord(
+            .info, "standbyStarted", [.text("command", name), .number("pid", UInt64(process))],
+            "started \(name) (pid \(process)) as a standby")
+    }
+
+    static func standbyReady(_ name: String, after span: Duration) -> LogRecord {
+        LogRecord(
+            .info, "standbyReady", [.text("command", name), .span("warming", span)],
+            "\(name) asks to lead, \(span.milliseconds) ms after its start")
+    }
+
+    static func standbySlow(_ name: String, _ span: Duration) -> LogRecord {
+        LogRecord(
+            .warning, "standbySlow", [.text("command", name), .span("warming", span)],
+            "\(name) has not asked to lead within \(span.milliseconds / 1_000) s; with --standby, "
+                + "it must run raftctl lead or send POST /lead")
+    }
+
     static func commandMissing(_ name: String, _ problem: String) -> LogRecord {
         LogRecord(
             .warning, "commandMissing", [.text("command", name), .detail(problem)],

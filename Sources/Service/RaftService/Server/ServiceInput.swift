@@ -16,6 +16,12 @@ package enum ServiceInput: Hashable, Sendable {
     /// A client of the socket wants to read the store, when ``ServiceActions/answers`` allows it.
     case read(ticket: UInt64)
 
+    /// A standby wants to read this peer's copy; the answer is `busy` until the peer has caught up.
+    case readStale(ticket: UInt64)
+
+    /// Whether the standby of this run has a question that waits for the lease.
+    case asksToLead(Bool, run: UInt64)
+
     /// A client of the socket that may read wants a list of keys (``ServiceActions/listings``).
     case list(SocketListing)
 

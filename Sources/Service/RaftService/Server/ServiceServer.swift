@@ -32,6 +32,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             settings, restoring: durable, log: log, snapshot: snapshot, machine: machine,
             reaching: family, at: now, using: &generator)
         self.command = command.map { LeaderCommand($0, at: now) }
+        if command?.isStandby == true { peer.readiness = .warming }
         notifier = hasHook ? ChangeNotifier() : nil
     }
 
@@ -65,7 +66,9 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         }
         peer.plan(&turn.peer)
         align(&turn)
-        accept(command?.follow(peer.node, isWanted: peer.wantsWork, &turn), &turn)
+        if command?.standBy(on: peer, &turn) != true {
+            accept(command?.follow(peer.node, isWanted: peer.wantsWork, &turn), &turn)
+        }
         align(&turn)
         peer.finish(&turn.peer, using: &generator)
         align(&turn)
@@ -95,11 +98,17 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             peer.propose(command, ticket: front.room.admit(.socket(ticket)), &turn.peer)
         case .read(let ticket):
             peer.read(ticket: front.room.admitReader(.socket(ticket)), &turn.peer)
+        case .readStale(let ticket):
+            turn.actions.answers.append(
+                ClientAnswer(ticket: ticket, outcome: peer.hasCaughtUp ? .readable : .busy))
+        case .asksToLead(let isAsking, let run): command?.note(isAsking: isAsking, run: run, &turn)
         case .list(let request): front.room.queue(.socket(request))
         case .withdrawn(let request): front.room.withdraw(.socket(request))
         case .listed(let listing): front.finish(listing, by: &peer, &turn)
         case .guardReport(let report):
-            if case .started(let term, _) = report { peer.noteWorkStarted(in: term, at: turn.now) }
+            if case .started(let term, _) = report, term != .zero {
+                peer.noteWorkStarted(in: term, at: turn.now)
+            }
             accept(command?.take(report, &turn), &turn)
         case .guardGone:
             if command == nil { turn.note(.guardLost(running: nil)) }
@@ -118,8 +127,14 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
 
     /// Tells the peer and the values beside it what has changed on the other side.
     private mutating func align(_ turn: inout ServiceTurn) {
-        if !peer.wantsWork, command?.run?.isStopping == false { command?.stop(&turn) }
+        if !peer.wantsWork, let run = command?.run, !run.isStopping, !run.isStandby {
+            command?.stop(&turn)
+        }
         peer.work = command?.work ?? .ended
+        if command?.settings.isStandby == true {
+            let readiness = command?.readiness(on: peer, at: turn.now)
+            peer.readiness = readiness ?? .cold
+        }
         guard !turn.peer.changes.isEmpty else { return }
         for change in turn.peer.changes {
             turn.actions.notifications.append(.status(change.status(of: peer.node.id)))
@@ -153,7 +168,7 @@ extension ServiceServer {
     /// The peer's view of the cluster, with the state of its command and its store.
     func state(at now: Instant) -> StateReport {
         var report = peer.state(at: now)
-        report.command = command?.report(of: peer.node, isWanted: peer.wantsWork, at: now)
+        report.command = command?.report(on: peer, at: now)
         report.store = peer.machine?.store?.report(in: peer.node)
         return report
     }
@@ -162,8 +177,9 @@ extension ServiceServer {
         var text = peer.prometheus(at: now)
         front.addMetrics(of: peer.machine?.store, to: &text)
         if let command {
-            let report = command.report(of: peer.node, isWanted: peer.wantsWork, at: now)
+            let report = command.report(on: peer, at: now)
             command.addMetrics(report, to: &text)
+            command.addStandbyMetrics(report, to: &text)
         }
         return text
     }

@@ -29,6 +29,7 @@ extension ServiceServer {
 
     /// Begins an orderly end; a second signal kills the command, and one more ends the hook.
     private mutating func hasten(_ turn: inout ServiceTurn) {
+        if shutdown != nil, command?.run?.isStandby == true { command?.stop(by: turn.now, &turn) }
         switch shutdown?.stage {
         case nil: leave(status: 0, &turn)
         case .peer: if command?.work == .running { command?.stop(by: turn.now, &turn) }

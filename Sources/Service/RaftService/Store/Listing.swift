@@ -19,6 +19,9 @@ package struct SocketListing: Hashable, Sendable {
     /// The prefix that the client may have meant, if it has written a space as a plus.
     let withSpaces: [UInt8]?
 
+    /// Whether the list comes from a standby's copy; its socket has no leadership yet.
+    package var isStale: Bool { term == .zero }
+
     /// Forms, and so curl and Python, encode a space as `+`.
     package static let plusAdvice = "+ is a plus here, so write a space as %20"
 

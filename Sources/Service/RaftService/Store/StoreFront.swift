@@ -69,6 +69,7 @@ struct StoreFront: Hashable, Sendable {
         guard room.hasListingDue, let store = peer.machine?.store else { return }
         let listing = room.beginListing { [desk] listing in
             switch listing {
+            case .socket(let request) where request.isStale: true
             case .socket(let request): peer.node.isLeader && request.term == peer.node.durable.term
             case .datagram(let ticket, _): desk.question(with: ticket) != nil
             }

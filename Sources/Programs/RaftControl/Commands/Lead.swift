@@ -1,0 +1,29 @@
+internal import RaftCommandLine
+internal import RaftJSON
+internal import RaftPOSIX
+internal import Raft
+
+extension Command {
+    static let lead = Command(
+        syntax: CommandSyntax(
+            "lead", "in the guarded command: wait for the lease, and print the term",
+            explanation: """
+                Under raftd --standby, the command runs this when it is warm. It waits without a limit
+                until this peer holds the lease, and prints the term, which is the fencing token. Without
+                --standby, it prints the term at once.
+
+                Exits with 77 if raftd refuses or closes its socket, and with 64 outside a guarded command.
+                """,
+            excluding: [.configuration, .keyFile, .timeout],
+            examples: ["term=$(raftctl lead) || exit"])
+    ) { context in
+        guard let path = Environment.inherited["RAFT_SOCKET"], !path.isEmpty else {
+            throw context.arguments.mistake(
+                "lead works only in a command that raftd has started: RAFT_SOCKET is not set")
+        }
+        let term = try SocketStore(path: path, patience: context.storePatience).lead()
+        try context.write(
+            json: JSONWriter.line { $0.write(term.number, "term") }, lines: ["\(term)"])
+        return .done
+    }
+}

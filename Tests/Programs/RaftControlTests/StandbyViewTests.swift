@@ -1,0 +1,43 @@
+import Raft
+import RaftWire
+import Testing
+
+@testable import RaftClient
+@testable import RaftControl
+
+@Suite("What raftctl says about standbys")
+struct StandbyViewTests {
+    private func view(_ standbys: [CommandReport.Standby?]) throws -> ClusterView {
+        try changedView { reports in
+            for (index, standby) in standbys.enumerated() {
+                reports[index].command = CommandReport(
+                    state: standby == .answered ? .running : .idle, since: .seconds(3))
+                reports[index].command?.standby = standby
+            }
+        }
+    }
+
+    @Test("the JSON has warming or ready before the answer, and nothing after it")
+    func json() throws {
+        let fields = try view([.answered, .ready, .warming]).json.split(separator: "\"standby\":")
+        #expect(fields.dropFirst().map { $0.split(separator: "\"")[0] } == ["ready", "warming"])
+    }
+
+    @Test("the verdict warns if the leader is warming, or if no other peer is ready")
+    func warnings() throws {
+        #expect(try view([.answered, .ready, .warming]).warnings == [])
+        #expect(
+            try view([.answered, .warming, .warming]).warnings
+                == ["no standby is ready to take over"])
+        #expect(
+            try view([.warming, .warming, .warming]).warnings
+                == ["the service does not work yet: its standby on peer 1 is warming"])
+    }
+
+    @Test("check names the peers without --standby, if others have it")
+    func mixed() throws {
+        #expect(try view([nil, nil, nil]).mixedStandbys == nil)
+        #expect(try view([.answered, .ready, .warming]).mixedStandbys == nil)
+        #expect(try view([.answered, nil, .ready]).mixedStandbys?.contains("on peer 2,") == true)
+    }
+}

@@ -1,0 +1,133 @@
+import Raft
+import Testing
+
+@Suite("The readiness of standbys steers elections and hand-overs")
+struct ReadinessTests {
+    private func answer(_ leader: inout Scenario, _ readiness: [RaftNode.Readiness]) {
+        for (peer, readiness) in zip(leader.node.others, readiness) {
+            var reply = AppendEntries.Reply(
+                term: leader.node.durable.term, isSuccess: true, match: .zero)
+            reply.readiness = readiness
+            leader.receive(.appendEntriesReply(reply), from: peer)
+        }
+    }
+
+    private func lead(_ leader: inout Scenario, rounds: Int, _ readiness: [RaftNode.Readiness]) {
+        for _ in 0..<rounds {
+            leader.wait(.milliseconds(100))
+            answer(&leader, readiness)
+        }
+    }
+
+    private func preVote(of candidate: NodeID, isReady: Bool) -> Message {
+        var request = RequestVote(term: 6, candidate: candidate, lastLog: .zero, isPreVote: true)
+        request.isReady = isReady
+        return .requestVote(request)
+    }
+
+    /// A follower of peer 2 that has just learned that the leader no longer leads.
+    private func orphan(_ id: NodeID, _ readiness: RaftNode.Readiness) -> Scenario {
+        var peer = Scenario.following(2, id, timing: Timing())
+        peer.become(readiness)
+        peer.receive(.told(5), from: 2)
+        return peer
+    }
+
+    @Test("successors come in the order ready, cold, warming, whatever their priorities")
+    func order() {
+        var leader = Scenario.leading(peers: [0, 1, 2, 3], priorities: [1: 3, 2: 2])
+        answer(&leader, [.warming, .cold, .ready])
+        #expect(leader.node.successors(at: leader.now) == [3, 2, 1])
+    }
+
+    @Test("a leader hands over for readiness only if it is warming and a follower is ready")
+    func warmingLeader() {
+        var leader = Scenario.leading()
+        answer(&leader, [.cold, .ready])
+        #expect(leader.node.warmSuccessor(at: leader.now) == nil)
+        leader.become(.warming)
+        #expect(leader.node.warmSuccessor(at: leader.now) == 2)
+        lead(&leader, rounds: 1, [.cold, .warming])
+        #expect(leader.node.warmSuccessor(at: leader.now) == nil)
+    }
+
+    @Test("a warming peer that was handed the leadership keeps it for a second")
+    func pause() {
+        var peer = Scenario.following(1)
+        peer.become(.warming)
+        peer.receive(.timeoutNow(5, from: 1), from: 1)
+        peer.receive(.voted(true, 6), from: 2)
+        lead(&peer, rounds: 9, [.ready, .ready])
+        #expect(peer.node.warmSuccessor(at: peer.now) == nil)
+        lead(&peer, rounds: 1, [.ready, .ready])
+        #expect(peer.node.warmSuccessor(at: peer.now) == 1)
+    }
+
+    @Test("a higher priority takes over only after 30 s of readiness")
+    func preemption() {
+        var leader = Scenario.leading(priorities: [1: 3])
+        lead(&leader, rounds: 310, [.warming, .ready])
+        lead(&leader, rounds: 299, [.ready, .ready])
+        #expect(leader.node.preferredSuccession(at: leader.now, isPreempting: true) == nil)
+        lead(&leader, rounds: 2, [.ready, .ready])
+        #expect(leader.node.preferredSuccession(at: leader.now, isPreempting: true)?.successor == 1)
+    }
+
+    @Test("a warming peer stands for election after all others, but it does stand")
+    func warmingComesLast() {
+        var first = orphan(0, .warming)
+        #expect(first.patience > orphan(1, .cold).patience)
+        #expect(first.waitForDeadline().messages(to: 1).map(\.brief) == ["preVote6"])
+    }
+
+    @Test("a ready peer takes its turn instead of answering one that is not ready, but only once")
+    func readyGoesFirst() {
+        var peer = orphan(1, .ready)
+        let request = preVote(of: 0, isReady: false)
+        #expect(peer.receive(request, from: 0).messages(to: 0) == [preVote(of: 1, isReady: true)])
+        #expect(peer.receive(request, from: 0).messages(to: 0) == [.preVoted(true, 5)])
+    }
+
+    @Test("of two requests that cross, the peer that is not ready withdraws its own")
+    func yielding() {
+        for isReady in [true, false] {
+            var peer = orphan(0, .cold)
+            peer.waitForDeadline()
+            peer.receive(preVote(of: 1, isReady: isReady), from: 1)
+            peer.receive(.preVoted(true, 5), from: 1)
+            #expect(peer.node.state == (isReady ? .follower : .candidate))
+        }
+    }
+
+    @Test(
+        "only a later will of the term before ends a standby's wait for the lease",
+        arguments: [(Term(4), true, 0), (Term(3), true, 303), (Term(4), false, 303)])
+    func laterWill(term: Term, isLeaderDead: Bool, wait: Int) {
+        var leader = Scenario.leading()
+        leader.become(.ready)
+        let order = TimeoutNow(term: term, leader: 1, lease: .zero, isLeaderDead: isLeaderDead)
+        leader.receive(.timeoutNow(order), from: 1)
+        #expect(leader.node.leaseFreeFrom == leader.now + .milliseconds(wait))
+    }
+
+    @Test(
+        "a follower has caught up only if its leader's log is empty, or has a committed entry of its term"
+    )
+    func caughtUp() {
+        func isCurrent(_ terms: [Term], commit: LogIndex) -> Bool {
+            var peer = Scenario.waiting()
+            let entries = zip(terms, UInt64(1)...).map {
+                LogEntry(term: $0, index: LogIndex($1), command: [])
+            }
+            let request = AppendEntries(
+                term: 5, leader: 1, previous: .zero, entries: entries, commit: commit)
+            peer.receive(.appendEntries(request), from: 1)
+            return peer.node.hasAllCommitted(asOf: request)
+        }
+        #expect(isCurrent([], commit: 0))
+        #expect(isCurrent([4, 5], commit: 2))
+        #expect(!isCurrent([4, 5], commit: 0))
+        #expect(!isCurrent([4, 5], commit: 1))
+        #expect(!isCurrent([4, 5], commit: 3))
+    }
+}

@@ -1,0 +1,96 @@
+import Raft
+import RaftHTTP
+import RaftServer
+import RaftService
+import Testing
+
+@testable import RaftStoreHTTP
+
+@Suite("The socket of a standby, and POST /lead")
+struct LeadTests {
+    private var desk = StoreDesk()
+    private let granted = StoreDesk.Answer(200, "{\"term\":3}\n")
+
+    init() { desk.service = StoreService(standby: 9) }
+
+    private func isStale(_ number: Int) -> Bool {
+        String(decoding: desk.service.server.output(of: number), as: UTF8.self)
+            .contains("\r\nRaft-Stale: true\r\n")
+    }
+
+    @Test("a question waits without a limit, and a repeated one gets the same answer")
+    mutating func waits() {
+        let first = desk.send("POST /lead")
+        #expect(desk.unanswered == [.asksToLead(true, run: 9)])
+        desk.service.answerQuestions(with: .notYet, at: desk.now)
+        #expect(desk.service.deadline == nil)
+        desk.service.answerQuestions(with: .granted(Term(3)), at: desk.now)
+        #expect(desk.response(first) == granted)
+        let second = desk.send("POST /lead")
+        desk.service.answerQuestions(with: .granted(Term(3)), at: desk.now)
+        #expect(desk.response(second) == granted)
+    }
+
+    @Test("a question is withdrawn when the last connection that asks is closed")
+    mutating func withdrawn() {
+        let (first, second) = (desk.send("POST /lead"), desk.send("POST /lead"))
+        desk.service.answerQuestions(with: .notYet, at: desk.now)
+        desk.service.forget(first)
+        #expect(desk.service.takeRequests(at: desk.now) == [])
+        desk.service.forget(second)
+        #expect(desk.service.deadline == .zero)
+        #expect(desk.service.takeRequests(at: desk.now) == [.asksToLead(false, run: 9)])
+    }
+
+    @Test("a socket never gives a second term", arguments: [LeadAnswer.fenced, .granted(Term(4))])
+    mutating func fenced(answer: LeadAnswer) {
+        desk.service.answerQuestions(with: .granted(Term(3)), at: desk.now)
+        let number = desk.send("POST /lead")
+        desk.service.answerQuestions(with: answer, at: desk.now)
+        let response = desk.response(number)
+        #expect(response?.status == 409 && response?.error == "fenced")
+    }
+
+    @Test("other methods, parameters and other processes are refused")
+    mutating func refused() {
+        #expect(desk.ask("GET /lead")?.status == 405)
+        #expect(desk.ask("POST /lead?wait=1")?.status == 400)
+        desk.isFromCommand = false
+        #expect(desk.ask("POST /lead")?.status == 403)
+        #expect(!desk.service.isAsking)
+    }
+
+    @Test("before the answer, changes are refused and reads are marked as stale")
+    mutating func before() {
+        let change = desk.ask("PUT /store/a", content: "1")
+        #expect(change?.status == 409 && change?.error == "standby")
+        let reads = [desk.send("GET /store/a"), desk.send("GET /store")]
+        desk.answer()
+        #expect(reads.map(isStale) == [true, true])
+        desk.service.answerQuestions(with: .granted(Term(3)), at: desk.now)
+        #expect(desk.ask("PUT /store/a", content: "1")?.status == 204)
+        let read = desk.send("GET /store/a")
+        desk.answer()
+        #expect(!isStale(read))
+        #expect(desk.response(read)?.body == "1")
+    }
+
+    @Test("a read gets 503 until the peer has caught up")
+    mutating func busy() {
+        let number = desk.send("GET /store/a")
+        #expect(desk.unanswered == [.readStale(ticket: 10)])
+        _ = desk.service.take(
+            [ClientAnswer(ticket: 10, outcome: .busy)], from: desk.store, at: desk.now)
+        #expect(desk.response(number)?.status == 503)
+    }
+
+    @Test("a read that waits at the time of the answer asks the leader")
+    mutating func asksAgain() {
+        let number = desk.send("GET /store/a")
+        desk.service.answerQuestions(with: .granted(Term(3)), at: desk.now)
+        _ = desk.service.take(
+            [ClientAnswer(ticket: 10, outcome: .readable)], from: desk.store, at: desk.now)
+        #expect(desk.response(number) == nil)
+        #expect(desk.service.takeRequests(at: desk.now) == [.read(ticket: 11)])
+    }
+}

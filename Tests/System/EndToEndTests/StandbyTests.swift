@@ -1,0 +1,155 @@
+import RaftPOSIX
+import Raft
+import RaftClient
+import RaftTesting
+import RaftWire
+import Testing
+
+/// A cluster whose standbys ask to lead as soon as there is a file `warm-ID`.
+private final class StandbyStage {
+    let cluster: Cluster
+
+    /// After its answer, the command takes a lock, and writes its token to the store and to `runs`.
+    private static let script = """
+        echo "$$ $RAFT_SOCKET $RAFT_STANDBY ${RAFT_TERM:-none}" >standby-$RAFT_ID
+        until [ -e warm-$RAFT_ID ]; do sleep 0.02; done
+        term=$(\(raftctl) lead) || exit
+        exec 9>>lock
+        flock -n 9 || echo "$term" >>collisions
+        last=$(\(raftctl) get token --default 0)
+        \(raftctl) put token "$term"
+        echo "$term $RAFT_ID $$ $last" >>runs
+        exec sleep 1000
+
+        """
+
+    struct Run: Equatable {
+        let term, id, process, lastToken: UInt64
+    }
+
+    init(peers: Int = 3, warm: [UInt64], flags: [String] = ["--standby"]) throws {
+        var plan = ClusterPlan(raftd, peers: peers)
+        plan.wrapper = ClusterPlan.inDirectory
+        plan.timing = Timing(electionTimeout: .seconds(1) ... .seconds(2))
+        plan.arguments = flags + ["--", "/bin/sh", "./command.sh"]
+        cluster = try Cluster(plan)
+        try cluster.directory.write(Self.script, to: "command.sh")
+        for id in warm { try self.warm(NodeID(id)) }
+        try cluster.startAll()
+        try cluster.waitUntilAllMayVote()
+    }
+
+    func warm(_ id: NodeID) throws { try cluster.directory.write("", to: "warm-\(id)") }
+
+    /// The process id, the socket, `RAFT_STANDBY` and `RAFT_TERM` of a peer's latest command.
+    func standby(_ id: NodeID) throws -> [String] {
+        try cluster.wait(for: "the standby of peer \(id)", upTo: .seconds(10)) { _ in
+            let words = cluster.directory.read("standby-\(id)").split { $0 == " " || $0 == "\n" }
+            return words.count >= 3 ? words.map(String.init) : nil
+        }
+    }
+
+    /// Waits for the run with this number, which counts from 1.
+    func run(_ number: Int) throws -> Run {
+        try cluster.wait(for: "run \(number)", upTo: .seconds(20)) { _ in
+            let lines = cluster.directory.read("runs").split(separator: "\n")
+            let found = lines.dropFirst(number - 1).first?.split(separator: " ") ?? []
+            let words = found.compactMap { UInt64($0) }
+            guard words.count == 4 else { return nil }
+            return Run(term: words[0], id: words[1], process: words[2], lastToken: words[3])
+        }
+    }
+
+    func wait(until id: NodeID, is standby: CommandReport.Standby) throws {
+        try cluster.wait(for: "peer \(id) to be \(standby)", upTo: .seconds(20)) {
+            $0[id]?.command?.standby == standby ? true : nil
+        }
+    }
+
+    /// Runs a shell command beside a peer's standby, with its environment.
+    func shell(_ text: String, beside id: NodeID) throws -> ProgramRun {
+        let variables =
+            "RAFT_SOCKET=\(try standby(id)[1]) RAFT_STANDBY=1 "
+            + "RAFT_CLUSTER=\(cluster.configuration.cluster)"
+        return try ProgramRun(
+            "/bin/sh", ["-c", "export \(variables); \(text)"], upTo: .seconds(30))
+    }
+}
+
+extension RealProcesses {
+    @Suite("A warm standby")
+    struct StandbyTests {
+        @Test("the service goes to the ready peer, whose waiting process takes over after kill -9")
+        func failover() throws {
+            let stage = try StandbyStage(warm: [])
+            let cluster = stage.cluster
+            let leader = try cluster.waitForLeader().leader
+            let (first, second) = (cluster.others(than: leader)[0], cluster.others(than: leader)[1])
+            let standbys = try [leader, first, second].map(stage.standby)
+            #expect(standbys.allSatisfy { $0.suffix(2) == ["1", "none"] })
+            try stage.warm(first)
+            let one = try stage.run(1)
+            #expect(one.id == first.number)
+            try stage.warm(second)
+            try stage.wait(until: second, is: .ready)
+            let table = try ProgramRun(raftctl, ["state", "--config", cluster.configurationPath])
+            #expect(table.output.contains("ready for") && table.output.contains("warming for"))
+            try cluster[first].kill()
+            let two = try stage.run(2)
+            #expect(two.id == second.number && "\(two.process)" == standbys[2][0])
+            #expect(two.term > one.term && two.lastToken == one.term)
+            #expect(try stage.standby(leader) == standbys[0])
+            #expect(cluster.directory.read("collisions") == "")
+        }
+
+        @Test("a standby reads and watches its peer's copy, and changes nothing", .needs("curl"))
+        func store() throws {
+            let stage = try StandbyStage(warm: [1])
+            let (term, id) = (try stage.run(1).term, NodeID(2))
+            let curl = "curl -si --unix-socket $RAFT_SOCKET"
+            let config = "--config \(stage.cluster.configurationPath)"
+            let put = try stage.shell("\(raftctl) put a 1 \(config) --term \(term)", beside: id)
+            #expect(put.exit == .status(0))
+            let watch = try stage.shell("\(curl) 'http://raft/store/a?after=0'", beside: id).output
+            #expect(watch.contains("Raft-Stale: true") && watch.hasSuffix("1"))
+            #expect(try stage.shell("\(raftctl) keys", beside: id).output == "a\ntoken\n")
+            for words in ["put a 2", "delete a", "put a 2 \(config)", "lead"] {
+                #expect(try stage.shell("\(raftctl) \(words)", beside: id).exit == .status(77))
+            }
+            let stranger = try stage.shell("\(curl) -X POST http://raft/lead", beside: id)
+            #expect(stranger.output.hasPrefix("HTTP/1.1 403"))
+            #expect(try stage.shell("\(raftctl) get a \(config)", beside: id).output == "1")
+        }
+
+        @Test("a standby is not ready while it is stopped, and is restarted if it dies")
+        func misbehaves() throws {
+            let stage = try StandbyStage(warm: [1])
+            let id = NodeID(2)
+            _ = try stage.run(1)
+            try stage.warm(id)
+            try stage.wait(until: id, is: .ready)
+            let process = try #require(CInt(try stage.standby(id)[0]).flatMap(ProcessID.init))
+            for (signal, standby) in [
+                (Signal.stop, CommandReport.Standby.warming), (.resume, .ready),
+            ] {
+                try process.send(signal)
+                try stage.wait(until: id, is: standby)
+            }
+            try process.send(.kill)
+            try stage.cluster.wait(for: "commandEnded", by: id)
+            try stage.wait(until: id, is: .ready)
+            #expect(try stage.standby(id)[0] != "\(process)")
+            try stage.cluster.stop(id)
+        }
+
+        @Test(
+            "without --standby, raftctl lead answers at once; outside a command it is a usage error"
+        )
+        func cold() throws {
+            let stage = try StandbyStage(peers: 1, warm: [1], flags: [])
+            #expect(try stage.run(1).term == stage.cluster.waitForLeader().term.number)
+            #expect(try ProgramRun(raftctl, ["lead"]).exit == .status(64))
+            #expect(try ProgramRun(raftd, ["--standby"]).exit == .status(64))
+        }
+    }
+}
