@@ -72,7 +72,7 @@ let package = Package(
             "Peer/RaftHost", "Raft", "RaftAuthentication", "RaftConfiguration", "RaftPOSIX",
             "RaftServer", "RaftStorage", "RaftWire"),
         module(
-            "Peer/RaftPeer", "Raft", "RaftConfiguration", "RaftHost", "RaftPOSIX", "RaftServer",
+            "Peer/RaftPeer", "Raft", "RaftAuthentication", "RaftConfiguration", "RaftHost", "RaftPOSIX", "RaftServer",
             "RaftStorage"),
         module("Service/RaftGuard", "Raft"),
         module("Service/RaftStore", "Raft", "RaftJSON"),
@@ -157,6 +157,7 @@ let package = Package(
         tests(
             of: "Service/RaftStoreClient", "Raft", "RaftClient", "RaftStore", "RaftStoreClient",
             "RaftWire"),
+        tests(of: "Proof/Members", "Raft", "RaftAuthentication", "RaftServer", "RaftWire"),
         tests(of: "Proof/RaftExploration", "Raft", "RaftExploration"),
         tests(of: "Proof/RaftSafetyChecker", "Raft", "RaftSafetyChecker"),
         tests(

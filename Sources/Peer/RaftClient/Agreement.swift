@@ -3,7 +3,7 @@ package import RaftWire
 
 /// The leader of the cluster, or why there is none, as far as the replies of its peers show.
 package enum Agreement: Hashable, Sendable {
-    /// This many of the configured peers, a majority, name this leader in this term, and so does
+    /// This many of the members, a majority, name this leader in this term, and so does
     /// the leader itself.
     case leader(Leadership, peers: Int)
 
@@ -26,8 +26,10 @@ package enum Agreement: Hashable, Sendable {
 }
 
 extension ClusterView {
-    /// The leader that a majority of the configured peers agree on, or why there is none.
+    /// The leader that a majority of the members agree on, or why there is none.
     package var agreement: Agreement {
+        let members = members
+        let (reports, quorum) = (reports.filter { members.contains($0.id) }, members.count / 2 + 1)
         guard reports.count >= quorum else { return .tooFewAnswer(reports.count) }
         if let doubled { return doubled }
         let named = reports.compactMap(\.leadership)

@@ -9,9 +9,12 @@ package import RaftWire
 /// Everything happens on the calling thread, and only during a call. A call throws if a socket can
 /// no longer be used, or if this process has too many open files or threads.
 package final class ClusterClient {
-    package let configuration: ClusterConfiguration
+    /// The file, and the members that the file omits, as far as the peers have named them.
+    package private(set) var configuration: ClusterConfiguration
 
-    package let isSigning: Bool
+    private let keys: KeyRing?
+
+    package var isSigning: Bool { keys != nil }
 
     package var transport: ClientTransport
 
@@ -21,8 +24,15 @@ package final class ClusterClient {
     /// With keys, it signs requests, and drops unsigned replies unless the configuration accepts them.
     package init(_ configuration: ClusterConfiguration, keys: KeyRing? = nil) throws(SystemError) {
         self.configuration = configuration
-        isSigning = keys != nil
+        self.keys = keys
         transport = try ClientTransport(configuration, keys)
+    }
+
+    /// Goes on with more peers.
+    func use(_ wider: ClusterConfiguration) throws(SystemError) {
+        transport = try ClientTransport(wider, keys)
+        configuration = wider
+        if let expected { transport.peerAddresses.noteHere(expected) }
     }
 
     /// The descriptors that are readable when `advance` has something to take.
@@ -100,6 +110,14 @@ package final class ClusterClient {
         isEnough: (ClusterView) -> Bool = { _ in false }
     ) throws(SystemError) -> ClusterView {
         var query = query(question)
+        try run(&query, until: deadline) { query in
+            let view = query.view(of: configuration, at: .now)
+            return view.hasUnknownMembers || isEnough(view)
+        }
+        let first = query.view(of: configuration, at: .now)
+        guard first.hasUnknownMembers, .now < deadline else { return first }
+        _ = followMembers(in: first, until: deadline)
+        query = self.query(question)
         try run(&query, until: deadline) { isEnough($0.view(of: configuration, at: .now)) }
         return query.view(of: configuration, at: .now)
     }
@@ -131,6 +149,9 @@ package final class ClusterClient {
                 return (leadership, view)
             }
             if .now >= deadline { return (nil, view) }
+            if followMembers(in: view, until: min(deadline, .now + .milliseconds(500))) {
+                query = self.query(.state, .quick)
+            }
         }
     }
 }
@@ -213,6 +234,10 @@ extension ClusterClient {
             let leader = reports.first { $0.isLeader && $0.holdsLease }
             if let leadership = leader?.leadership ?? view.agreement.leadership {
                 return (leadership, view)
+            }
+            if followMembers(in: view, until: deadline) {
+                query = self.query(.state)
+                continue
             }
             guard !query.isFinished, .now < deadline else {
                 return (reports.compactMap(\.leadership).first, view)

@@ -39,8 +39,24 @@ package struct ClusterView: Hashable, Sendable {
 
     package var reports: [StateReport] { peers.compactMap(\.report) }
 
-    /// How many of the *configured* peers make a majority.
-    package var quorum: Int { peers.count / 2 + 1 }
+    /// What a change of the members waits for, if the leader was asked.
+    package var waitingFor: String?
+
+    /// The report with the newest record of the members; `nil` in a fixed cluster.
+    package var newestMembers: StateReport? {
+        func version(_ report: StateReport) -> MembershipRecord.Version {
+            report.configuration?.standing?.version ?? .init(.zero, 0)
+        }
+        return reports.filter { !$0.members.isEmpty }.max { version($0) < version($1) }
+    }
+
+    /// The peers whose votes count: those that the peers report, otherwise the configured ones.
+    package var members: [NodeID] { newestMembers?.members ?? peers.map(\.id) }
+
+    package var hasUnknownMembers: Bool { members.contains { address(of: $0) == nil } }
+
+    /// How many of the members make a majority.
+    package var quorum: Int { members.count / 2 + 1 }
 
     /// Whether every peer has answered, or is known to be unable to.
     package var isComplete: Bool { ids(.noAnswer).isEmpty }

@@ -1,6 +1,6 @@
 package import Raft
 package import RaftConfiguration
-internal import RaftWire
+package import RaftWire
 
 extension PeerQuery {
     /// The states of the peers, by their last replies.
@@ -40,10 +40,10 @@ extension PeerQuery {
 
 extension ClusterConfiguration {
     /// The digest that a peer with this file reports.
-    fileprivate var digest: ConfigurationDigest {
+    package var digest: ConfigurationDigest {
         ConfigurationDigest(
             membership, timing,
-            addresses: Dictionary(uniqueKeysWithValues: peers.map { ($0.id, "\($0.address)") }),
+            addresses: Dictionary(uniqueKeysWithValues: listed.map { ($0.id, "\($0.address)") }),
             isPreempting: isPreempting)
     }
 }

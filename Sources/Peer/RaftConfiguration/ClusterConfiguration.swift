@@ -38,7 +38,14 @@ package struct ClusterConfiguration: Hashable, Sendable {
     package let logLevel: LogLevel?
 
     /// The peers in the order of the file, 1 to 101, all with different ids and addresses.
-    package let peers: [Peer]
+    ///
+    /// Members that the file omits may follow them (``adding(_:at:priority:)``).
+    package private(set) var peers: [Peer]
+
+    private var addedCount = 0
+
+    /// The peers that the file itself names.
+    package var listed: ArraySlice<Peer> { peers.dropLast(addedCount) }
 
     /// Mistakes in the file that do not prevent a peer from starting, a sentence each.
     ///
@@ -46,14 +53,29 @@ package struct ClusterConfiguration: Hashable, Sendable {
     /// `--check` rejects the file.
     package internal(set) var objections: [String] = []
 
-    /// The ids and the priorities of all peers.
+    /// The ids and the priorities of the peers in the file.
     package var membership: Membership {
         Membership(
-            peers.map(\.id),
+            listed.map(\.id),
             priorities: Dictionary(uniqueKeysWithValues: peers.map { ($0.id, $0.priority) }))
     }
 
     package func peer(_ id: NodeID) -> Peer? { peers.first { $0.id == id } }
+
+    /// The configuration as the file has it.
+    package var asListed: Self {
+        var configuration = self
+        (configuration.peers, configuration.addedCount) = (Array(listed), 0)
+        return configuration
+    }
+
+    /// The same configuration with a member that the file omits.
+    package func adding(_ id: NodeID, at address: PeerAddress, priority: Int) -> Self {
+        var configuration = self
+        configuration.peers.append(Peer(id: id, address: address, priority: priority))
+        configuration.addedCount += 1
+        return configuration
+    }
 }
 
 extension ClusterConfiguration {
@@ -84,16 +106,14 @@ extension ClusterConfiguration {
         }
     }
 
-    /// The keys that differ in another configuration and take effect only after a restart.
-    package func keysToRestartFor(in other: ClusterConfiguration) -> [String] {
+    /// The keys that differ in another configuration and take effect only when this peer restarts.
+    package func keysToRestart(_ id: NodeID, for other: ClusterConfiguration) -> [String] {
         let isSame = [
             ("cluster", cluster == other.cluster),
             ("heartbeatMilliseconds", timing.heartbeatInterval == other.timing.heartbeatInterval),
             ("electionTimeoutMilliseconds", timing.electionTimeout == other.timing.electionTimeout),
-            ("probing", timing.isProbing == other.timing.isProbing),
-            ("preempt", isPreempting == other.isPreempting),
             ("keyFile", keyFile == other.keyFile), ("unsigned", unsigned == other.unsigned),
-            ("peers", Set(peers) == Set(other.peers)),
+            ("peers", other.peer(id).map { $0.address == peer(id)?.address } ?? true),
         ]
         return isSame.filter { !$0.1 }.map(\.0)
     }

@@ -15,11 +15,14 @@ struct Disk {
         case failed(StorageError)
         /// The memory of the other peers is written, unless there is an error.
         case remembered(SystemError?)
+        /// The membership record is on the disk, unless there is an error.
+        case recorded(StorageError?)
     }
 
     fileprivate enum Job: Sendable {
         case save(DurableChange)
         case remember(ClusterMemory)
+        case record([UInt8])
         case inspect
     }
 
@@ -56,6 +59,9 @@ struct Disk {
 
     /// Starts to save the memory of the other peers; it may fail, because no reply depends on it.
     func save(_ memory: ClusterMemory) { try? worker.give(.remember(memory)) }
+
+    /// Starts to save the membership record.
+    func save(record: [UInt8]) throws(SystemError) { try worker.give(.record(record)) }
 
     /// Waits for the last save, and closes the storage.
     func close() { worker.finish() }
@@ -102,6 +108,8 @@ private final class StorageKeeper: @unchecked Sendable {
             return Disk.Report(answer: save(change), news: takeNews(), isInspection: false)
         case .remember(let memory):
             return Disk.Report(answer: save(memory), news: [], isInspection: false)
+        case .record(let record):
+            return Disk.Report(answer: save(record: record), news: [], isInspection: false)
         case .inspect:
             if waiting == nil { storage.inspect() }
             let answer = waiting.take().flatMap { save($0) }
@@ -125,6 +133,13 @@ private final class StorageKeeper: @unchecked Sendable {
     private func save(_ memory: ClusterMemory) -> Disk.Answer {
         do throws(SystemError) { try storage.save(memory) } catch { return .remembered(error) }
         return .remembered(nil)
+    }
+
+    private func save(record: [UInt8]) -> Disk.Answer {
+        do throws(StorageError) { try storage.save(record: record) } catch {
+            return .recorded(error)
+        }
+        return .recorded(nil)
     }
 
     private func takeNews() -> [DiskNews] {

@@ -5,19 +5,20 @@ internal import RaftServer
 
 /// Resolves the names of peers without blocking the event loop.
 struct NameLookups {
-    private let peers: [ClusterConfiguration.Peer]
     private var underWay: [(id: NodeID, lookup: NameLookup)] = []
-
-    init(_ configuration: ClusterConfiguration) { peers = configuration.peers }
 
     /// The descriptors to wait on.
     var descriptors: [CInt] { underWay.map { $0.lookup.descriptor } }
 
-    /// Starts to look up the name of a peer; returns an input only if that is impossible.
-    mutating func start(_ id: NodeID) -> ServerInput? {
-        guard let peer = peers.first(where: { $0.id == id }) else { return nil }
+    /// Starts to look up the name of a peer; returns an input if the outcome is known at once.
+    mutating func start(_ id: NodeID, at name: String) -> ServerInput? {
+        guard let address = try? PeerAddress(name) else {
+            return .lookupFailed(id, "that is no address")
+        }
+        underWay.removeAll { $0.id == id }
+        if let literal = address.literal { return .resolved(id, [literal]) }
         do throws(SystemError) {
-            let lookup = try NameLookup(host: peer.address.host, port: peer.address.port)
+            let lookup = try NameLookup(host: address.host, port: address.port)
             underWay.append((id, lookup))
             return nil
         } catch {

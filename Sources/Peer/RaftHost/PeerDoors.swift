@@ -1,5 +1,4 @@
 package import Raft
-package import RaftConfiguration
 internal import RaftPOSIX
 package import RaftServer
 package import RaftStorage
@@ -10,24 +9,24 @@ package import RaftStorage
 package struct PeerDoors: ~Copyable {
     package var sockets: PeerSockets
     private var disk: Disk
-    private var lookups: NameLookups
+    private var lookups = NameLookups()
     private var addresses: AddressWatch?
     private var snapshots = Jobs<Applier, ServerInput> { .event(.snapshotTaken($0.snapshot())) }
     private var isMemoryUnsaved = false
     private var records: [LogRecord] = []
+    private var recordSaved: ServerInput?
 
     /// The descriptors of the last wait, and their states.
     private var watched = PollList()
 
     package init(
         _ sockets: consuming PeerSockets, _ storage: consuming Storage,
-        of configuration: ClusterConfiguration, watching addresses: AddressWatch? = nil
+        watching addresses: AddressWatch? = nil
     ) throws(HostFailure) {
         let disk = try Disk(storage)
         self.sockets = sockets
         self.disk = disk
         self.addresses = addresses
-        lookups = NameLookups(configuration)
     }
 
     /// Waits for an input of the peer, for one of the host's descriptors, or for the deadline.
@@ -60,6 +59,7 @@ package struct PeerDoors: ~Copyable {
         case nil: break
         }
         var inputs = lookups.answers() + disk.advance(to: .now)
+        if let input = recordSaved.take() { inputs.append(input) }
         if isReady(snapshots.descriptor), let result = snapshots.next() { inputs.append(result) }
         return inputs
     }
@@ -87,6 +87,7 @@ package struct PeerDoors: ~Copyable {
             case .saved(let outcome): return outcome
             case .failed(let error): throw .storage(error)
             case .remembered(let failure): noteMemory(failure)
+            case .recorded(let failure): recordSaved = .recordSaved(failure: failure?.problem)
             }
         }
         return nil
@@ -98,7 +99,12 @@ package struct PeerDoors: ~Copyable {
         if let source = actions.snapshotSource, let result = snapshots.start(source) {
             inputs.append(result)
         }
-        inputs += actions.lookups.compactMap { lookups.start($0) }
+        inputs += actions.lookups.compactMap { lookups.start($0, at: actions.names[$0] ?? "") }
+        do throws(SystemError) {
+            if let record = actions.record { try disk.save(record: record) }
+        } catch {
+            inputs.append(.recordSaved(failure: "\(error)"))
+        }
         if let memory = actions.memory { disk.save(memory) }
         return inputs
     }

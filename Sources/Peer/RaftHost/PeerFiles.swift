@@ -4,6 +4,7 @@ package import RaftConfiguration
 internal import RaftPOSIX
 package import RaftServer
 package import RaftStorage
+internal import RaftWire
 
 /// The files of a peer that does not listen yet: its configuration, its keys and its locked data
 /// directory.
@@ -11,6 +12,7 @@ package struct PeerFiles: ~Copyable {
     package let id: NodeID
     package let configuration: ClusterConfiguration
     private let keys: KeySettings?
+    private let record: MembershipRecord?
     package var storage: Storage
 
     /// Reads the keys, locks the data directory, and reads the peer's state.
@@ -30,6 +32,11 @@ package struct PeerFiles: ~Copyable {
         let owner = Owner(cluster: configuration.cluster, id: id)
         let storage = try Self.open(
             directory, owner, patience, alone: configuration.peers.count == 1)
+        let record = storage.record.flatMap(MembershipRecord.init)
+        guard (record == nil) == (storage.record == nil) else {
+            throw .storage(.damaged(file: "\(directory)/identity", offset: 0, .members))
+        }
+        self.record = record
         self.id = id
         self.configuration = configuration
         self.keys = keys
@@ -40,13 +47,10 @@ package struct PeerFiles: ~Copyable {
     package var settings: ServerSettings {
         var settings = ServerSettings(
             cluster: configuration.cluster, id: id,
-            peers: configuration.peers.map { peer in
-                let address = SocketAddress(host: peer.address.host, port: peer.address.port)
-                return ServerSettings.Peer(
-                    id: peer.id, address: "\(peer.address)", endpoint: address,
-                    priority: peer.priority)
-            }, timing: configuration.timing, isPreempting: configuration.isPreempting,
+            peers: configuration.peers.map(ServerSettings.Peer.init), timing: configuration.timing, isPreempting: configuration.isPreempting,
             isDrained: storage.isDrained, keys: keys)
+        if record != nil { settings.peers = configuration.listed.map(ServerSettings.Peer.init) }
+        (settings.disk, settings.record) = (storage.disk, record)
         settings.memory = storage.memory
         settings.promiseSpan = storage.promiseSpan
         settings.logDamage = storage.damage?.problem
@@ -66,8 +70,7 @@ package struct PeerFiles: ~Copyable {
         let addresses = AddressWatch(
             id: id, configuration: configuration, listening: binding.listening, place: binding.place
         )
-        let configuration = configuration
-        return try PeerDoors(binding.sockets, storage, of: configuration, watching: addresses)
+        return try PeerDoors(binding.sockets, storage, watching: addresses)
     }
 
     private static func readKeys(
@@ -89,7 +92,8 @@ package struct PeerFiles: ~Copyable {
             return try retrying(for: patience) { error in
                 if case .locked = error { true } else { false }
             } _: { () throws(StorageError) in
-                try Storage.open(directory, of: owner, in: LocalFiles(), keepingDamagedLog: !alone)
+                try Storage.open(directory, of: owner, in: LocalFiles(), keepingDamagedLog: !alone,
+                    newDisk: .random(in: Standing.numbers))
             }
         } catch {
             throw .storage(error)

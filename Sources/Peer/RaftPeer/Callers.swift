@@ -41,6 +41,7 @@ struct Callers<Machine: StateMachine> {
             let wasFirst = leaderships.first === leadership
             leaderships.removeAll { $0 === leadership }
             return !wasFirst ? [] : leaderships.isEmpty ? [.workEnded] : [.workEnded, .workWaits]
+        case .reload(let inputs): return inputs.map(Input.peer)
         case .stop: return [.stop]
         }
     }

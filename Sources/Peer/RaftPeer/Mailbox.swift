@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftHost
 internal import RaftPOSIX
+internal import RaftServer
 internal import RaftStorage
 
 /// A request of a task to the peer's thread.
@@ -11,6 +12,7 @@ enum Request<Machine: StateMachine>: Sendable {
     case lead(Leadership)
     /// The work has returned, or no longer waits.
     case release(Leadership)
+    case reload([ServerInput])
     case stop
 
     /// Answers the request after the peer has stopped with this state machine.
@@ -20,7 +22,7 @@ enum Request<Machine: StateMachine>: Sendable {
         case .read(let reader): reader(.failure(.stopped))
         case .readLocally(let reader): reader(machine)
         case .lead(let leadership): leadership.term.fail(PeerError.stopped)
-        case .release, .stop: break
+        case .release, .reload, .stop: break
         }
     }
 }

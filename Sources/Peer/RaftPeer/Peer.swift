@@ -3,9 +3,11 @@
 @_exported public import struct Raft.NodeID
 @_exported public import protocol Raft.StateMachine
 @_exported public import struct Raft.Term
+internal import RaftAuthentication
 internal import RaftConfiguration
 internal import RaftHost
 internal import RaftPOSIX
+internal import RaftServer
 
 /// One peer of a Raft cluster, with UDP, disk and keys, inside this process.
 ///
@@ -14,6 +16,7 @@ internal import RaftPOSIX
 public final class Peer<Machine: StateMachine>: Sendable {
     private let mailbox: Mailbox<Machine>
     private let log: (@Sendable (String) -> Void)?
+    private let readFiles: @Sendable () throws -> [ServerInput]
 
     /// Reads the configuration and the keys, and locks and reads the data directory.
     ///
@@ -30,12 +33,21 @@ public final class Peer<Machine: StateMachine>: Sendable {
         _ machine: Machine, configuration: String, id: NodeID, dataDirectory: String,
         keyFile: String? = nil, log: (@Sendable (String) -> Void)? = nil
     ) throws {
+        let cluster = try PeerError.describing {
+            let file = try ClusterConfiguration.load(configuration)
+            return file.includingOwner(of: dataDirectory)?.file ?? file
+        }
+        guard cluster.peer(id) != nil else {
+            throw PeerError.failed("\(configuration) has no peer with the id \(id)")
+        }
         self.log = log
+        readFiles = {
+            let file = try ClusterConfiguration.load(configuration)
+            let keys = try (keyFile ?? cluster.keyFile).map { try KeyFile.load($0) }
+            return [.configurationRead(cluster.change(to: file, for: id))]
+                + (keys.map { [.keysRead($0)] } ?? [])
+        }
         mailbox = try PeerError.describing {
-            let cluster = try ClusterConfiguration.load(configuration)
-            guard cluster.peer(id) != nil else {
-                throw PeerError.failed("\(configuration) has no peer with the id \(id)")
-            }
             let files = try PeerFiles(
                 id, of: cluster, directory: dataDirectory, keyFile: keyFile ?? cluster.keyFile,
                 patience: .zero)
@@ -62,6 +74,18 @@ public final class Peer<Machine: StateMachine>: Sendable {
             throw PeerError.failed("\(error)")
         }
         try await end.value { _ = mailbox.post(.stop) }
+    }
+
+    /// Reads the configuration and the keys again, as `raftd` does after SIGHUP.
+    ///
+    /// The members change when enough peers have the new file. The log says which other changes need a
+    /// restart.
+    ///
+    /// - Throws: ``PeerError/failed(_:)`` if a file cannot be used, and then nothing changes; or
+    ///   ``PeerError/stopped``.
+    public func reload() throws {
+        let inputs = try PeerError.describing(readFiles)
+        guard mailbox.post(.reload(inputs)) else { throw PeerError.stopped }
     }
 
     /// Appends a command to the log, and returns the response of the state machine when the command

@@ -55,7 +55,7 @@ extension DataDirectory {
     /// The files whose path leads to nothing, to another file, or to one that was truncated.
     private func lostFiles() throws(SystemError) -> [FileName] {
         var lost: [FileName] = []
-        if try status(of: .identity)?.size != FileHeader.size { lost.append(.identity) }
+        if try status(of: .identity)?.size != IdentityImage.size(with: record) { lost.append(.identity) }
         if try !isInPlace(.state, stateFile.handle, StateImage.size) { lost.append(.state) }
         if let logFile, try !isInPlace(.log, logFile.handle, logFile.capacity) { lost.append(.log) }
         return lost
@@ -102,7 +102,7 @@ extension DataDirectory {
         // A log without a name keeps its room as long as it is open.
         if let log = logFile?.handle, try !log.status().hasName { try log.truncate(to: 0) }
         if stale.contains(.identity) {
-            _ = try replace(.identity, by: FileHeader(kind: .identity, owner: place.owner).encoded)
+            _ = try replace(.identity, by: IdentityImage(owner: place.owner).encoded(with: record))
         }
         if stale.contains(.state) {
             let (image, newest) = (stateFile.image, stateFile.newest)
@@ -116,7 +116,7 @@ extension DataDirectory {
         stale = []
     }
 
-    private func replace(_ name: FileName, by bytes: [UInt8]) throws(SystemError) -> OpenFile {
+    func replace(_ name: FileName, by bytes: [UInt8]) throws(SystemError) -> OpenFile {
         let file = try place.directory.make(name.unfinished, of: bytes)
         try place.directory.finish(name)
         return file

@@ -33,6 +33,12 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// For how long the peer's acknowledgements bind it; `nil` if no span is saved.
     package var promiseSpan: Duration? { stateFile.newest.promiseSpan }
 
+    /// The random id of this directory; `nil` if it has none.
+    package var disk: UInt64? { stateFile.newest.disk }
+
+    /// The peer's membership record, opaque to the disk; `nil` while its cluster is fixed.
+    package internal(set) var record: [UInt8]?
+
     /// The peer's memory of the others; empty if the peer never heard a leader.
     package var memory: ClusterMemory { peersFile.newest.memory }
 
@@ -66,12 +72,13 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     private var failure: StorageError?
 
     init(
-        _ place: DirectoryOpener<Files>, state: StateFile<OpenFile>, log: LogFile<OpenFile>?,
+        _ place: DirectoryOpener<Files>, _ record: [UInt8]?, state: StateFile<OpenFile>, log: LogFile<OpenFile>?,
         damage: StorageError?, repairs: [RepairNote]
     ) {
         peersFile = PeersFile(in: place.directory, of: place.owner)
         firstDirectory = place.directory
         self.place = place
+        self.record = record
         self.damage = damage
         self.repairs = repairs
         stateFile = state
@@ -81,14 +88,15 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// Opens the data directory at this path of a file system, and creates it if it is missing.
     ///
     /// When this returns, everything that was read is certainly on the disk. But if the caller keeps
-    /// a damaged log, nothing is written (``damage``).
+    /// a damaged log, nothing is written (``damage``). A directory without an id gets `newDisk`.
     package static func open(
-        _ path: String, of owner: Owner, in files: Files, keepingDamagedLog: Bool = false
+        _ path: String, of owner: Owner, in files: Files, keepingDamagedLog: Bool = false,
+        newDisk: UInt64? = nil
     ) throws(StorageError) -> Self {
         let opener = try DirectoryOpener(path, of: owner, in: files)
         let isNew = try opener.read(.identity) == nil
         if isNew { try opener.make() }
-        return try opener.load(isNew: isNew, keepingDamagedLog: keepingDamagedLog)
+        return try opener.load(isNew: isNew, keepingDamagedLog: keepingDamagedLog, newDisk: newDisk)
     }
 
     /// Saves everything that a step has to save, and returns when the next start would find it.
@@ -115,6 +123,14 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// Saves the peer's memory of the others; after a failure, votes can still be saved.
     package mutating func save(_ memory: ClusterMemory) throws(SystemError) {
         try peersFile.write(memory)
+    }
+
+    /// Saves the membership record; after a failure, the disk has the old one or the new one.
+    package mutating func save(record: [UInt8]) throws(StorageError) {
+        if let obstacle { throw obstacle }
+        let bytes = IdentityImage(owner: place.owner).encoded(with: record)
+        try asking { () throws(SystemError) in _ = try replace(.identity, by: bytes) }
+        self.record = record
     }
 
     /// Notes that a write has failed, so that the contents of the files are unknown.

@@ -10,14 +10,17 @@ struct StateFile<Handle: File> {
 
     /// Writes a record over the older of the two, and returns when it is on the disk.
     ///
-    /// The record keeps the span of the promises, unless there is a new one.
+    /// The record keeps the span of the promises, unless there is a new one. It takes `newDisk` only
+    /// if it has no disk id yet.
     mutating func write(
-        _ state: DurableState, isDrained: Bool, promiseSpan: Duration? = nil, log: LogExtent
+        _ state: DurableState, isDrained: Bool, promiseSpan: Duration? = nil, newDisk: UInt64? = nil,
+        log: LogExtent
     ) throws(SystemError) {
         var next = StateRecord(
             sequence: newest.sequence + 1, state: state, isDrained: isDrained, logEnd: log.end)
         next.promiseSpan = promiseSpan ?? newest.promiseSpan
         next.logSize = log.size
+        next.disk = newest.disk ?? newDisk
         try handle.write(image.slot(with: next), at: StateImage.offset(of: next))
         try handle.flush()
         newest = next
@@ -26,7 +29,7 @@ struct StateFile<Handle: File> {
 
 /// A record of the file `state`: the term, the vote and the voting rights, saved as a whole.
 struct StateRecord: Hashable {
-    static let size = 172
+    static let size = 184
 
     /// The size of the part that earlier programs read and write; they fill the rest with zeros.
     private static let originalSize = 160
@@ -47,6 +50,9 @@ struct StateRecord: Hashable {
 
     /// The size of the log with its spare room, as it was flushed; zero from an earlier program.
     var logSize = 0
+
+    /// The random id of this directory; an older program erases it, and then it is drawn anew.
+    var disk: UInt64?
 
     var log: LogExtent { LogExtent(end: logEnd, size: max(logEnd, logSize)) }
 
@@ -71,19 +77,24 @@ struct StateRecord: Hashable {
                 | (isDrained ? 4 : 0))
         bytes.append(number: UInt16(clamping: promiseSpan?.milliseconds ?? 0))
         bytes.appendChecksum()
-        var addition: [UInt8] = []
-        addition.append(number: UInt64(logSize))
-        addition.appendChecksum()
-        return bytes + addition
+        for number in [UInt64(logSize), disk ?? 0] {
+            var addition: [UInt8] = []
+            addition.append(number: number)
+            addition.appendChecksum()
+            bytes += addition
+        }
+        return bytes
     }
 
     /// Reads a copy; `nil` if it is damaged, or if no other record can follow it.
     init?(copy: ArraySlice<UInt8>) {
-        let addition = copy.dropFirst(Self.originalSize)
+        let additions = [0, 12].map { copy.dropFirst(Self.originalSize + $0).prefix(12) }
         guard copy.count == Self.size, copy.prefix(Self.originalSize).hasValidChecksum,
-            addition.hasValidChecksum || addition.allSatisfy({ $0 == 0 })
+            additions.allSatisfy({ $0.hasValidChecksum || $0.allSatisfy { $0 == 0 } })
         else { return nil }
-        logSize = Int(clamping: addition.number(at: 0) as UInt64)
+        logSize = Int(clamping: additions[0].number(at: 0) as UInt64)
+        let disk: UInt64 = additions[1].number(at: 0)
+        self.disk = disk == 0 ? nil : disk
         sequence = copy.number(at: 96)
         guard sequence < .max else { return nil }
         let flags: UInt16 = copy.number(at: 152)

@@ -28,6 +28,9 @@ package enum StorageError: Error, Hashable, Sendable {
         /// No copy of the record can be read.
         case record
 
+        /// The membership record cannot be read.
+        case members
+
         /// The snapshot of the state machine cannot be read.
         case snapshot
 
@@ -110,6 +113,7 @@ extension StorageError.Damage: CustomStringConvertible {
         case .size(let size): "the file has a wrong size, \(size) bytes"
         case .header: "the beginning of the file is damaged"
         case .record: "both copies of the record are damaged"
+        case .members: "the list of members is damaged"
         case .snapshot: "the snapshot is damaged"
         case .entries: "the entries are damaged"
         case .endsBefore(let end): "the entries end here, but had been saved up to byte \(end)"

@@ -15,6 +15,9 @@ package struct ConfigurationDigest: Hashable, Sendable {
     /// 8 hexadecimal digits.
     package let layout: String
 
+    /// The sender's disk and membership; `nil` from an earlier version, and for a file alone.
+    package var standing: Standing?
+
     /// The digest of these members with this timing.
     ///
     /// - Parameters:
@@ -67,15 +70,24 @@ extension ConfigurationDigest {
     /// The number of peers in the configuration.
     package var peerCount: Int { Int(safety.prefix(2), radix: 16) ?? 0 }
 
+    /// Whether both files have the same ids.
+    package func hasSameIDs(as other: ConfigurationDigest) -> Bool {
+        safety == other.safety || safety.utf8.prefix(8).elementsEqual(other.safety.utf8.prefix(8))
+    }
+
+    /// Whether both files have the same heartbeat and the same election timeout.
+    package func hasSameTiming(as other: ConfigurationDigest) -> Bool {
+        safety == other.safety || safety.utf8.suffix(8).elementsEqual(other.safety.utf8.suffix(8))
+    }
+
     /// How another configuration differs from this one in what safety depends on; `nil` if both may
     /// work together.
     package func difference(of other: ConfigurationDigest) -> String? {
         guard other.safety != safety else { return nil }
         if other.peerCount != peerCount { return "\(other.peerCount) peers, this one \(peerCount)" }
         let differences = [
-            other.safety.prefix(8) == safety.prefix(8) ? nil : "other ids",
-            other.safety.suffix(8) == safety.suffix(8)
-                ? nil : "another heartbeat or election timeout",
+            hasSameIDs(as: other) ? nil : "other ids",
+            hasSameTiming(as: other) ? nil : "another heartbeat or election timeout",
         ]
         return differences.compactMap { $0 }.joined(separator: " and ")
     }

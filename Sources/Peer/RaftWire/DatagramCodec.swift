@@ -68,6 +68,33 @@ package struct DatagramCodec: Hashable, Sendable {
     }
 }
 
+extension DatagramCodec {
+    /// Encodes a message with its sender's configuration.
+    ///
+    /// Entries of every size were stored before datagrams had a standing. So an AppendEntries leaves
+    /// out the version, and with the longest names and numbers also the fields that are only hints.
+    package func encode(
+        _ envelope: Envelope, from: NodeID, _ configuration: ConfigurationDigest, maximumBytes: Int
+    ) throws(WireError) -> [UInt8] {
+        var configuration = configuration
+        func bytes(of message: Message) throws(WireError) -> [UInt8] {
+            let datagram = Datagram.peer(
+                from: from, to: envelope.to, sequence: envelope.sequence, message,
+                configuration: configuration)
+            return try encode(datagram, maximumBytes: maximumBytes)
+        }
+        guard case .appendEntries(let request) = envelope.message else {
+            return try bytes(of: envelope.message)
+        }
+        configuration.standing?.version = nil
+        if let whole = try? bytes(of: envelope.message) { return whole }
+        let bare = AppendEntries(
+            term: request.term, leader: request.leader, previous: request.previous,
+            entries: request.entries, commit: request.commit, snapshot: request.snapshot)
+        return try bytes(of: .appendEntries(bare))
+    }
+}
+
 /// The contents of a datagram.
 package enum Datagram: Hashable, Sendable {
     /// From one peer to another.
@@ -76,6 +103,9 @@ package enum Datagram: Hashable, Sendable {
     case peer(
         from: NodeID, to: NodeID, sequence: UInt64, Message,
         configuration: ConfigurationDigest? = nil)
+
+    /// A piece of a peer's membership record, for another peer.
+    case record(Piece, from: NodeID, to: NodeID, configuration: ConfigurationDigest)
 
     /// From a client to a peer.
     case query(Query, sequence: UInt64)

@@ -26,6 +26,12 @@ package enum Query: Hashable, Sendable {
     /// members, so that it may vote (`Vouch` with `file`).
     case vouchForFile
 
+    /// Asks for the peer's membership record from this byte on; `nil` is the start (`GetMembers`).
+    case members(from: Int?)
+
+    /// Makes the peers of the receiver's file the cluster, because these are gone (`Recover`).
+    case recover(gone: [NodeID])
+
     /// Asks for the changes of leader after the one with this number; zero asks for all
     /// (`History`).
     case history(after: UInt64)
@@ -64,6 +70,14 @@ package enum Query: Hashable, Sendable {
         case .undrain: (.undrain, nil)
         case .vouch: (.vouch, nil)
         case .vouchForFile: (.vouch, { $0.write(true, "file") })
+        case .members(let from):
+            (
+                .getMembers,
+                { fields throws(WireError) in
+                    try fields.writeIfPresent(from.map { UInt64($0) }, "from")
+                }
+            )
+        case .recover(let gone): (.recover, { $0.write(numbers: gone, "gone") })
         case .history(let after):
             (.history, { fields throws(WireError) in try fields.write(after, "after") })
         case .metrics(let after):

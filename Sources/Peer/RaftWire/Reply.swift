@@ -17,6 +17,12 @@ package enum Reply: Hashable, Sendable {
     /// The reply to ``Query/vouch``.
     case vouch(TransferReport)
 
+    /// The reply to ``Query/members(from:)``.
+    case members(MembersPage)
+
+    /// The reply to ``Query/recover(gone:)``.
+    case recover(TransferReport)
+
     /// The reply to ``Query/history(after:)``.
     case history(HistoryPage)
 
@@ -46,6 +52,8 @@ package enum Reply: Hashable, Sendable {
         case .drain(let report): (.drain, report)
         case .undrain(let report): (.undrain, report)
         case .vouch(let report): (.vouch, report)
+        case .members(let page): (.getMembers, page)
+        case .recover(let report): (.recover, report)
         case .history(let page): (.history, page)
         case .metrics(let page): (.metrics, page)
         case .store(let report): (.store, report)

@@ -9,6 +9,8 @@ extension Flag {
         "--config", .file,
         "the cluster; the same file for every peer (default: the file that RAFT_CONFIG names, else "
             + "cluster.json here, else /etc/raft/cluster.json)")
+    static let watchConfiguration = Flag(
+        "--watch-config", "reload whenever the file of --config has changed, as after SIGHUP")
     static let id = Flag(
         "--id", .required("N"),
         "the id of this peer (default: that of the peer that has an address of this machine)")
@@ -84,9 +86,9 @@ let syntax = ProgramSyntax(
         among them, and another one when it dies, hangs or is cut off.
         """,
     flags: [
-        .configuration, .id, .directory, .listen, .keyFile, .logLevel, .logFormat, .onChange,
-        .standby, .onExit, .grace, .stopSignal, .stopMainFirst, .cleanup, .checkCommand,
-        .checkInterval,
+        .configuration, .watchConfiguration, .id, .directory, .listen, .keyFile, .logLevel,
+        .logFormat, .onChange, .standby, .onExit, .grace, .stopSignal, .stopMainFirst, .cleanup,
+        .checkCommand, .checkInterval,
         .checkTimeout, .checkFailures,
         .checkGrace, .check,
     ],
@@ -103,8 +105,8 @@ let syntax = ProgramSyntax(
             "Signals",
             """
             SIGTERM and SIGINT stop it: the command exits first, then a leader hands over.
-            A second one kills the command at once. SIGHUP reloads the log level and the
-            key file, and logs which other changes of the configuration need a restart.
+            A second one kills the command at once. SIGHUP reloads the configuration and
+            the key file, and logs which changes need a restart.
             """),
         .init(
             "Exit status",

@@ -5,6 +5,7 @@ import Raft
 import RaftConfiguration
 import RaftDaemon
 import RaftGuard
+import RaftHost
 import RaftStorage
 
 /// `raftd --check`: finds out whether a peer could be started with the same arguments.
@@ -138,7 +139,9 @@ struct Preflight {
     /// Checks whether the configuration may be an old one.
     private mutating func checkMembers(_ memory: ClusterMemory) {
         let membership = run.configuration.membership
-        guard memory.doubt(about: membership) != nil else { return }
+        guard memory.doubt(about: membership) != nil,
+            !ClusterConfiguration.hasRecord(in: run.options.directory)
+        else { return }
         func list(_ ids: [NodeID]) -> String { ids.map(\.description).joined(separator: ", ") }
         checklist.add(
             .doubtful,

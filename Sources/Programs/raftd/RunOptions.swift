@@ -5,6 +5,7 @@ import Raft
 import RaftConfiguration
 import RaftDaemon
 import RaftGuard
+import RaftHost
 import RaftServer
 
 /// The peer to run, its cluster, and how to run it.
@@ -41,9 +42,15 @@ struct RunOptions {
         options.logFormat = try arguments.choice(.logFormat) ?? options.logFormat
         options.version = ProgramSyntax.version
         path = ClusterConfiguration.path(given: arguments.value(.configuration))
-        configuration = try ClusterConfiguration.load(path)
-        id = try given ?? configuration.onlyPeerHere(named: path)
+        let file = try ClusterConfiguration.load(path)
+        let directory = arguments.value(.directory) ?? Self.directory(file, given)
+        if let leaver = file.includingOwner(of: directory), given ?? leaver.id == leaver.id {
+            (id, configuration) = leaver
+        } else {
+            (id, configuration) = (try given ?? file.onlyPeerHere(named: path), file)
+        }
         options.configurationPath = path
+        options.watchesConfiguration = arguments.has(.watchConfiguration)
         options.directory = arguments.value(.directory) ?? Self.directory(configuration, id)
         options.keyFile = arguments.value(.keyFile) ?? configuration.keyFile
         if let mistake = options.directory.pathMistake, !WholeFile.exists(options.directory) {
@@ -63,8 +70,8 @@ struct RunOptions {
 
     /// The data directory if none is given: the one that systemd has made for the unit
     /// (`StateDirectory=`), unless the peer has run without that before.
-    private static func directory(_ configuration: ClusterConfiguration, _ id: NodeID) -> String {
-        let local = "raft-data/\(configuration.cluster)/\(id)"
+    private static func directory(_ configuration: ClusterConfiguration, _ id: NodeID?) -> String {
+        let local = "raft-data/\(configuration.cluster)/\(id?.description ?? "")"
         guard !WholeFile.exists("\(local)/identity") else { return local }
         // A drop-in may add a directory for the service; systemd sorts all of them by name.
         let directories = Environment.inherited["STATE_DIRECTORY"]?.split(separator: ":") ?? []

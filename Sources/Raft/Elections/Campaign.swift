@@ -67,8 +67,8 @@ struct Campaign: Hashable, Sendable {
     /// "A candidate wins an election if it receives votes from a majority of the servers in the
     /// full cluster" (§5.2); it has lost as soon as a majority is out of reach.
     func result(in membership: Membership) -> VoteResult {
-        if granted.count >= membership.quorum { return .won }
-        let reachable = membership.members.count - refused.count - (silentSuspect == nil ? 0 : 1)
-        return reachable < membership.quorum ? .lost : .pending
+        if membership.isQuorum(where: granted.contains) { return .won }
+        let suspect = silentSuspect
+        return membership.isQuorum { !refused.contains($0) && $0 != suspect } ? .pending : .lost
     }
 }

@@ -25,7 +25,7 @@ extension RaftNode {
     ///
     /// It must want to lead, unless a candidate lacks entries that this peer has.
     package var mayVoteForItself: Bool {
-        guard !keepsEarlierPromise else { return false }
+        guard !keepsEarlierPromise, !isBarred, membership.contains(id) else { return false }
         guard let votingRights, wantsToLead || role.follower?.isNeeded == true else { return false }
         return durable.term >= votingRights.floor && log.last >= votingRights.log
             && durable.term < .last
@@ -138,7 +138,7 @@ extension RaftNode {
     mutating func handleRequestVoteReply(
         _ reply: RequestVote.Reply, from peer: NodeID, _ step: inout Step
     ) {
-        guard let asked = step.asked else { return }
+        guard let asked = step.asked, membership.contains(peer) else { return }
         guard reply.isPreVote else { return countVote(reply, from: peer, asked, &step) }
         // A leader refuses every pre-vote because it leads, so its refusal is a sign of life.
         if reply.isLeader, reply.term == durable.term {

@@ -115,7 +115,9 @@ extension RaftNode {
     /// Refuses a log that is behind this peer's own (§5.4.1), and a vote that might break a promise
     /// that this peer has forgotten (``VotingRights``).
     private func refusalByRight(of request: RequestVote) -> VoteRefusal? {
-        guard let votingRights, request.term > votingRights.floor else { return .noVotingRights }
+        guard let votingRights, request.term > votingRights.floor, !isBarred else {
+            return .noVotingRights
+        }
         let needed = max(log.last, votingRights.log)
         return request.lastLog >= needed ? nil : .logBehind(needed)
     }

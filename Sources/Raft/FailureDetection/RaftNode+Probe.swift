@@ -130,7 +130,7 @@ extension FailureDetector {
 extension RaftNode {
     /// The state of a leader that has just heard a peer; off if the others cannot replace it.
     func trust(from now: Instant) -> FailureDetector {
-        guard timing.isProbing, others.count >= membership.quorum else { return .off }
+        guard timing.isProbing, membership.isQuorum(where: { $0 != id }) else { return .off }
         return .trusting(until: now + timing.leaseDuration)
     }
 
@@ -152,7 +152,7 @@ extension RaftNode {
         let probing = leader.failureDetector.probing(
             at: step.now, pause: FailureDetector.pause,
             lastPause: max(FailureDetector.pause, slowest * 9 / 8))
-        let isReplaceable = live.count >= membership.quorum
+        let isReplaceable = membership.isQuorum { voter in live.contains { $0.peer == voter } }
         role.leader?.failureDetector = probing ?? (isReplaceable ? .suspecting(.silent) : .off)
         guard probing != nil else { return }
         for peer in others { probe(peer, &step) }

@@ -63,7 +63,9 @@ extension Invariants {
     private mutating func check(_ leader: Leader, of node: RaftNode) {
         let last = node.log.last.index
         expect(node.durable.vote == node.id, "a leader voted for itself (§5.2)")
-        expect(leader.followers.count == node.others.count, "a leader tracks every other peer")
+        expect(
+            leader.followers.count == node.others.count + node.learners.count,
+            "a leader tracks every other peer")
         for follower in leader.followers {
             expect(follower.match <= last, "no follower has more of the log than its leader (§5.3)")
             expect(follower.next <= last.next, "nextIndex is in the log, or one beyond (Figure 2)")

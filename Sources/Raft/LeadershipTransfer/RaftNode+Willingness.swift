@@ -10,14 +10,14 @@ extension RaftNode {
     /// The peer that should lead instead of this leader, and why; `nil` if this peer should lead on
     /// or does not lead.
     ///
-    /// A leader hands over to the best successor if it is drained or deaf, or if it leads only
-    /// because no other peer could. Any other leader hands over only if `isPreempting` is set, and
+    /// A leader hands over to the best successor if it is drained, deaf or a witness, or if it
+    /// leaves the cluster. Any other leader hands over only if `isPreempting` is set, and
     /// only to a peer of higher priority. That peer must have been heard, willing to lead and with
     /// a disk that keeps up, for 30 s without a break.
     public func preferredSuccession(at now: Instant, isPreempting: Bool) -> Succession? {
         guard let leader = role.leader else { return nil }
         let reason: Succession.Reason = isDrained ? .drained : leader.isDeaf ? .deaf : .priority
-        let mustHandOver = reason != .priority || leader.isCaretaker && !wantsToLead
+        let mustHandOver = reason != .priority || !wantsToLead
         guard mustHandOver || isPreempting else { return nil }
         let better = others.filter { membership.priority(of: $0) > membership.priority(of: id) }
         let successor = successors(at: now).first { peer in

@@ -2,7 +2,8 @@ extension RaftNode {
     /// Handles a message by the box of Figure 2 that it belongs to, if its sender is the named
     /// member.
     mutating func receive(_ message: Message, from peer: NodeID, _ step: inout Step) {
-        guard peer != id, membership.contains(peer), message.claimedSender ?? peer == peer
+        guard others.contains(peer) || learners.contains(peer),
+            message.claimedSender ?? peer == peer
         else { return }
         noteReception(&step)
         if case .probe(let probe) = message { noteDamagedPeer(probe, &step) }

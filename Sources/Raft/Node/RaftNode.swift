@@ -10,16 +10,22 @@ public struct RaftNode: Hashable, Sendable {
     public let id: NodeID
 
     /// All peers of the cluster, including this one.
-    public let membership: Membership
+    public internal(set) var membership: Membership
 
     /// The timeouts and intervals.
-    public let timing: Timing
+    public internal(set) var timing: Timing
 
     /// How much of the log fits into one request.
     public let limits: ReplicationLimits
 
     /// The other peers, in the order of their ids.
-    public let others: [NodeID]
+    public internal(set) var others: [NodeID]
+
+    /// The peers that get the log, although they do not vote: "non-voting members" (§6).
+    package internal(set) var learners: [NodeID] = []
+
+    /// Whether this peer neither votes nor leads, because its cluster may not be the only one.
+    package internal(set) var isBarred = false
 
     /// "Persistent state on all servers" (Figure 2): the term and the vote.
     public internal(set) var durable: DurableState
@@ -177,6 +183,11 @@ public struct RaftNode: Hashable, Sendable {
         case .proposedTogether(let commands): propose(commands, &step)
         case .snapshotTaken(let snapshot): takeSnapshot(snapshot, &step)
         }
+        return finish(&step, since: before)
+    }
+
+    /// Ends a step, and asks to save what it has changed.
+    mutating func finish(_ step: inout Step, since before: DurableState) -> Output {
         if durable != before || step.log != nil || step.snapshot != nil {
             step.output.durableChange = beginSaving(
                 DurableChange(

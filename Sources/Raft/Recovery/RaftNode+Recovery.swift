@@ -51,12 +51,13 @@ struct Recovery: Hashable, Sendable {
     /// new, unless a reply says otherwise. In all other cases, *all* others must have answered. A
     /// candidate that this peer voted for is among them, and was in that term by then (see
     /// <doc:Safety>).
-    func votingRights(for state: DurableState, _ log: Log, in membership: Membership)
-        -> VotingRights?
-    {
+    func votingRights(of node: RaftNode) -> VotingRights? {
+        let (state, log) = (node.durable, node.log)
         let areAllEmpty = state.isEmpty && replies.values.allSatisfy(\.isEmpty)
-        if areAllEmpty, replies.count + 1 >= membership.quorum { return .unlimited }
-        guard replies.count == membership.members.count - 1 else { return nil }
+        if areAllEmpty, node.membership.isQuorum(where: { $0 == node.id || !lacks($0) }) {
+            return .unlimited
+        }
+        guard !node.others.contains(where: lacks) else { return nil }
         return VotingRights(
             floor: replies.values.map(\.term).reduce(state.term, max),
             log: replies.values.map(\.lastLog).reduce(log.last, max))
@@ -112,7 +113,7 @@ extension RaftNode {
     }
 
     private mutating func settleRecovery(_ step: inout Step) {
-        let votingRights = recovery?.votingRights(for: durable, log, in: membership)
+        let votingRights = recovery?.votingRights(of: self)
         if let doubt = recovery?.doubt {
             if let votingRights, doubt == .settledByAll { narrowVotingRights(votingRights, &step) }
             return
@@ -125,7 +126,7 @@ extension RaftNode {
             // All peers are there, and there is no leader to wait for. A peer that is still missing
             // gets an election timeout to bootstrap, too. After the first election, it would need
             // the replies of *all* others.
-            if recovery?.replies.count == others.count {
+            if !others.contains(where: isAsking) {
                 recovery = nil
                 let turn = turn(after: nil, &step)
                 role.follower?.timer.turn = turn

@@ -50,7 +50,7 @@ extension RaftNode {
     }
 
     /// Whether this peer neither leads nor hears a leader.
-    func isLeaderless(at now: Instant) -> Bool {
+    package func isLeaderless(at now: Instant) -> Bool {
         switch role {
         case .follower(let follower): follower.leader == nil || !isLeaderAlive(at: now)
         case .candidate: true

@@ -25,6 +25,9 @@ struct Backlog: Hashable, Sendable {
         if match >= mark { (mark, since, previousLag) = (last, now, now - since) }
     }
 
+    /// Whether the follower has reached a mark, so that its lag is measured, and not only begun.
+    var isMeasured: Bool { previousLag > .zero }
+
     /// How far the follower's disk is behind, in time.
     func lag(at now: Instant) -> Duration { max(previousLag, now - since) }
 }

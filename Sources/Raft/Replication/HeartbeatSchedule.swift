@@ -21,6 +21,12 @@ struct HeartbeatSchedule: Hashable, Sendable {
         next = Array(repeating: instant, count: timing.isProbing && followers > 1 ? 2 : 1)
     }
 
+    /// Adds or drops the second round, and sends no heartbeat earlier than planned.
+    mutating func adapt(followers: Int, _ timing: Timing) {
+        let wanted = HeartbeatSchedule(from: next.max() ?? .zero, followers: followers, timing)
+        if wanted.next.count != next.count { self = wanted }
+    }
+
     var rounds: Range<Int> { next.indices }
 
     /// When the first round is due.

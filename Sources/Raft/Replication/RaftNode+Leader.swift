@@ -7,9 +7,7 @@ extension RaftNode {
             Leader(
                 since: step.now, cause: candidate.campaign.cause,
                 leaseFreeFrom: leaseFreeFrom(of: candidate, at: step.now),
-                followers: others.map {
-                    Progress(of: $0, oneOf: others.count, after: log.last.index)
-                },
+                followers: (others + learners).map(newProgress),
                 isCaretaker: !wantsToLead, failureDetector: trust(from: step.now)))
         step.observe(
             .leadershipWon(
@@ -18,12 +16,17 @@ extension RaftNode {
         sendHeartbeats(&step)
     }
 
+    func newProgress(of peer: NodeID) -> Progress {
+        Progress(of: peer, oneOf: others.count + learners.count, after: log.last.index)
+    }
+
     /// Sends AppendEntries to each follower whose heartbeat is due, with the entries that it lacks.
     mutating func sendHeartbeats(_ step: inout Step) {
         for round in heartbeats.rounds where heartbeats.isDue(round, at: step.now) {
             heartbeats.noteSent(round, at: step.now, timing.heartbeatPeriod)
-            for index in others.indices where heartbeats.round(of: index) == round {
-                replicate(to: others[index], asHeartbeat: true, &step)
+            let followers = role.leader?.followers.map(\.peer) ?? []
+            for index in followers.indices where heartbeats.round(of: index) == round {
+                replicate(to: followers[index], asHeartbeat: true, &step)
             }
         }
     }
@@ -95,10 +98,17 @@ extension RaftNode {
     /// log[N].term == currentTerm: set commitIndex = N (§5.3, §5.4)" (Figure 2, Leaders).
     mutating func advanceCommit(_ step: inout Step) {
         guard let leader = role.leader, log.last.index > commitIndex else { return }
-        let matches = (leader.followers.map(\.match) + [persisted]).sorted(by: >)
-        let replicated = matches[membership.quorum - 1]
+        let replicated = replicatedByMajority(leader)
         guard replicated > commitIndex, log.term(at: replicated) == durable.term else { return }
         commit(upTo: replicated, &step)
+    }
+
+    /// The last entry that is on the disks of a majority.
+    func replicatedByMajority(_ leader: Leader) -> LogIndex {
+        let (followers, own) = (leader.followers, persisted)
+        return membership.reached(among: followers.count + 1) { index in
+            index < followers.count ? (followers[index].peer, followers[index].match) : (id, own)
+        } ?? .zero
     }
 
     /// "If command received from client: append entry to local log" (Figure 2, Leaders).
@@ -111,6 +121,7 @@ extension RaftNode {
         step.save(LogChange(start: start, entries: Array(log.suffix(after: start.previous))))
         step.output.proposal = .appended(log.last)
         for peer in others { replicate(to: peer, &step) }
+        for peer in learners { replicate(to: peer, &step) }
     }
 
     private func refusal(of commands: [[UInt8]]) -> ProposalRefusal? {
@@ -147,11 +158,10 @@ extension RaftNode {
 
     /// When the newest round was sent that a majority answered; `nil` if none was.
     func answeredByMajority(_ leader: Leader, at now: Instant) -> Instant? {
-        let needed = membership.quorum - 1
-        // A leader that is a majority by itself needs no answer.
-        guard needed > 0 else { return now }
-        let answered = leader.followers.lazy.compactMap(\.answered)
-        return answered.filter { round in answered.count { $0 >= round } >= needed }.max()
+        let followers = leader.followers
+        return membership.reached(among: followers.count + 1) { index in
+            index < followers.count ? (followers[index].peer, followers[index].answered) : (id, now)
+        }
     }
 }
 

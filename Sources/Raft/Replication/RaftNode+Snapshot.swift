@@ -71,7 +71,7 @@ extension RaftNode {
     }
 
     /// "Discard the entire log", and "reset state machine" (Figure 13, 7 and 8).
-    private mutating func install(_ snapshot: Snapshot, _ step: inout Step) {
+    mutating func install(_ snapshot: Snapshot, _ step: inout Step) {
         incoming = nil
         self.snapshot = snapshot
         log = Log(after: snapshot.last)

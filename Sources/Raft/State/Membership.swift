@@ -1,10 +1,26 @@
-/// The configured peers of a cluster, in a fixed order.
+/// The peers whose votes count, in a fixed order.
 public struct Membership: Hashable, Sendable {
     /// All peers, sorted by their ids.
     public let members: [NodeID]
 
     /// In the order of ``members``.
     private let priorities: [Int]
+
+    /// The sets that each need their own quorum: two during a change of the members, otherwise one.
+    private let halves: [Half]
+
+    /// The members of which another disk answers at present; they count as silent.
+    package let vacancies: [NodeID]
+
+    /// The old or the new members of a joint consensus (§6), or the only ones.
+    package struct Half: Hashable, Sendable {
+        let voters: [NodeID]
+        let quorum: Int
+
+        package init(_ voters: [NodeID], quorum: Int) {
+            (self.voters, self.quorum) = (voters, quorum)
+        }
+    }
 
     /// The allowed priorities.
     public static let priorityRange = 0...100
@@ -24,10 +40,54 @@ public struct Membership: Hashable, Sendable {
         precondition(
             self.priorities.allSatisfy(Membership.priorityRange.contains), "priorities are 0 to 100"
         )
+        halves = [Half(self.members, quorum: members.count / 2 + 1)]
+        vacancies = []
+    }
+
+    /// A cluster in which every decision needs a quorum of each half.
+    package init(halves: [Half], vacancies: [NodeID], priorities: [NodeID: Int]) {
+        self.halves = halves.map { half in
+            Half(half.voters.filter { !vacancies.contains($0) }, quorum: half.quorum)
+        }
+        self.vacancies = vacancies
+        members = Set(self.halves.flatMap(\.voters)).sorted()
+        self.priorities = members.map { priorities[$0] ?? Membership.defaultPriority }
     }
 
     /// The size of a majority of the *configured* peers, reachable or not (§5.2).
-    public var quorum: Int { members.count / 2 + 1 }
+    public var quorum: Int { halves[0].quorum }
+
+    /// Whether these peers may decide: "agreement (for elections and entry commitment) requires
+    /// separate majorities from both the old and new configurations" (§6).
+    package func isQuorum(where isAmong: (NodeID) -> Bool) -> Bool {
+        halves.allSatisfy { $0.voters.count(where: isAmong) >= $0.quorum }
+    }
+
+    /// The greatest value that a quorum has reached, among `count` peers; `nil` if there is none.
+    func reached<Value: Comparable>(
+        among count: Int, _ report: (Int) -> (peer: NodeID, value: Value?)
+    ) -> Value? {
+        var least: Value?
+        for half in halves {
+            var best: Value?
+            for index in 0..<count {
+                guard let value = report(index).value, best.map({ value > $0 }) ?? true else {
+                    continue
+                }
+                let reaching = (0..<count).count { other in
+                    let (peer, reached) = report(other)
+                    return reached.map { $0 >= value } == true && half.voters.contains(peer)
+                }
+                if reaching >= half.quorum { best = value }
+            }
+            guard let best else { return nil }
+            least = min(least ?? best, best)
+        }
+        return least
+    }
+
+    /// Whether both need the same votes, whatever their priorities are.
+    func hasSameQuorums(as other: Membership) -> Bool { halves == other.halves }
 
     /// Whether this peer belongs to the cluster.
     public func contains(_ member: NodeID) -> Bool { members.contains(member) }

@@ -179,8 +179,8 @@ public struct Leader: Hashable, Sendable {
     /// When every lease of an earlier leader has expired (see <doc:Safety>).
     var leaseFreeFrom: Instant
 
-    /// The progress of each other peer, in the order of their ids.
-    private(set) var followers: [Progress]
+    /// The progress of each other peer; one that is added during the term comes last.
+    var followers: [Progress]
 
     /// Whether it was elected although it does not want to lead, because only it had its log.
     var isCaretaker = false

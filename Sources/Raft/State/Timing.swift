@@ -7,7 +7,7 @@ public struct Timing: Hashable, Sendable {
     public let electionTimeout: ClosedRange<Duration>
 
     /// Whether a follower probes a leader whose heartbeat is late, and may then suspect it.
-    public let isProbing: Bool
+    public package(set) var isProbing: Bool
 
     /// How long before its end a lease must be renewed: a service needs time to stop.
     public var leaseNotice = Duration.zero

@@ -52,13 +52,20 @@ package struct Daemon: ~Copyable {
     package static func run(
         _ id: NodeID, of configuration: ClusterConfiguration, _ options: DaemonOptions
     ) throws(HostFailure) -> CInt {
-        var place: ListeningPlace?
+        var (place, configuration) = (ListeningPlace?.none, configuration)
         while true {
             do throws(HostFailure) {
                 return try Daemon(id, of: configuration, options).run(at: place)
             } catch {
                 guard case .moved(let addresses) = error else { throw error }
                 place = ListeningPlace(addresses)
+                // The peer may have reloaded its file, and must not go back to the old one.
+                let newest = options.configurationPath.flatMap { try? ClusterConfiguration.load($0) }
+                if let newest, newest.peer(id) != nil,
+                    configuration.keysToRestart(id, for: newest).isEmpty
+                {
+                    configuration = newest
+                }
             }
         }
     }
@@ -107,11 +114,14 @@ package struct Daemon: ~Copyable {
         var machine = LocalMachine(
             doors: try files.open(with: binding), signals: signals, guardDoor: guardDoor,
             hook: Hook(command: options.onChange, environment: environment),
-            files: SettingsFiles(configuration: configuration, options: options),
+            files: SettingsFiles(id: id, configuration: configuration, options: options),
             log: LogWriter(
                 cluster: configuration.cluster, peer: id,
                 level: options.logLevel(under: configuration), format: options.logFormat),
             storeDoor: storeDoor)
+        if options.watchesConfiguration, let path = options.configurationPath {
+            machine.watch = ConfigurationWatch(path, from: configuration)
+        }
         return try machine.run(&loop, using: &generator)
     }
 }

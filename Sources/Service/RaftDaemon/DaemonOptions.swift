@@ -10,6 +10,9 @@ package struct DaemonOptions: Sendable {
     /// The path of the configuration, which SIGHUP reloads; `nil` if it is in no file.
     package var configurationPath: String?
 
+    /// Whether a change of that file counts as SIGHUP.
+    package var watchesConfiguration = false
+
     /// Where to listen; `nil` for the peer's address in the configuration.
     package var listening: PeerAddress?
 

@@ -3,6 +3,7 @@ package import Raft
 package import RaftClient
 internal import RaftConfiguration
 package import RaftStore
+internal import RaftWire
 
 /// Reads and changes the store of a cluster; finds the leader by itself.
 package struct StoreClient {
@@ -38,9 +39,7 @@ package struct StoreClient {
 
     /// - Throws: ``StoreExchange/Failure``, or `SystemError` if a socket can no longer be used.
     package mutating func reach(_ goal: StoreExchange.Goal) throws -> StoreAnswer {
-        var exchange = StoreExchange(
-            goal, of: client.configuration.peers.count, leader: leader, patience: patience,
-            at: .now, using: &generator)
+        var exchange = begin(goal)
         if !window.isStale(at: .now) { exchange.window = window }
         defer { (leader, window) = (exchange.leader, exchange.window) }
         while true {
@@ -48,6 +47,24 @@ package struct StoreClient {
             if let end = exchange.end { return try end.get() }
             let events = try client.transport.receive(until: exchange.deadline)
             for event in events { exchange.handle(event, at: .now) }
+            if exchange.hasChangedNothing, events.contains(where: findsNewMembers) {
+                exchange = begin(goal)
+            }
         }
+    }
+
+    private mutating func begin(_ goal: StoreExchange.Goal) -> StoreExchange {
+        StoreExchange(
+            goal, of: client.configuration.peers.count, leader: leader, patience: patience,
+            at: .now, using: &generator)
+    }
+
+    /// Adds the members that the file omits, if a peer names one of them as its leader.
+    private func findsNewMembers(_ event: PeerQuery.Event) -> Bool {
+        guard case .reply(.store(.notLeader(let leader?)), let index, _) = event,
+            client.index(of: leader) == nil
+        else { return false }
+        return client.followMembers(
+            of: client.configuration.peers[index].id, until: .now + min(patience, .seconds(1)))
     }
 }

@@ -67,6 +67,9 @@ package struct StoreExchange: Sendable {
             about: goal, request, leader, peers, using: &self.generator)
     }
 
+    /// Whether no change was sent so far, so that another exchange may replace this one.
+    package var hasChangedNothing: Bool { request == nil }
+
     /// What this exchange knows about the link; the next exchange can begin with that.
     package var window: CongestionWindow {
         get { conversation.window }

@@ -47,6 +47,16 @@ package struct JSONWriter: Sendable {
         bytes += "[\(numbers.map(String.init).joined(separator: ","))]".utf8
     }
 
+    /// Adds a list of texts.
+    package mutating func write(texts: [String], _ key: String) {
+        open("[", key)
+        for text in texts {
+            begin(nil)
+            bytes.append(quoted: text)
+        }
+        close("]")
+    }
+
     /// Adds an object whose fields the body writes.
     package mutating func writeObject<Failure: Error>(
         _ key: String, _ body: (inout JSONWriter) throws(Failure) -> Void

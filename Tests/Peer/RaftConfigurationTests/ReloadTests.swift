@@ -14,25 +14,28 @@ struct ReloadTests {
     }
 
     @Test(
-        "changing any key except the log level needs a restart",
+        "changing the name, the timing, the keys or its own address needs a restart of a peer",
         arguments: [
             ("cluster", #""other""#), ("heartbeatMilliseconds", "110"),
-            ("electionTimeoutMilliseconds", "[300,700]"), ("probing", "false"),
-            ("preempt", "true"), ("keyFile", #""cluster.key""#), ("unsigned", #""accepted""#),
+            ("electionTimeoutMilliseconds", "[300,700]"), ("keyFile", #""cluster.key""#), ("unsigned", #""accepted""#),
             ("peers", #"[{"id":1,"address":"a:1"},{"id":2,"address":"b:2"}]"#),
-            ("peers", #"[{"id":1,"address":"a:1"},{"id":2,"address":"b:1","priority":2}]"#),
         ])
     func restartKeys(_ key: String, _ value: String) throws {
         let (old, new) = (try configuration([:]), try configuration([key: value]))
-        #expect(old.keysToRestartFor(in: new) == [key])
-        #expect(new.keysToRestartFor(in: new) == [])
+        #expect(old.keysToRestart(NodeID(2), for: new) == [key])
+        #expect(new.keysToRestart(NodeID(2), for: new) == [])
     }
 
-    @Test("changing the log level or the order of the peers needs no restart")
-    func noRestart() throws {
-        let other = #"[{"id":2,"address":"b:1"},{"id":1,"address":"a:1"}]"#
-        let new = try configuration(["logLevel": #""debug""#, "peers": other])
-        #expect(try configuration([:]).keysToRestartFor(in: new) == [])
+    @Test(
+        "changing the log level, probing, preempt or anything else about the peers needs no restart",
+        arguments: [
+            ("logLevel", #""debug""#), ("probing", "false"), ("preempt", "true"),
+            ("peers", #"[{"id":2,"address":"b:1","priority":2},{"id":1,"address":"a:2"}]"#),
+            ("peers", #"[{"id":1,"address":"a:1"},{"id":3,"address":"c:1"}]"#),
+        ])
+    func noRestart(_ key: String, _ value: String) throws {
+        let new = try configuration([key: value])
+        #expect(try configuration([:]).keysToRestart(NodeID(2), for: new) == [])
     }
 
     @Test("the log level is optional, and must be one of four values", arguments: LogLevel.allCases)

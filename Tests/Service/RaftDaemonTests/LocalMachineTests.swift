@@ -32,11 +32,11 @@ struct LocalMachineTests {
             environment: .inherited, socket: socket.descriptor, lock: lock,
             program: program)
         return LocalMachine(
-            doors: try PeerDoors(PeerSockets(socket), storage, of: configuration), signals: signals,
+            doors: try PeerDoors(PeerSockets(socket), storage), signals: signals,
             guardDoor: door,
             hook: Hook(command: onChange, environment: .inherited),
             files: SettingsFiles(
-                configuration: configuration,
+                id: NodeID(1),                configuration: configuration,
                 options: DaemonOptions(
                     directory: directory.path, configurationPath: configurationPath)),
             log: LogWriter(cluster: "demo", peer: NodeID(1), level: .error, format: .text),
@@ -109,12 +109,12 @@ struct LocalMachineTests {
     @Test("a look-up that cannot start counts as failed, so that it is retried")
     func impossibleLookup() async {
         await #expect(processExitsWith: .success) {
-            var lookups = NameLookups(try DaemonDirectory.configuration(port: 1))
+            var lookups = NameLookups()
             var limit = rlimit(rlim_cur: 3, rlim_max: 3)
             guard unsafe setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else {
                 throw Unexpected()
             }
-            guard case .lookupFailed(NodeID(1), _)? = lookups.start(NodeID(1)) else {
+            guard case .lookupFailed(NodeID(1), _)? = lookups.start(NodeID(1), at: "db1:1") else {
                 throw Unexpected()
             }
         }
@@ -188,10 +188,8 @@ struct LocalMachineTests {
 
     @Test("The names of peers are looked up while the loop waits for other inputs")
     func lookup() throws {
-        let json = #"{"cluster":"demo","peers":[{"id":4,"address":"localhost:7001"}]}"#
-        var lookups = NameLookups(
-            try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json"))
-        #expect(lookups.start(NodeID(4)) == nil)
+        var lookups = NameLookups()
+        #expect(lookups.start(NodeID(4), at: "localhost:7001") == nil)
         let limit = Instant.now + .seconds(20)
         _ = try Poll.wait(for: lookups.descriptors, until: limit)
         let answers = lookups.answers()
@@ -211,7 +209,7 @@ struct LocalMachineTests {
             var actions = ServiceActions()
             let source = try StoreDoorTests.applier(1)
             actions.peer.snapshotSource = source
-            actions.peer.lookups = [NodeID(1)]
+            (actions.peer.lookups, actions.peer.names) = ([NodeID(1)], [NodeID(1): "db1:1"])
             let inputs = withoutDescriptors { machine.perform(actions) }
             #expect(inputs.first == .peer(.event(.snapshotTaken(source.snapshot()))))
             guard case .peer(.lookupFailed(NodeID(1), _))? = inputs.last else { throw Unexpected() }

@@ -41,10 +41,8 @@ package struct Authenticator: Hashable, Sendable {
         self.ring = ring
         clients = ClientAuthenticator(
             PairKeys(ring, cluster: cluster, me: .peer(id), other: .client), using: &generator)
-        peers = others.sorted().map { other in
-            let keys = PairKeys(ring, cluster: cluster, me: .peer(id), other: .peer(other))
-            return PeerSessions(with: other, keys, sending: policy.kind, using: &generator)
-        }
+        peers = []
+        replacePeers(others, using: &generator)
     }
 
     /// How many bytes a signature adds to a datagram.
@@ -54,6 +52,17 @@ package struct Authenticator: Hashable, Sendable {
     package func knows(_ key: KeyID) -> Bool { ring.keys.contains { $0.id == key } }
 
     package var signingKey: KeyID { ring.signing.id }
+
+    /// Talks to these peers from now on; the sessions with those that stay go on.
+    package mutating func replacePeers(
+        _ others: [UInt64], using generator: inout some RandomNumberGenerator
+    ) {
+        peers.removeAll { !others.contains($0.peer) }
+        for other in others.sorted() where index(of: other) == nil {
+            let keys = PairKeys(ring, cluster: cluster, me: .peer(id), other: .peer(other))
+            peers.append(PeerSessions(with: other, keys, sending: policy.kind, using: &generator))
+        }
+    }
 
     /// Switches to the keys of another ring.
     ///

@@ -77,8 +77,8 @@ extension RaftServer {
     /// Whether this peer can save a term or a vote.
     var canSave: Bool { repair == nil && disk.isWritable }
 
-    /// Whether this peer has voting rights, and can save a vote.
-    var mayVote: Bool { node.mayVote && canSave }
+    /// Whether this peer is a member, has voting rights, and can save a vote.
+    var mayVote: Bool { node.mayVote && canSave && isMember && !node.isBarred }
 
     mutating func take(_ news: DiskNews, _ turn: inout Turn) {
         if case .room(let room) = news { snapshots.room = room }

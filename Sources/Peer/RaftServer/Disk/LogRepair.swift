@@ -77,6 +77,7 @@ struct LogRepair: Hashable, Sendable {
         let isLed = answers.contains { $0.isLeader && $0.term >= node.durable.term }
         var waits: [NodeID: Wait] = [:]
         for peer in node.others { waits[peer] = wait(for: replies[peer]?.message, isLed: isLed) }
+        for peer in node.membership.vacancies where peer != node.id { waits[peer] = .empty }
         guard waits.isEmpty else { return waits }
         let hasSamePeers = memory.members.isEmpty || memory.members == node.membership.members
         let isRemembered = memory.answers.isEmpty || answers.contains { $0.rememberedTerm != nil }

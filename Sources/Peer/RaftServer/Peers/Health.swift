@@ -47,6 +47,7 @@ struct ClusterHealth: Hashable, Sendable {
         guard node.isLeader else { return (leads, silent) = (nil, []) }
         let start = leads ?? turn.now
         leads = start
+        silent.removeAll { !node.others.contains($0) }
         for peer in node.others {
             let contact = max(peers.lastContact(of: peer) ?? .zero, start)
             let isSilent = turn.now - contact > patience

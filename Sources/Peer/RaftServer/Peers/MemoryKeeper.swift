@@ -148,9 +148,10 @@ extension RaftServer {
         if !node.isAsking(peer), memory.mustAsk(peer, at: turn.now) { probe(peer, &turn) }
     }
 
-    private mutating func probe(_ peer: NodeID, _ turn: inout Turn) {
+    mutating func probe(_ peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout Turn) {
         let probe = Message.probe(Probe(term: node.durable.term))
-        send(Envelope(to: peer, sequence: node.sequence(at: turn.now), message: probe), &turn)
+        let envelope = Envelope(to: peer, sequence: node.sequence(at: turn.now), message: probe)
+        send(envelope, to: endpoint, &turn)
     }
 
     /// Continues as if the disk were empty, if another peer has shown that the disk went back.

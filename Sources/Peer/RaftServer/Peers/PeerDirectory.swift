@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftWire
 
 /// The addresses of the other peers, and when each of them was last heard.
 ///
@@ -20,8 +21,15 @@ struct PeerDirectory: Hashable, Sendable {
 
     fileprivate struct Entry: Hashable, Sendable {
         let id: NodeID
-        let isName: Bool
+        var address: String
+        var isName: Bool
         var endpoints: [SocketAddress]
+        /// Where a peer that moves may still be, or be again; it is believed there too.
+        var spare: [SocketAddress] = []
+        /// The address of the file, if the record says that the peer has moved away from there.
+        var outdated: ServerSettings.Peer?
+        /// Whether it is only a former member, whose name is looked up once.
+        var isFormer = false
         var heard: Instant?
         /// When the peer's host last refused a datagram, because no process listens there.
         var refused: Instant?
@@ -39,9 +47,79 @@ struct PeerDirectory: Hashable, Sendable {
         self.family = family
         entries = peers.map { peer in
             Entry(
-                id: peer.id, isName: peer.endpoint == nil,
+                id: peer.id, address: peer.address, isName: peer.endpoint == nil,
                 endpoints: peer.endpoint.map { [$0] } ?? [], pausedAt: now)
         }
+    }
+
+    var ids: [NodeID] { entries.map(\.id) }
+
+    /// The address to look up for a peer.
+    func address(of id: NodeID) -> String? { self[id]?.address }
+
+    /// The peers that may be at either of two addresses.
+    var moving: [NodeID] { entries.filter { !$0.spare.isEmpty }.map(\.id) }
+
+    /// The present and the spare address of a peer, as far as the socket reaches them.
+    func everyEndpoint(of id: NodeID) -> [SocketAddress] {
+        [self[id]?.endpoints, self[id]?.spare].compactMap { $0?.first(where: reaches) }
+    }
+
+    private func reaches(_ endpoint: SocketAddress) -> Bool {
+        endpoint.family == family || family == .ipv6
+    }
+
+    /// Takes each address from the file, and from the record if the file lacks it or is outdated.
+    mutating func update(
+        listed: [ServerSettings.Peer], _ record: MembershipRecord?, without own: NodeID,
+        at now: Instant
+    ) {
+        let members = record?.members ?? []
+        // A member has taken over the address of a former one, which an old file still lists.
+        let listed = listed.filter { peer in
+            record?[peer.id]?.votes != false
+                || !members.contains { member in
+                    member.votes && member.address == peer.address
+                        && !listed.contains { $0.id == member.id }
+                }
+        }
+        let unlisted = members.filter { member in
+            !listed.contains { $0.id == member.id || $0.address == member.address }
+        }
+        var next = listed.map { entry(of: $0, record?[$0.id], at: now) }
+        for member in unlisted.sorted(by: { $0.votes && !$1.votes }) {
+            let known = self[member.id].flatMap { $0.address == member.formerAddress ? nil : $0 }
+            let peer = ServerSettings.Peer(id: member.id, address: member.address, endpoint: nil)
+            var entry = known ?? entry(of: peer, nil, at: now)
+            (entry.isFormer, entry.outdated) = (!member.votes, nil)
+            if entry.isFormer { entry.spare = [] }
+            next.append(entry)
+        }
+        let taken = next.flatMap(\.endpoints)
+        for index in next.indices { next[index].spare.removeAll(where: taken.contains) }
+        entries = next.filter { $0.id != own }
+    }
+
+    private func entry(
+        of peer: ServerSettings.Peer, _ member: MembershipRecord.Member?, at now: Instant
+    ) -> Entry {
+        let moved = member?.formerAddress == peer.address && member?.votes == true ? member : nil
+        let (address, endpoint) = (moved?.address ?? peer.address, moved == nil ? peer.endpoint : nil)
+        let old = self[peer.id]
+        var entry = Entry(
+            id: peer.id, address: address, isName: endpoint == nil,
+            endpoints: endpoint.map { [$0] } ?? [], pausedAt: now)
+        if let old, old.address == address {
+            entry = old
+        } else if let old {
+            entry.spare = old.endpoints.filter { $0 != endpoint }
+            entry.heard = old.heard
+            let last = old.detour ?? old.endpoints.first(where: reaches)
+            entry.detour = last == endpoint ? nil : last
+        }
+        (entry.outdated, entry.isFormer) = (moved.map { _ in peer }, false)
+        if let spare = entry.outdated?.endpoint { entry.spare = [spare] }
+        return entry
     }
 
     private subscript(id: NodeID) -> Entry? {
@@ -60,22 +138,23 @@ struct PeerDirectory: Hashable, Sendable {
         if let detour = entry.detour, let heard = entry.heard, now - heard < Self.memory {
             return detour
         }
-        return entry.endpoints.first { $0.family == family || family == .ipv6 }
+        return entry.endpoints.first(where: reaches)
     }
 
     /// The peer with exactly this address and port.
     func peer(at address: SocketAddress) -> NodeID? {
         entries.first { $0.endpoints.contains(address) || $0.detour == address }?.id
+            ?? entries.first { $0.spare.contains(address) }?.id
     }
 
     /// Whether this is a peer's own address, and not a port that a router has given it.
     func isConfigured(_ address: SocketAddress) -> Bool {
-        entries.contains { $0.endpoints.contains(address) }
+        entries.contains { $0.endpoints.contains(address) || $0.spare.contains(address) }
     }
 
     /// Whether a peer has this host address.
     func hasHost(_ host: SocketAddress.Host) -> Bool {
-        entries.contains { $0.endpoints.contains { $0.host == host } }
+        entries.contains { !$0.isFormer && $0.endpoints.contains { $0.host == host } }
     }
 
     /// The silent peers with the same host address, whatever their ports.
@@ -118,7 +197,8 @@ struct PeerDirectory: Hashable, Sendable {
         guard var entry = self[id] else { return }
         (entry.heard, entry.refused) = (now, nil)
         entry.detour = entry.endpoints.contains(source) ? nil : source
-        if entry.pausedAt != nil { (entry.pausedAt, entry.pause) = (now, Self.patience) }
+        if entry.detour == nil, entry.outdated == nil { entry.spare = [] }
+        if entry.pausedAt != nil, !entry.endpoints.isEmpty { (entry.pausedAt, entry.pause) = (now, Self.patience) }
         self[id] = entry
     }
 
@@ -130,7 +210,10 @@ struct PeerDirectory: Hashable, Sendable {
     /// The peers whose names to look up now; without a leader, silent peers are needed sooner.
     mutating func dueLookups(isLed: Bool, at now: Instant) -> [NodeID] {
         let due = entries.filter { $0.dueAt(isLed: isLed).map { now >= $0 } ?? false }.map(\.id)
-        for id in due { self[id]?.pausedAt = nil }
+        for id in due {
+            self[id]?.pausedAt = nil
+            self[id]?.tryOtherName()
+        }
         return due
     }
 
@@ -148,13 +231,19 @@ struct PeerDirectory: Hashable, Sendable {
         let own = endpoints.filter { !taken.contains($0) }
         guard !own.isEmpty else { return false }
         for other in others { entries[other].endpoints.removeAll(where: own.contains) }
+        if entries[index].outdated.map({ $0.endpoint == nil }) == true,
+            entries[index].endpoints != own
+        {
+            entries[index].spare = entries[index].endpoints
+        }
         defer { entries[index].endpoints = own }
         return entries[index].endpoints != own
     }
 
     /// Notes that a look-up has failed, and returns whether the peer has no address at all.
     mutating func failLookup(of id: NodeID, at now: Instant) -> Bool {
-        endLookup(of: id, at: now).map { entries[$0].endpoints.isEmpty } ?? false
+        endLookup(of: id, at: now).map { entries[$0].endpoints.isEmpty && !entries[$0].isFormer }
+            ?? false
     }
 
     /// Ends a look-up; each pause before the next one is twice as long as the last.
@@ -174,8 +263,15 @@ extension PeerDirectory.Entry {
         !isName || heard.map { now < $0 + PeerDirectory.patience } ?? false
     }
 
+    /// Turns from the record's address to the file's name or back, because the peer is silent.
+    fileprivate mutating func tryOtherName() {
+        guard let other = outdated, other.endpoint == nil, pause > .zero else { return }
+        outdated = ServerSettings.Peer(id: id, address: address, endpoint: nil)
+        address = other.address
+    }
+
     fileprivate func dueAt(isLed: Bool) -> Instant? {
-        guard isName, let pausedAt else { return nil }
+        guard isName, let pausedAt, !isFormer || pause == .zero else { return nil }
         return pausedAt + (isLed ? pause : min(pause, PeerDirectory.patience))
     }
 }

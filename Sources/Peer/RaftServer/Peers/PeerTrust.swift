@@ -78,7 +78,7 @@ struct PeerTrust: Hashable, Sendable {
     }
 
     init(
-        _ settings: ServerSettings, at now: Instant,
+        _ settings: ServerSettings, others: [NodeID], at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) {
         hasKeys = settings.keys != nil
@@ -87,7 +87,7 @@ struct PeerTrust: Hashable, Sendable {
         if acceptsUnsigned { reminder = Reminder(due: now + Self.interval, count: 0) }
         authenticator = Authenticator(
             id: settings.id.number, cluster: settings.cluster,
-            others: settings.peers.map(\.id.number).filter { $0 != settings.id.number },
+            others: others.map(\.number),
             ring: keys.ring, unsigned: keys.unsigned, using: &generator)
     }
 

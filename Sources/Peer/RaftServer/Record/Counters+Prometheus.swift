@@ -33,6 +33,12 @@ extension RaftServer {
         text.gauge(
             "raft_other_configurations", "Peers that have another cluster.json.",
             "\(mismatches.configurations.count)")
+        text.gauge(
+            "raft_other_histories", "Peers that have another history.",
+            "\(otherHistory(at: now).count)")
+        text.gauge(
+            "raft_members_waiting", "Whether this leader's change of the members waits.",
+            members.wait == nil ? "0" : "1")
     }
 
     private func addTraffic(to text: inout PrometheusText) {

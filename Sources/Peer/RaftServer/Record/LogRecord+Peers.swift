@@ -3,6 +3,7 @@ internal import Raft
 extension RaftNode {
     /// Why this peer does not stand for election, and the remedy; `nil` if it does stand.
     fileprivate var unwillingness: (reason: String, remedy: String)? {
+        if !membership.contains(id) { return ("is no member", "see raftctl members") }
         if membership.priority(of: id) == 0 { return ("has priority 0", "start the others") }
         return isDrained ? ("is drained", "start the others, or use raftctl undrain") : nil
     }
@@ -67,7 +68,7 @@ extension LogRecord {
     static func otherLayout(_ peer: NodeID) -> LogRecord {
         LogRecord(
             .warning, "otherLayout", [.other(peer)],
-            "peer \(peer) has another cluster.json: addresses, priorities, probing or preempt "
+            "peer \(peer) has another cluster.json: peers, addresses, priorities, probing or preempt "
                 + "differ; safe, but all should have the same")
     }
 

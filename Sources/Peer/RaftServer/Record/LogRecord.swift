@@ -115,6 +115,7 @@ extension LogRecord {
         let keys = change.restartKeys.joined(separator: ", ")
         let sentences = [
             change.logLevel.map { "logs at level \($0.rawValue) from now on" },
+            change.file.map { "uses the new file, with \($0.peers.map(\.id).sorted().asPeers)" },
             keys.isEmpty ? nil : "restart to use what has changed in the configuration: \(keys)",
         ].compactMap(\.self)
         return LogRecord(

@@ -56,6 +56,8 @@ extension RaftServer {
             turn.note(.otherMembers(settings.memory.members, node, doubt))
         }
         if node.keepsEarlierPromise { turn.note(.earlierPromise(settings.promiseSpan)) }
+        // A newcomer was stopped right after it had saved its first record.
+        if members.record != nil, node.durable.isEmpty, canSave { join(&turn) }
         requestMemory(&turn)
         if settings.isDrained {
             step(.willingness(false), &turn)

@@ -30,19 +30,13 @@ extension RaftServer {
         guard !datagram.isTruncated else { throw .tooLong }
         var speaker = peers.peer(at: datagram.source)
         guard speaker != nil || strangers.spend(at: turn.now) else { throw .tooMany }
+        if let speaker, takeFoundingReply(datagram.bytes, from: speaker, &turn) { return nil }
         speaker = speaker ?? speakerBehindRouter(datagram, &turn)
         guard let proof = try prove(datagram, from: speaker, &turn) else { return nil }
         switch try decode(datagram.bytes) {
         case .peer(let from, let to, let sequence, let message, let configuration):
-            guard to == node.id else { throw .misaddressed }
-            guard speaker == from, proof == .signed || peers.isConfigured(datagram.source) else {
-                throw .stranger
-            }
-            trust.note(proof, of: from)
-            guard proof.isPeers else { throw .unauthenticated }
-            try compare(configuration, of: from, &turn)
-            peers.hear(from, from: datagram.source, at: turn.now)
-            mismatches.clusters.remove(from)
+            try hear(from, to: to, configuration, in: datagram, of: speaker, proof, &turn)
+            guard try admits(message, from: from, configuration?.standing, &turn) else { return nil }
             if case .probeReply(let reply) = message { repair?.note(reply, from: from, sequence) }
             guard repair == nil, !mustIgnore(message) else { return nil }
             turn.note(memory.note(message, from: from, sequence, at: turn.now))
@@ -54,6 +48,13 @@ extension RaftServer {
             step(.received(message, from: from, sequence: sequence), &turn)
             requestMemory(by: from, &turn)
             noteCatchUp(after: message)
+            return nil
+        case .record(let piece, let from, let to, let configuration):
+            // A copy of a data directory, at another port, must not depose the real cluster.
+            guard peers.isConfigured(datagram.source) || peers.peer(at: datagram.source) == from
+            else { throw .stranger }
+            try hear(from, to: to, configuration, in: datagram, of: speaker, proof, &turn)
+            take(piece, from: from, configuration.standing, &turn)
             return nil
         case .query(.store(let inquiry), let sequence):
             return try admit(inquiry, sequence, in: datagram, proof, &turn)
@@ -71,6 +72,23 @@ extension RaftServer {
             return answer(query, of: client, isAllowed: isAllowed, &turn)
         case .reply: throw .unasked
         }
+    }
+
+    /// Checks that a datagram comes from the peer that it names, and notes that this peer answers.
+    private mutating func hear(
+        _ from: NodeID, to: NodeID, _ configuration: ConfigurationDigest?,
+        in datagram: ArrivedDatagram, of speaker: NodeID?, _ proof: Proof, _ turn: inout Turn
+    ) throws(DropReason) {
+        guard to == node.id else { throw .misaddressed }
+        guard speaker == from, proof == .signed || peers.isConfigured(datagram.source) else {
+            throw .stranger
+        }
+        trust.note(proof, of: from)
+        guard proof.isPeers else { throw .unauthenticated }
+        try compare(configuration, of: from, &turn)
+        try meet(from, with: configuration, at: datagram.source, &turn)
+        peers.hear(from, from: datagram.source, at: turn.now)
+        mismatches.clusters.remove(from)
     }
 
     /// The silent peer that sends from another port of its host, if its signature can prove that.
@@ -100,14 +118,16 @@ extension RaftServer {
         }
     }
 
-    /// Rejects a peer with another `cluster.json`, because its majority is another one.
+    /// Rejects a peer with another timing, and in a fixed cluster one with another majority.
     ///
     /// A peer of an earlier version does not tell its configuration.
     private mutating func compare(
         _ other: ConfigurationDigest?, of peer: NodeID, _ turn: inout Turn
     ) throws(DropReason) {
         guard let other else { return }
-        if let difference = digest.difference(of: other) {
+        if let difference = digest.difference(of: other),
+            !digest.hasSameTiming(as: other) || areFixed(other, &turn)
+        {
             if mismatches.configurations.insert(peer).inserted {
                 turn.note(.otherConfiguration(peer, difference))
             }
@@ -119,6 +139,12 @@ extension RaftServer {
         } else if mismatches.layouts.insert(peer).inserted {
             turn.note(.otherLayout(peer))
         }
+    }
+
+    /// Whether this peer and the sender both take their files for the membership.
+    private mutating func areFixed(_ other: ConfigurationDigest, _ turn: inout Turn) -> Bool {
+        if members.record == nil, other.standing != nil { recordSoleMembership(&turn) }
+        return members.disk == nil || members.record == nil && other.standing?.history == nil
     }
 
     /// Logs once that a peer is not heard because its cluster, and so its signature, has another
@@ -138,18 +164,16 @@ extension RaftServer {
         settings.datagramBytes - (trust.hasKeys ? Authenticator.signatureBytes : 0)
     }
 
-    mutating func send(_ envelope: Envelope, _ turn: inout Turn) {
+    mutating func send(_ envelope: Envelope, to endpoint: SocketAddress? = nil, _ turn: inout Turn) {
         let envelope = Envelope(
             to: envelope.to, sequence: envelope.sequence,
             message: complete(envelope.message, to: envelope.to, at: turn.now))
-        guard let endpoint = peers.endpoint(of: envelope.to, at: turn.now) else {
+        guard let endpoint = endpoint ?? peers.endpoint(of: envelope.to, at: turn.now) else {
             return counters.unsent[.unknownAddress, default: 0] += 1
         }
-        let datagram = Datagram.peer(
-            from: node.id, to: envelope.to, sequence: envelope.sequence, envelope.message,
-            configuration: digest)
         do throws(WireError) {
-            let bytes = try codec.encode(datagram, maximumBytes: messageBytes)
+            let bytes = try codec.encode(
+                envelope, from: node.id, introduction, maximumBytes: messageBytes)
             counters.noteSent(envelope.message)
             let signed = trust.sign(bytes, to: envelope.to, at: turn.now)
             post(signed, to: endpoint, carrying: envelope, &turn)
@@ -194,7 +218,7 @@ extension RaftServer {
             term: node.durable.term, leader: node.id, lease: lease, isLeaderDead: true)
         let datagram = Datagram.peer(
             from: node.id, to: successor, sequence: now.microseconds, .timeoutNow(order),
-            configuration: digest)
+            configuration: introduction)
         return (try? codec.encode(datagram, maximumBytes: messageBytes))
             .flatMap { trust.signAhead($0, to: successor) }
     }
@@ -216,10 +240,20 @@ extension RaftServer {
         }
     }
 
+    /// Queues a datagram that promises nothing, and so does not wait for a save.
+    mutating func postAtOnce(_ bytes: [UInt8], to endpoint: SocketAddress, _ turn: inout Turn) {
+        counters.datagramsSent += 1
+        turn.output.requests.append(
+            OutgoingDatagram(bytes: bytes, destination: endpoint, envelope: nil))
+    }
+
     /// Notes that a host refused a datagram: a hint about the peer with this exact address.
     mutating func noteRefusal(by endpoint: SocketAddress, _ turn: inout Turn) {
         counters.unsent[.refused, default: 0] += 1
         guard let peer = peers.peer(at: endpoint) else { return }
+        // A peer that moves may answer at its other address.
+        guard !peers.moving.contains(peer) || peers.endpoint(of: peer, at: turn.now) == endpoint
+        else { return }
         peers.noteRefusal(by: peer, at: turn.now)
         step(.connectionRefused(by: peer), &turn)
     }
@@ -231,6 +265,7 @@ struct Mismatches: Hashable, Sendable {
     var configurations: Set<NodeID> = []
     var layouts: Set<NodeID> = []
     var clusters: Set<NodeID> = []
+    var versions: Set<NodeID> = []
 }
 
 /// Limits how many datagrams from strangers are examined, so that heartbeats do not have to wait.

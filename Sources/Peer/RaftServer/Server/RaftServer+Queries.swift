@@ -42,8 +42,16 @@ extension RaftServer {
             bytes = execute(Reply.undrain, isAllowed, client, &turn) { $0.drain(false, &$1) }
         case .vouch, .vouchForFile:
             bytes = execute(Reply.vouch, isAllowed, client, &turn) {
-                $0.vouch(query == .vouchForFile, &$1)
+                $0.vouch(query == .vouchForFile, client.sequence, &$1)
             }
+        case .recover(let gone):
+            bytes = execute(Reply.recover, isAllowed, client, &turn) {
+                $0.recover(gone: gone, request: client.sequence, &$1)
+            }
+        case .members(let offset):
+            bytes = membersPage(from: offset).flatMap { encode(.members($0), for: client) }
+            post(bytes, to: client, promisesNothing: true, &turn)
+            return nil
         case .history(let number):
             bytes = try? codec.encode(
                 history.changes(after: number, at: turn.now), from: node.id,
@@ -102,9 +110,7 @@ extension RaftServer {
             return post(signed ?? reply, to: client.endpoint, &turn)
         }
         // The operator must learn why the peer cannot save, so this reply does not wait for a save.
-        counters.datagramsSent += 1
-        turn.output.requests.append(
-            OutgoingDatagram(bytes: signed ?? reply, destination: client.endpoint, envelope: nil))
+        postAtOnce(signed ?? reply, to: client.endpoint, &turn)
     }
 
     /// Executes a client's request, which returns why it is refused, if it is.
@@ -165,8 +171,13 @@ extension RaftServer {
 
     /// Takes the operator's word that no process has ever run under this id, or that the file is
     /// the current one; each settles one doubt.
-    private mutating func vouch(_ isForFile: Bool, _ turn: inout Turn) -> String? {
+    private mutating func vouch(_ isForFile: Bool, _ request: UInt64, _ turn: inout Turn) -> String? {
         guard canSave else { return "it cannot write its files" }
+        if let record = members.record, isForFile, node.mayVote {
+            let isLost = members.leaderlessSince != nil && !hasQuorum(record, at: turn.now)
+            return isLost ? recover(gone: nil, request: request, &turn) : nil
+        }
+        guard isMember else { return "it is no member yet; see raftctl members" }
         guard node.mayVote || node.isDoubtingMembers == isForFile else {
             return isForFile
                 ? "its disk was empty or rolled back" : "it has run; see --current-file"
@@ -181,12 +192,14 @@ extension RaftServer {
             id: node.id, role: StateReport.Role(node.role), term: node.durable.term,
             leader: node.leader, votedFor: node.durable.vote, commitIndex: node.commitIndex,
             lastLog: node.log.last, cause: node.cause?.rawValue ?? history.loss,
-            mayVote: mayVote, configuration: digest,
+            mayVote: mayVote, configuration: introduction,
             key: trust.signingKey.map { "\($0)" })
         report.holdsLease = node.lease(at: now) != nil
         report.electionTimer = node.electionDeadline.map { max(.zero, $0 - now) }
         report.awaitedPeers = awaitedPeers
         report.refusingPeers = peers.refusing(at: now)
+        report.members = members.record?.ids ?? []
+        report.otherHistory = otherHistory(at: now)
         report.isDrained = node.isDrained
         report.catchUp = node.catchUp
         (report.isDiskFull, report.isDiskHung) = (disk.isFull, disk.isHung)
@@ -196,16 +209,24 @@ extension RaftServer {
         return report
     }
 
+    /// The peers whose history is not this one's, so that a person has to choose.
+    func otherHistory(at now: Instant) -> [NodeID] {
+        let elders = hasEntries ? members.founding.elders(at: now) : []
+        return Set(members.foreigners(at: now) + elders).sorted()
+    }
+
     /// This peer's priority; `nil` if no peer has a configured one.
     private var priority: Int? {
         let hasAny = settings.peers.contains { $0.priority != Membership.defaultPriority }
-        return hasAny ? node.membership.priority(of: node.id) : nil
+        return hasAny ? settings.membership.priority(of: node.id) : nil
     }
 }
 
 extension StateReport {
     /// The parts to leave out, one after the other, until the rest fits.
     fileprivate static let omissions: [@Sendable (inout StateReport) -> Void] = [
+        { $0.members = [] },
+        { $0.configuration?.standing = nil },
         { ($0.electionTimer, $0.refusingPeers) = (nil, []) },
         {
             $0.command?.reason = nil
@@ -215,7 +236,7 @@ extension StateReport {
         { $0.version = nil },
         { $0.command = nil },
         { ($0.key, $0.catchUp) = (nil, nil) },
-        { ($0.priority, $0.cause, $0.awaitedPeers) = (nil, nil, []) },
+        { ($0.priority, $0.cause, $0.awaitedPeers, $0.otherHistory) = (nil, nil, [], []) },
         // The lease itself says the same.
         { $0.holdsLease = $0.holdsLease && $0.lease == nil },
     ]

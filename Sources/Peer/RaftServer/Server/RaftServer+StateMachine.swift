@@ -107,7 +107,7 @@ extension RaftServer {
         applyBacklog(&turn)
     }
 
-    private mutating func applyBacklog(_ turn: inout Turn) {
+    mutating func applyBacklog(_ turn: inout Turn) {
         guard replica?.backlog.isEmpty == false else { return }
         let limit = settings.appliedBytesPerTurn
         let applied = replica?.apply(upTo: limit, &turn) ?? []

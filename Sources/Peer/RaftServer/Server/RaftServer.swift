@@ -8,9 +8,9 @@ package import RaftWire
 /// with the work that follows its lease, and leads it through each turn: ``beginTurn(at:using:)``,
 /// the inputs, ``plan(_:)`` and ``finish(_:using:)``.
 package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
-    package let settings: ServerSettings
+    package internal(set) var settings: ServerSettings
     package internal(set) var node: RaftNode
-    package let digest: ConfigurationDigest
+    package internal(set) var digest: ConfigurationDigest
     let codec: DatagramCodec
     var lifecycle = Lifecycle.running
     var peers: PeerDirectory
@@ -24,6 +24,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var drops = DropSummary()
     var heartbeatDelay = HeartbeatDelay()
     var memory: MemoryKeeper
+    var members: MembersKeeper
     var promise: SavedPromise
     var disk = DiskHealth()
     var snapshots = SnapshotSchedule()
@@ -61,19 +62,28 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         digest = settings.digest
         codec = DatagramCodec(cluster: settings.cluster, datagramBytes: settings.datagramBytes)
         node = RaftNode(
-            settings.id, in: settings.membership, timing: settings.timing,
-            limits: codec.replication, restoring: durable, log: log, snapshot: snapshot, at: now,
+            settings.id, in: settings.record == nil ? settings.membership : Membership([settings.id]),
+            timing: settings.timing, limits: codec.replication, restoring: durable, log: log, snapshot: snapshot, at: now,
             using: &generator)
         replica = machine.flatMap { Replica($0, restoring: snapshot) }
         peers = PeerDirectory(
             settings.peers.filter { $0.id != settings.id }, family: family, at: now)
-        trust = PeerTrust(settings, at: now, using: &generator)
+        if let record = settings.record {
+            peers.update(listed: settings.peers, record, without: settings.id, at: now)
+        }
+        members = MembersKeeper(disk: settings.disk, record: settings.record, at: now)
+        trust = PeerTrust(settings, others: peers.ids, at: now, using: &generator)
         strangers = StrangerBudget(at: now)
         repair = settings.logDamage.map { _ in LogRepair(at: now) }
         memory = MemoryKeeper(settings.memory, restoring: durable, others: node.others, at: now)
         promise = SavedPromise(settings.promiseSpan)
+        if settings.record != nil {
+            let (membership, learners) = quorums
+            _ = node.reconfigure(.members(membership, learners: learners), at: now, using: &generator)
+            memory = MemoryKeeper(settings.memory, restoring: durable, others: node.others, at: now)
+        }
         node.keepEarlierPromises(of: settings.promiseSpan, at: now)
-        if let doubt = settings.memory.doubt(about: node.membership) {
+        if settings.record == nil, let doubt = settings.memory.doubt(about: node.membership) {
             node.doubtMembers(doubt, at: now)
         }
     }
@@ -85,6 +95,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         )
         .orEarlier(peers.deadline(isLed: node.leader != nil))
         .orEarlier(health.deadline).orEarlier(drops.deadline).orEarlier(trust.deadline)
+        .orEarlier(members.nextRound)
     }
 
     /// Begins a turn; `now` is never earlier than in the previous turn.
@@ -114,19 +125,18 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         case .event(let event): step(event, &turn)
         case .diskFull(let reason): turn.note(disk.noteFull(reason))
         case .disk(let news): take(news, &turn)
-        case .configurationRead(let change):
-            turn.note(.configurationRead(change))
-            turn.output.actions.logLevel = change.logLevel
+        case .recordSaved(let failure): noteRecordSaved(failure: failure, &turn)
+        case .configurationRead(let change): reload(change, &turn)
         case .configurationRefused(let reason): turn.note(.configurationRefused(reason))
         case .keysRead(let ring): turn.note(trust.replaceKeys(ring, using: &turn.secrets))
         case .keysRefused(let reason): turn.note(.keysRefused(reason, trust.signingKey))
         case .resolved(let id, let endpoints):
             if peers.resolve(id, to: endpoints, at: turn.now) {
-                turn.note(.nameResolved(id, settings.address(of: id) ?? "", endpoints))
+                turn.note(.nameResolved(id, peers.address(of: id) ?? "", endpoints))
             }
         case .lookupFailed(let id, let reason):
             if peers.failLookup(of: id, at: turn.now) {
-                turn.note(.nameUnknown(id, settings.address(of: id) ?? "", reason))
+                turn.note(.nameUnknown(id, peers.address(of: id) ?? "", reason))
             }
         }
         return nil
@@ -135,11 +145,13 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// Proposes the commands of this turn, and decides whether the work must end (``wantsWork``).
     package mutating func plan(_ turn: inout Turn) {
         advanceRepair(&turn)
+        advanceMembers(&turn)
         proposeCommands(&turn)
         planHandOver(&turn)
         turn.note(drops.take(at: turn.now))
         turn.note(trust.takeReminder(at: turn.now))
         turn.output.actions.lookups = peers.dueLookups(isLed: node.leader != nil, at: turn.now)
+        for id in turn.output.actions.lookups { turn.output.actions.names[id] = peers.address(of: id) }
     }
 
     /// Hands over if that is planned and the work has ended, and answers the clients.
@@ -170,12 +182,20 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             turn.output.steps.append(
                 NodeStep(input: turn.input, event: event, old: old, new: node, output: output))
         }
+        carryOut(output, &turn)
+        return output.proposal
+    }
+
+    mutating func step(_ change: Reconfiguration, _ turn: inout Turn) {
+        carryOut(node.reconfigure(change, at: turn.now, using: &turn.generator), &turn)
+    }
+
+    private mutating func carryOut(_ output: Output, _ turn: inout Turn) {
         for request in output.requests { send(request, &turn) }
         let promises = output.release { turn.save($0) }
         for reply in promises.replies { send(reply, &turn) }
         apply(promises, &turn)
         observe(output.observations, &turn)
-        return output.proposal
     }
 }
 
@@ -195,7 +215,7 @@ extension RaftServer {
         turn.changes.append(
             ChangeNotice(
                 term: node.durable.term, leader: node.leader,
-                address: node.leader.flatMap { settings.address(of: $0) },
+                address: node.leader.flatMap { settings.address(of: $0) ?? members.record?[$0]?.address },
                 reason: node.cause?.rawValue ?? history.loss ?? ""))
     }
 

@@ -26,6 +26,9 @@ package enum ServerInput: Hashable, Sendable {
 
     case disk(DiskNews)
 
+    /// The membership record is on the disk, unless there is a reason why not.
+    case recordSaved(failure: String?)
+
     /// The configuration was read again, with these changes, or cannot be used, for this reason.
     case configurationRead(ConfigurationChange)
     case configurationRefused(String)
@@ -69,7 +72,11 @@ package struct ConfigurationChange: Hashable, Sendable {
     /// The changed keys of the configuration that take effect only after a restart.
     package var restartKeys: [String]
 
-    package init(logLevel: LogLevel? = nil, restartKeys: [String] = []) {
+    /// The settings that take effect at once; `nil` if they stay as they are.
+    package var file: ClusterFile?
+
+    package init(logLevel: LogLevel? = nil, restartKeys: [String] = [], file: ClusterFile? = nil) {
+        self.file = file
         self.logLevel = logLevel
         self.restartKeys = restartKeys
     }

@@ -62,8 +62,12 @@ package struct ServerActions: Hashable, Sendable {
     /// `Event.snapshotTaken(_:)`.
     package internal(set) var snapshotSource: Applier?
 
-    /// The peers whose names to look up.
+    /// The peers whose names to look up, and these names with their ports.
     package internal(set) var lookups: [NodeID] = []
+    package internal(set) var names: [NodeID: String] = [:]
+
+    /// The membership record to save; answer with ``ServerInput/recordSaved(failure:)``.
+    package internal(set) var record: [UInt8]?
 
     /// The peer's memory of the others, if it is time to save it; nothing waits for that.
     package internal(set) var memory: ClusterMemory?

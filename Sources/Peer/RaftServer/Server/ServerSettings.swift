@@ -2,7 +2,7 @@ package import RaftAuthentication
 package import Raft
 package import RaftWire
 
-/// The settings that a server gets at its start and keeps: its cluster, and its behaviour in it.
+/// The settings that a server gets at its start: its cluster, and its behaviour in it.
 package struct ServerSettings: Hashable, Sendable {
     package struct Peer: Hashable, Sendable {
         package let id: NodeID
@@ -31,7 +31,9 @@ package struct ServerSettings: Hashable, Sendable {
     /// The id of this peer.
     package let id: NodeID
 
-    package let peers: [Peer]
+    /// The peers of the file, which may omit this one if there is a ``record``.
+    package var peers: [Peer]
+
     package var timing: Timing
 
     /// Whether a leader hands over to a healthy peer of higher priority.
@@ -45,6 +47,12 @@ package struct ServerSettings: Hashable, Sendable {
     ///
     /// The default suits a peer whose timing never changes. Any other peer must set it.
     package var promiseSpan: Duration?
+
+    /// The id of the data directory; without one, the file always is the membership.
+    package var disk: UInt64?
+
+    /// The members, as they were last saved.
+    package var record: MembershipRecord?
 
     /// Why the saved log cannot be read; the server then starts without one, and asks the others.
     package var logDamage: String?
@@ -101,6 +109,15 @@ package struct ServerSettings: Hashable, Sendable {
             membership, timing,
             addresses: Dictionary(uniqueKeysWithValues: peers.map { ($0.id, $0.address) }),
             isPreempting: isPreempting)
+    }
+
+    /// The settings that a reload replaces.
+    var file: ClusterFile {
+        get { ClusterFile(peers: peers, isProbing: timing.isProbing, isPreempting: isPreempting) }
+        set {
+            (peers, isPreempting) = (newValue.peers, newValue.isPreempting)
+            timing.isProbing = newValue.isProbing
+        }
     }
 
     func address(of id: NodeID) -> String? { peers.first { $0.id == id }?.address }

@@ -15,8 +15,8 @@ struct FileHeader {
         /// The latest version that this program reads; it also reads all earlier ones.
         var latestVersion: UInt32 {
             switch self {
-            case .identity, .state, .peers: 1
-            case .log: 2
+            case .state, .peers: 1
+            case .identity, .log: 2
             }
         }
     }
@@ -61,7 +61,7 @@ struct FileHeader {
         return version
     }
 
-    private static func owner(in header: ArraySlice<UInt8>) -> Owner? {
+    static func owner(in header: ArraySlice<UInt8>) -> Owner? {
         let length: UInt32 = header.number(at: 12)
         guard (1...64).contains(length) else { return nil }
         let name = String(decoding: header.bytes(24, count: Int(length)), as: UTF8.self)

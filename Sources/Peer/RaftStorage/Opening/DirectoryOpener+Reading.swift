@@ -6,8 +6,10 @@ extension DirectoryOpener {
     ///
     /// After a process was killed, or after a flush failed, some bytes can be read but are not on
     /// the disk. So the last record is written and flushed again.
-    func load(isNew: Bool, keepingDamagedLog: Bool) throws(StorageError) -> DataDirectory<Files> {
-        try checkIdentity()
+    func load(
+        isNew: Bool, keepingDamagedLog: Bool, newDisk: UInt64?
+    ) throws(StorageError) -> DataDirectory<Files> {
+        let record = try checkIdentity()
         try asking(directory.flush)
         var (stateFile, repairs) = try recoverState()
         let newest = stateFile.newest
@@ -16,19 +18,20 @@ extension DirectoryOpener {
             log = try recoverLog(newest)
         } catch {
             guard keepingDamagedLog, error.isLogDamage else { throw error }
-            return DataDirectory(self, state: stateFile, log: nil, damage: error, repairs: repairs)
+            return DataDirectory(self, record, state: stateFile, log: nil, damage: error, repairs: repairs)
         }
         let recovery = log.recovery
         try seal(log.file, log.bytes, recovery)
         let logFile = LogFile(
             log.file, recovery, capacity: recovery.layout.hasRoom ? log.bytes.count : recovery.end)
         try asking { () throws(SystemError) in
-            try stateFile.write(newest.state, isDrained: newest.isDrained, log: logFile.extent)
+            try stateFile.write(
+                newest.state, isDrained: newest.isDrained, newDisk: newDisk, log: logFile.extent)
             // An interrupted snapshot would keep the room that the next one needs.
             try directory.remove(FileName.log.unfinished)
         }
         repairs = (isNew ? [.made(directory: path)] : []) + repairs + tornTail(of: recovery)
-        return DataDirectory(self, state: stateFile, log: logFile, damage: nil, repairs: repairs)
+        return DataDirectory(self, record, state: stateFile, log: logFile, damage: nil, repairs: repairs)
     }
 
     /// Reads the state, and writes nothing.
@@ -51,16 +54,11 @@ extension DirectoryOpener {
         return (log.file, log.bytes, recovery)
     }
 
-    /// Checks that the directory belongs to this owner.
-    func checkIdentity() throws(StorageError) {
-        let file = path(of: .identity)
-        let bytes = try existing(.identity).bytes
-        guard try FileHeader(kind: .identity, owner: owner).isWhole(in: bytes[...], of: file) else {
-            throw .damaged(file: file, offset: 0, .header)
-        }
-        guard bytes.count == FileHeader.size else {
-            throw .damaged(file: file, offset: 0, .size(bytes.count))
-        }
+    /// Checks that the directory belongs to this owner, and returns its membership record, if any.
+    @discardableResult
+    func checkIdentity() throws(StorageError) -> [UInt8]? {
+        try IdentityImage(owner: owner).record(
+            in: existing(.identity).bytes, of: path(of: .identity))
     }
 
     /// Reads a file that must be there, because the directory has an identity.

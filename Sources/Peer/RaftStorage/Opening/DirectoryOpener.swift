@@ -38,7 +38,7 @@ struct DirectoryOpener<Files: FileSystem> {
 
 /// The files of a data directory.
 enum FileName: String {
-    /// The owner of the directory; written last when the directory is created, and never again.
+    /// The owner of the directory and its cluster's members; written last when the directory is made.
     case identity
 
     case state
@@ -187,6 +187,18 @@ extension DataDirectory {
         guard let free = (try? files.openDirectory(path))?.freeBytes else { return nil }
         let log = try? files.status(of: "\(path)/\(FileName.log.rawValue)")
         return free + (log?.size ?? 0)
+    }
+
+    /// The owner of the directory at this path and its membership record; `nil` if there is none.
+    package static func examineRecord(
+        _ path: String, in files: Files
+    ) -> (owner: Owner, record: [UInt8])? {
+        let name = FileName.identity.rawValue
+        guard let bytes = try? files.openDirectory(path).open(name)?.read(atMost: .max),
+            bytes.count > FileHeader.size, let owner = FileHeader.owner(in: bytes[...]),
+            let record = try? IdentityImage(owner: owner).record(in: bytes, of: name)
+        else { return nil }
+        return (owner, record)
     }
 
     /// The owner's memory of the other peers, if the directory has one; another process may use it.

@@ -83,6 +83,17 @@ extension FieldReader {
         self[field] == .null ? nil : try number(field)
     }
 
+    /// Numbers in a text, separated by commas; empty if the field is absent or null.
+    func numbers<Number: WireNumber>(_ field: String) throws(WireError) -> [Number] {
+        guard let text = try textIfPresent(field) else { return [] }
+        var numbers: [Number] = []
+        for word in text.split(separator: ",", omittingEmptySubsequences: false) {
+            guard let number = UInt64(word), number <= Limits.number else { throw malformed(field) }
+            numbers.append(Number(number))
+        }
+        return numbers
+    }
+
     /// A position in a log, from the fields for its term and its index.
     func position(_ term: String, _ index: String) throws(WireError) -> LogPosition {
         LogPosition(term: try number(term), index: try number(index))

@@ -25,6 +25,12 @@ struct FieldWriter {
         if let value { try write(value, field) }
     }
 
+    /// Writes numbers as a text, separated by commas; leaves the field out if there are none.
+    mutating func write(numbers: [some WireNumber], _ field: String) {
+        guard !numbers.isEmpty else { return }
+        write(numbers.map { "\($0.number)" }.joined(separator: ","), field)
+    }
+
     /// Writes a position in a log into the fields for its term and its index.
     mutating func write(
         _ position: LogPosition, _ term: String, _ index: String

@@ -42,6 +42,13 @@ extension Datagram {
             self = .peer(
                 from: try frame.sender(of: message), to: try frame.number("to"), sequence: sequence,
                 message, configuration: try frame.configuration())
+        case .record(let piece):
+            guard let configuration = try frame.configuration() else {
+                throw frame.malformed("configuration")
+            }
+            self = .record(
+                piece, from: try frame.number("from"), to: try frame.number("to"),
+                configuration: configuration)
         case .query(let query):
             self = .query(query, sequence: sequence)
         case .reply(let reply):
@@ -55,10 +62,17 @@ extension Datagram {
             try frame.write(from, "from")
             try frame.write(to, "to")
             try frame.write(sequence, "seq")
-            frame.writeIfPresent(configuration)
+            try frame.writeIfPresent(configuration)
             let (rpc, body) = message.wire
             frame.write(rpc.name, "rpc")
             try frame.write(body, message.isReply ? "reply" : "args")
+        case .record(let piece, let from, let to, let configuration):
+            try frame.write(from, "from")
+            try frame.write(to, "to")
+            try frame.write(UInt64.zero, "seq")
+            try frame.writeIfPresent(configuration)
+            frame.write(RPC.setMembers.name, "rpc")
+            try frame.write(piece, "args")
         case .query(let query, let sequence):
             try frame.write(sequence, "seq")
             frame.write(query.rpc.name, "rpc")
@@ -88,17 +102,19 @@ extension FieldReader {
     func configuration() throws(WireError) -> ConfigurationDigest? {
         guard let safety = try textIfPresent("configuration") else { return nil }
         let layout = try text("layout")
-        guard let digest = ConfigurationDigest(safety: safety, layout: layout) else {
+        guard var digest = ConfigurationDigest(safety: safety, layout: layout) else {
             throw malformed("configuration")
         }
+        digest.standing = try standing()
         return digest
     }
 }
 
 extension FieldWriter {
     /// Writes the digest of the sender's configuration, or leaves its fields out.
-    mutating func writeIfPresent(_ digest: ConfigurationDigest?) {
+    mutating func writeIfPresent(_ digest: ConfigurationDigest?) throws(WireError) {
         writeIfPresent(digest?.safety, "configuration")
         writeIfPresent(digest?.layout, "layout")
+        try writeIfPresent(digest?.standing)
     }
 }

@@ -9,12 +9,13 @@ struct RPC: Sendable {
         case message(Message)
         case query(Query)
         case reply(Reply)
+        case record(Piece)
     }
 
     /// All RPCs that this version knows.
     static let all: [RPC] = [
         .requestVote, .appendEntries, .probe, .timeoutNow, .getState, .transfer, .drain, .undrain,
-        .vouch, .history, .metrics, .store,
+        .vouch, .history, .metrics, .store, .getMembers, .setMembers, .recover,
     ]
 
     /// The name in a datagram's `rpc`; the RPCs of Figure 2 have the paper's names.
@@ -31,6 +32,14 @@ struct RPC: Sendable {
 
     /// The size of a client's query, in bytes.
     let queryBytes: Int
+
+    init(
+        name: String, request: @escaping @Sendable (FieldReader) throws(WireError) -> Body,
+        reply: @escaping @Sendable (FieldReader) throws(WireError) -> Body
+    ) {
+        (self.name, self.request, self.reply) = (name, request, reply)
+        (changesSomething, queryBytes) = (false, 0)
+    }
 
     init<Request: WireObject, Response: WireObject>(
         _ name: String, _ request: @escaping @Sendable (Request) -> Message,

@@ -2,7 +2,7 @@ internal import RaftJSON
 
 /// A piece of a question or an answer that may be too long for one datagram.
 ///
-/// Each piece has ``Limits/pieceBytes``, except the last one.
+/// All pieces of a whole have the same size, except the last one.
 package struct Piece: Hashable, Sendable {
     /// Its position in the whole, in bytes.
     package var offset: Int
@@ -18,24 +18,26 @@ package struct Piece: Hashable, Sendable {
         self.data = data
     }
 
-    package init(of whole: [UInt8], at offset: Int) {
-        let data = whole.dropFirst(offset).prefix(Limits.pieceBytes)
+    package init(of whole: [UInt8], at offset: Int, in pieceBytes: Int = Limits.pieceBytes) {
+        let data = whole.dropFirst(offset).prefix(pieceBytes)
         self.init(offset: offset, wholeBytes: whole.count, data: Array(data))
     }
 
     /// The positions of all pieces of a whole of this size.
-    package static func offsets(of wholeBytes: Int) -> [Int] {
-        Array(stride(from: 0, to: wholeBytes, by: Limits.pieceBytes))
+    package static func offsets(of wholeBytes: Int, in pieceBytes: Int = Limits.pieceBytes) -> [Int] {
+        Array(stride(from: 0, to: wholeBytes, by: pieceBytes))
     }
 }
 
 extension Piece: WireObject {
-    init(_ fields: FieldReader) throws(WireError) {
+    init(_ fields: FieldReader) throws(WireError) { try self.init(fields, in: Limits.pieceBytes) }
+
+    init(_ fields: FieldReader, in pieceBytes: Int) throws(WireError) {
         let offset: UInt64 = try fields.number("offset")
         let wholeBytes: UInt64 = try fields.number("bytes")
         guard let data = Base64.bytes(of: try fields.text("data")),
-            offset.isMultiple(of: UInt64(Limits.pieceBytes)), offset < wholeBytes,
-            data.count == min(UInt64(Limits.pieceBytes), wholeBytes - offset)
+            offset.isMultiple(of: UInt64(pieceBytes)), offset < wholeBytes,
+            data.count == min(UInt64(pieceBytes), wholeBytes - offset)
         else { throw fields.malformed("data") }
         self.init(offset: Int(offset), wholeBytes: Int(wholeBytes), data: data)
     }
@@ -53,9 +55,9 @@ package struct JoinedPieces: Hashable, Sendable {
     private var missing: Set<Int>
 
     /// Waits for the pieces of a whole of this size.
-    package init(wholeBytes: Int) {
+    package init(wholeBytes: Int, in pieceBytes: Int = Limits.pieceBytes) {
         bytes = [UInt8](repeating: 0, count: wholeBytes)
-        missing = Set(Piece.offsets(of: wholeBytes))
+        missing = Set(Piece.offsets(of: wholeBytes, in: pieceBytes))
     }
 
     /// The size of the whole, in bytes.

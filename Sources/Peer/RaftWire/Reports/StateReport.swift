@@ -71,6 +71,12 @@ package struct StateReport: Hashable, Sendable {
     /// Linux reports a refusal at most once a second, so another client may not hear of it.
     package var refusingPeers: [NodeID] = []
 
+    /// The members as the peer knows them; empty while its file is its membership.
+    package var members: [NodeID] = []
+
+    /// The peers that answer with another history than this one's.
+    package var otherHistory: [NodeID] = []
+
     /// The digest of the peer's configuration; `nil` from an earlier version.
     package var configuration: ConfigurationDigest?
 
@@ -160,28 +166,15 @@ extension StateReport: Report {
         diskFault = try fields.textIfPresent("diskFault").flatMap(DiskFault.init)
         let priority: UInt64? = try fields.numberIfPresent("priority")
         self.priority = priority.map { Int(clamping: $0) }
-        awaitedPeers = try Self.peers(fields, "awaitedPeers")
-        refusingPeers = try Self.peers(fields, "refusingPeers")
+        awaitedPeers = try fields.numbers("awaitedPeers")
+        refusingPeers = try fields.numbers("refusingPeers")
+        members = try fields.numbers("members")
+        otherHistory = try fields.numbers("otherHistory")
         version = try fields.textIfPresent("version")
         store = try fields.contains("store") ? StoreReport(fields.object("store")) : nil
         catchUp = try fields.contains("catchUp") ? CatchUp(fields.object("catchUp")) : nil
         let isLeader = try fields.flag("isLeader")
         guard isLeader == self.isLeader else { throw fields.malformed("isLeader") }
-    }
-
-    /// A list of ids, separated by commas.
-    private static func peers(
-        _ fields: FieldReader, _ name: String
-    ) throws(WireError) -> [NodeID] {
-        guard let text = try fields.textIfPresent(name) else { return [] }
-        var ids: [NodeID] = []
-        for word in text.split(separator: ",", omittingEmptySubsequences: false) {
-            guard let number = UInt64(word), number <= Limits.number else {
-                throw fields.malformed(name)
-            }
-            ids.append(NodeID(number))
-        }
-        return ids
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -198,11 +191,11 @@ extension StateReport: Report {
         fields.writeIfSet(saysLeaseHeld, "holdsLease")
         try fields.writeIfPresent(electionTimer, "electionTimer")
         if let mayVote { fields.write(mayVote, "mayVote") }
-        for (ids, name) in [(awaitedPeers, "awaitedPeers"), (refusingPeers, "refusingPeers")]
-        where !ids.isEmpty {
-            fields.write(ids.map { "\($0)" }.joined(separator: ","), name)
-        }
-        fields.writeIfPresent(configuration)
+        fields.write(numbers: awaitedPeers, "awaitedPeers")
+        fields.write(numbers: refusingPeers, "refusingPeers")
+        fields.write(numbers: members, "members")
+        fields.write(numbers: otherHistory, "otherHistory")
+        try fields.writeIfPresent(configuration)
         fields.writeIfPresent(key, "key")
         fields.writeIfSet(isDrained, "drained")
         fields.writeIfSet(isDiskFull, "diskFull")

@@ -28,7 +28,7 @@ extension Services {
             })
         try context.write(json: overview.json, lines: overview.table(context.console.paint))
         return finish(
-            isGood: overview.rows.allSatisfy { $0.view.agreement.leadership != nil },
+            isGood: overview.rows.allSatisfy { $0.view.hasOneLeader },
             reporting: outcomes.compactMap(\.problem))
     }
 

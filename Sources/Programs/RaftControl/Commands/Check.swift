@@ -33,11 +33,17 @@ extension Command {
             client.configuration, at: context.configurationPath,
             keyFile: context.arguments.value(.keyFile) ?? client.configuration.keyFile)
         try client.resolveNames(until: context.deadline)
-        let unknown = client.configuration.peers.indices.map(client.lookupProblem)
         for problem in client.addressProblems { checklist.add(.bad, problem) }
         var query = client.query(.state)
         try client.run(&query, until: .now + context.timeout)
         var view = query.view(of: client.configuration, at: .now)
+        if client.followMembers(in: view, until: .now + context.timeout) {
+            query = client.query(.state)
+            try client.run(&query, until: .now + context.timeout)
+            view = query.view(of: client.configuration, at: .now)
+        }
+        try client.addWait(to: &view, until: .now + context.timeout)
+        let unknown = client.configuration.peers.indices.map(client.lookupProblem)
         view.patience = context.timeout
         for (index, peer) in view.peers.enumerated() {
             checklist.add(peer, roundTrip: query.targets[index].roundTrip, unknown: unknown[index])

@@ -1,5 +1,6 @@
 internal import RaftCommandLine
 internal import RaftPOSIX
+internal import Raft
 internal import RaftClient
 internal import RaftWire
 
@@ -13,8 +14,8 @@ extension Command {
                 line says who leads and how many more peers the cluster can lose, or what is wrong
                 and what to do.
 
-                Exits with 0 if a majority of the configured peers, and the leader itself, name the
-                same leader in the same term. raftctl check also checks whether the service runs and
+                Exits with 0 if a majority of the members, and the leader itself, name the same
+                leader in the same term, and no peer has another history. raftctl check also checks whether the service runs and
                 whether all peers have the same cluster.json.
 
                 With --all, it shows a row for each service and a column for each machine, and exits
@@ -25,7 +26,7 @@ extension Command {
     ) { context in
         let view = try context.state()
         try context.write(json: view.json, lines: view.table(context.console.paint))
-        return view.agreement.leadership == nil ? .no : .done
+        return view.hasOneLeader ? .done : .no
     }
 }
 
@@ -34,7 +35,9 @@ extension CommandContext {
     func state() throws -> ClusterView {
         // A lease query delays a successor, so send it only for programs, which may rely on the
         // lease.
-        var view = try connect().view(asking: isJSON ? .lease : .state, until: deadline)
+        let client = try connect()
+        var view = try client.view(asking: isJSON ? .lease : .state, until: deadline)
+        try client.addWait(to: &view, until: .now + timeout)
         view.patience = timeout
         return view
     }

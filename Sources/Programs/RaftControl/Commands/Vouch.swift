@@ -28,6 +28,9 @@ extension Command {
                 it last knew, because the file may be an old one. If the file is the current one and not
                 all of its peers can be started, say so with --current-file.
 
+                Both are for a cluster that is still fixed (see raftctl members). In any other cluster,
+                --current-file does what raftctl recover does, if the majority is gone.
+
                 Never use --never-ran for a peer whose disk was replaced or emptied: two leaders may be
                 elected in one term. This needs the key file. If the cluster has no keys, run it on the
                 peer's own machine.

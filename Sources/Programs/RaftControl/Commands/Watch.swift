@@ -57,6 +57,9 @@ struct ClusterWatch {
         let change = watcher.look(at: view, now)
         try show(change, view)
         query.change(toFindLeader: watcher.hasLostLeader, at: now)
+        if client.followMembers(in: view, until: now + context.timeout) {
+            query = client.query(.state, .calm)
+        }
     }
 
     /// The time of a change: that of the election, which the leader remembers.

@@ -9,8 +9,9 @@ package enum Raftctl {
     ///
     /// To add one, add a file in `Commands` and its name here.
     static let commands: [Command] =
-        [.state, .leader, .wait, .transfer, .drain, .undrain, .vouch, .watch, .history, .metrics]
-        + storeCommands + [.lead, .check, .serve, .keygen, .completions]
+        [.state, .leader, .wait, .transfer, .drain, .undrain, .members, .recover, .vouch]
+        + [.watch, .history, .metrics] + storeCommands
+        + [.lead, .check, .serve, .keygen, .completions]
 
     /// The commands whose errors are JSON objects under `--json`.
     private static let storeCommands: [Command] = [.get, .put, .delete, .keys, .export, .import]

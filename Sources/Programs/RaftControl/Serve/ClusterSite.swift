@@ -19,6 +19,7 @@ final class ClusterSite {
     private(set) var service: WebService
     private var questions: Questions
     private var foundPeersHereAt: Instant?
+    private var nextFollowing = Instant.zero
     /// Whether something has happened since the last query of the history.
     private var isHistoryOld = false
 
@@ -110,7 +111,22 @@ final class ClusterSite {
         answerHere(at: now)
         let findings = Findings(view: answerState(at: now), metrics: answerMetrics(at: now))
         answerHistory(at: now)
+        if let view = findings.view ?? hereView(at: now) { followMembers(in: view, at: now) }
         return findings
+    }
+
+    private func hereView(at now: Instant) -> ClusterView? {
+        questions.rounds[.here]?.query.view(of: client.configuration, at: now)
+    }
+
+    /// Asks members too that have joined since the file was read.
+    private func followMembers(in view: ClusterView, at now: Instant) {
+        guard view.hasUnknownMembers, now >= nextFollowing else { return }
+        nextFollowing = now + Self.pause
+        guard client.followMembers(in: view, until: now + questions.timeout) else { return }
+        service.configuration = client.configuration
+        for kind in Questions.Kind.allCases { questions.end(kind) }
+        isHistoryOld = true
     }
 
     private func answerHere(at now: Instant) {

@@ -11,7 +11,9 @@ struct WebService {
     /// The peers of this machine, by their index.
     var peersHere: [Int] = []
 
-    let configuration: ClusterConfiguration
+    var configuration: ClusterConfiguration {
+        didSet { watch.machines = Machines(configuration) }
+    }
     /// The cluster's name in paths; `nil` if the server has only this cluster.
     private let name: String?
     private let hosts: HostNames

@@ -51,6 +51,8 @@ extension StateReport {
         if let key { json.write(key, "key") }
         if let mayVote { json.write(mayVote, "mayVote") }
         if !awaitedPeers.isEmpty { json.write(awaitedPeers.map(\.number), "awaitedPeers") }
+        if !members.isEmpty { json.write(members.map(\.number), "members") }
+        if !otherHistory.isEmpty { json.write(otherHistory.map(\.number), "otherHistory") }
         if isDrained { json.write(true, "drained") }
         if isDiskFull { json.write(true, "diskFull") }
         if isDiskHung { json.write(true, "diskHung") }

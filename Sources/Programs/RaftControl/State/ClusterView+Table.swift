@@ -76,6 +76,7 @@ extension StateReport {
     /// The role, and whether the peer may not vote, has a bad disk, catches up or is drained.
     var roleCell: Table.Cell {
         if let diskFault { return .init("\(role.rawValue), \(diskFault.label)", .bad) }
+        if !members.isEmpty, !members.contains(id) { return .init("no member", .doubtful) }
         if mayVote == false { return .init("\(role.rawValue), no vote yet", .doubtful) }
         if isDiskHung { return .init("\(role.rawValue), disk hung", .bad) }
         if isDiskFull { return .init("\(role.rawValue), disk full", .bad) }

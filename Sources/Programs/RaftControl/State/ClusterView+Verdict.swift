@@ -17,7 +17,10 @@ enum Tone: String {
 extension ClusterView {
     /// Whether there is an agreed leader, its service works, and the safety-relevant configuration
     /// is the same on all peers and this machine.
-    var isHealthy: Bool { agreement.leadership != nil && serviceTrouble == nil && isOfOneFile }
+    var isHealthy: Bool {
+        agreement.leadership != nil && serviceTrouble == nil && isOfOneFile && twoHistories == nil
+            && otherMembers == nil
+    }
 
     var tone: Tone {
         guard isHealthy else { return .bad }
@@ -36,7 +39,7 @@ extension ClusterView {
 
     /// Problems that exist although there is a leader.
     var warnings: [String] {
-        differentFiles + diskFaults + catchingUp
+        [twoHistories, otherMembers].compactMap(\.self) + differentFiles + diskFaults + catchingUp
             + [withoutVote, withoutRoom, hung, drained, withoutService, uncleaned, fullStore]
             .compactMap(\.self) + [withoutStandby].compactMap(\.self)
     }
@@ -48,7 +51,8 @@ extension ClusterView {
 
     private var withoutVote: String? {
         let without = reports.filter { report in
-            report.mayVote == false && [nil, .rewritten, .damaged].contains(report.diskFault)
+            report.mayVote == false && members.contains(report.id)
+                && [nil, .rewritten, .damaged].contains(report.diskFault)
         }
         let isSaid = without.contains { !$0.awaitedPeers.isEmpty }
         guard isSaid else {
@@ -176,8 +180,8 @@ extension ClusterView {
     private var agreementInWords: String {
         switch agreement {
         case .leader(let leadership, let count):
-            "\(leadership)\(serviceTrouble ?? ""); \(count) of \(peers.count) "
-                + "\(peers.count == 1 ? "peer agrees" : "peers agree"); \(outlook(for: leadership))"
+            "\(leadership)\(serviceTrouble ?? ""); \(count) of \(members.count) "
+                + "\(members.count == 1 ? "peer agrees" : "peers agree"); \(outlook(for: leadership))"
         case .tooFewAnswer(let count): "\(answering(count)); \(remedy(count))"
         case .nobodyNamed:
             "\(reports.count) of \(peers.count) \(peers.count == 1 ? "peer answers" : "peers answer"), "
@@ -199,11 +203,12 @@ extension ClusterView {
 
     private func answering(_ count: Int) -> String {
         let limit = patience.map { " within \($0.inWords)" } ?? ""
-        return switch (count, peers.count) {
+        let all = members.count
+        return switch (count, all) {
         case (0, 1): "the only peer does not answer\(limit)"
-        case (0, _): "none of the \(peers.count) peers answer\(limit)"
-        case (1, _): "only 1 of \(peers.count) peers answers\(limit)"
-        case (_, _): "only \(count) of \(peers.count) peers answer\(limit)"
+        case (0, _): "none of the \(all) peers answer\(limit)"
+        case (1, _): "only 1 of \(all) peers answers\(limit)"
+        case (_, _): "only \(count) of \(all) peers answer\(limit)"
         }
     }
 

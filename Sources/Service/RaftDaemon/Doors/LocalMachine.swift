@@ -54,6 +54,9 @@ struct LocalMachine: DaemonHost, ~Copyable {
     var storeDoor: StoreDoor
     var lister = Jobs<ListingJob, ServiceInput> { $0.run() }
 
+    /// `nil` without `--watch-config`.
+    var watch: ConfigurationWatch?
+
     /// The deadline of the last wait; before it, only a ready descriptor has news.
     var due = Instant.zero
 
@@ -61,6 +64,7 @@ struct LocalMachine: DaemonHost, ~Copyable {
 
     mutating func wait(until deadline: Instant) throws(HostFailure) {
         due = deadline.orEarlier(guardDoor.deadline).orEarlier(storeDoor.deadline)
+            .orEarlier(watch?.deadline)
         try doors.wait(
             for: [
                 signals.descriptor, guardDoor.descriptor, storeDoor.descriptor, lister.descriptor,
@@ -80,6 +84,7 @@ struct LocalMachine: DaemonHost, ~Copyable {
         defer { write(doors.takeRecords()) }
         let results = try doors.takeResults().map(ServiceInput.peer)
         var inputs = doors.isReady(signals.descriptor) ? takeSignals() : []
+        if watch?.hasChanged(at: now) == true { inputs.append(.signal(.hangUp)) }
         let isDue = now >= due
         if isDue || doors.isReady(guardDoor.descriptor) {
             inputs += guardDoor.advance(sparing: hook.process)

@@ -1,10 +1,13 @@
 internal import RaftAuthentication
 internal import Raft
 internal import RaftConfiguration
+internal import RaftHost
 internal import RaftServer
 
 /// The files that SIGHUP reloads: the configuration and the keys.
 struct SettingsFiles: Sendable {
+    let id: NodeID
+
     /// The configuration that the peer was started with.
     let configuration: ClusterConfiguration
     let options: DaemonOptions
@@ -19,10 +22,9 @@ struct SettingsFiles: Sendable {
         do throws(ConfigurationError) {
             let other = try ClusterConfiguration.load(path)
             let wanted = options.logLevel(under: other)
-            return .configurationRead(
-                ConfigurationChange(
-                    logLevel: wanted == level ? nil : wanted,
-                    restartKeys: configuration.keysToRestartFor(in: other)))
+            var change = configuration.change(to: other, for: id)
+            change.logLevel = wanted == level ? nil : wanted
+            return .configurationRead(change)
         } catch {
             return .configurationRefused("\(error)")
         }

@@ -1,0 +1,53 @@
+internal import RaftCommandLine
+internal import RaftPOSIX
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+internal import RaftWire
+
+extension Flag {
+    fileprivate static let untilSettled = Flag(
+        "--wait", "wait until the members are those of the file (default --timeout 60s)")
+}
+
+extension Command {
+    static let members = Command(
+        syntax: CommandSyntax(
+            "members", "show the members, and what a change of them waits for",
+            explanation: """
+                To change the members, put the new cluster.json on every machine that runs or comes,
+                reload the peers, and start the new ones, in any order.
+
+                This shows who is a member, which peer has the same ids in its file as this machine,
+                and what a change waits for. Exits with 0 if the committed members are the peers of
+                the file, each with its present disk.
+
+                A cluster is fixed until all of its peers have answered with this version or a later
+                one. Until then, a change of the members needs restarts.
+                """,
+            flags: [.untilSettled], examples: ["systemctl reload raftd@cluster && raftctl members --wait"])
+    ) { given in
+        let isWaiting = given.arguments.has(.untilSettled)
+        let context = isWaiting ? given.waitingByDefault(.seconds(60)) : given
+        let client = try context.connect()
+        let round = isWaiting ? min(context.timeout, .seconds(1)) : context.timeout
+        var status = try client.membersStatus(within: round)
+        while isWaiting, !status.waitingFor.isEmpty, .now < context.deadline {
+            Poll.pause(for: .milliseconds(20))
+            status = try client.membersStatus(within: round)
+        }
+        try context.write(json: status.json, lines: status.lines(context.console.paint))
+        return status.waitingFor.isEmpty ? .done : .no
+    }
+}
+
+extension ClusterClient {
+    /// Asks the peers of the file, and the members that they name.
+    fileprivate func membersStatus(within span: Duration) throws -> MembersStatus {
+        var status = MembersStatus(configuration, try membersReports(until: .now + span))
+        if let record = status.record, follow(record) {
+            status = MembersStatus(configuration, try membersReports(until: .now + span))
+        }
+        return status
+    }
+}

@@ -1,0 +1,91 @@
+internal import RaftCommandLine
+internal import RaftPOSIX
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+internal import RaftWire
+
+extension Flag {
+    fileprivate static let gone = Flag(
+        "--gone", .required("ID[,ID...]"), "the members that are gone for good")
+}
+
+extension Command {
+    static let recover = Command(
+        syntax: CommandSyntax(
+            "recover", "go on with the remaining peers after a majority is gone for good",
+            explanation: """
+                First put a cluster.json with the remaining peers on their machines, and reload them.
+                Then name all other members with --gone. The remaining peers become the cluster, with
+                the best store among them. Terms and revisions go on above all that they know.
+
+                Changes that only the lost machines had are gone. If those machines were only cut
+                off, the service runs twice until they are heard again.
+
+                Exits with 0 when there is a leader. It changes nothing and exits with 1 if a leader is
+                heard, a majority is left, a named peer answers, or a remaining one does not. This
+                needs the key file. If the cluster has no keys, run it on a remaining peer's machine.
+                """,
+            flags: [.gone], examples: ["raftctl recover --gone 2,3"])
+    ) { given in
+        let context = given.waitingByDefault(.seconds(15))
+        let gone = try context.goneIDs()
+        let client = try context.connect()
+        let remaining = client.configuration.peers.map(\.id)
+        if let id = gone.first(where: remaining.contains) {
+            throw CommandError(
+                "peer \(id) is still in \(context.configurationPath.printable); put a file with the "
+                    + "remaining peers on their machines, and reload them")
+        }
+        // The peers need an election timeout to notice that their majority is gone.
+        let limit = min(
+            context.deadline, .now + client.configuration.timing.electionTimeout.upperBound * 3)
+        while let obstacle = try context.recover(remaining, without: gone, client) {
+            guard .now < limit else { throw CommandError("nothing was changed: \(obstacle)") }
+            Poll.pause(for: .milliseconds(50))
+        }
+        let (leadership, view) = try client.leader(until: context.deadline)
+        guard let leadership else {
+            throw CommandError(
+                "the recovery has begun, and needs all remaining peers; type it again when they "
+                    + "answer: \(context.verdict(on: view))")
+        }
+        try context.write(
+            leadership, client, as: "the members are \(remaining.sorted().listed); \(leadership)")
+        return .done
+    }
+}
+
+extension CommandContext {
+    fileprivate func goneIDs() throws -> [NodeID] {
+        let words = arguments.value(.gone)?.split(separator: ",", omittingEmptySubsequences: false)
+        return try (words ?? []).map { word in
+            guard let number = UInt64(word), number <= Term.last.number else {
+                throw arguments.mistake(
+                    "--gone needs ids with commas between them, not \"\(String(word).printable)\"")
+            }
+            return NodeID(number)
+        }
+    }
+
+    /// Asks a remaining peer to recover, unless this machine sees a reason against it.
+    ///
+    /// - Returns: That reason, or the peer's; `nil` if the recovery has begun.
+    fileprivate func recover(
+        _ remaining: [NodeID], without gone: [NodeID], _ client: ClusterClient
+    ) throws -> String? {
+        let view = try client.view(until: min(deadline, .now + .milliseconds(400)))
+        if let leadership = view.agreement.leadership { return "\(leadership)" }
+        if let id = gone.first(where: { view.report(of: $0) != nil }) { return "peer \(id) answers" }
+        if let id = remaining.first(where: { view.report(of: $0) == nil }) {
+            return "peer \(id) does not answer"
+        }
+        let here = try client.peersHere().map { client.configuration.peers[$0].id }
+        let id = remaining.first(where: here.contains) ?? remaining[0]
+        let report = try ask(.recover(gone: gone), of: id, client)
+        guard report.reason != TransferReport.notLocal else {
+            throw client.refusal(report, of: id, "refuses")
+        }
+        return report.isAccepted ? nil : "\(client.refusal(report, of: id, "refuses"))"
+    }
+}

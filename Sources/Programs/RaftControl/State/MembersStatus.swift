@@ -1,0 +1,115 @@
+internal import RaftCommandLine
+internal import RaftJSON
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+internal import RaftWire
+
+/// How far the members are from the peers of this machine's file, as the peers report it.
+struct MembersStatus {
+    private let file: ClusterConfiguration
+    private let reports: [MembersReport]
+
+    /// The newest record; `nil` if the cluster is fixed, or if no peer answers.
+    let record: MembershipRecord?
+
+    init(_ file: ClusterConfiguration, _ reports: [MembersReport]) {
+        (self.file, self.reports) = (file, reports)
+        record = reports.compactMap(\.record).max { $0.version < $1.version }
+    }
+
+    private var wanted: [NodeID] { file.listed.map(\.id).sorted() }
+
+    /// In a fixed cluster, the file is the membership.
+    private var members: [NodeID] { record?.ids ?? (reports.isEmpty ? [] : wanted) }
+
+    private var isFixed: Bool { record == nil && !reports.isEmpty }
+
+    private func report(of id: NodeID) -> MembersReport? { reports.first { $0.id == id } }
+
+    private func hasSameIDs(_ report: MembersReport) -> Bool {
+        report.file.hasSameIDs(as: file.digest)
+    }
+
+    /// What is missing until the committed members are the wanted ones, each with its present disk.
+    var waitingFor: [String] {
+        guard !reports.isEmpty else { return ["no peer answers, or all run an earlier version"] }
+        guard let record else {
+            let silent = wanted.filter { report(of: $0) == nil }
+            return silent.isEmpty
+                ? otherFiles + ["the cluster is fixed until it has a leader that hears all peers"]
+                : silent.map { "the cluster is fixed: peer \($0) does not answer, or runs an earlier version" }
+        }
+        let newDisks = reports.filter { report in
+            record[report.id]?.votes == true && record[report.id]?.disk != report.file.standing?.disk
+        }
+        let isCommitted = record.membership().isQuorum { id in
+            guard let standing = report(of: id)?.file.standing else { return false }
+            return standing.history == record.history && !standing.isUnsaved
+                && standing.version?.number == record.version.number
+        }
+        guard record.ids != wanted || record.phase != .settled || !newDisks.isEmpty || !isCommitted
+        else { return [] }
+        let absent = wanted.filter { record[$0]?.votes != true && report(of: $0) == nil }
+        var reasons = absent.map { "peer \($0) does not answer" }
+        if record.ids != wanted { reasons += otherFiles }
+        reasons += reports.compactMap(\.waitingFor).filter { !reasons.contains($0) }
+        if !record.membership().isQuorum(where: { record.counts($0, disk: report(of: $0)?.file.standing?.disk) }) {
+            reasons.append("a majority of the members does not answer; start them, or see raftctl recover")
+        }
+        guard reasons.isEmpty else { return reasons }
+        return newDisks.map { "the new disk of peer \($0.id) has no vote yet" }
+            + (newDisks.isEmpty ? ["the leader has not finished the change"] : [])
+    }
+
+    private var otherFiles: [String] {
+        reports.filter { !hasSameIDs($0) }.map {
+            "peer \($0.id) has other ids in its file than this machine; copy the right file, and reload"
+        }
+    }
+
+    private func part(of id: NodeID) -> String {
+        guard let record else { return isFixed ? "member" : "-" }
+        guard let member = record[id], member.votes else { return "no member" }
+        if let disk = report(of: id)?.file.standing?.disk, disk != member.disk { return "new disk" }
+        return member.part == .voter ? "member" : member.part.rawValue
+    }
+
+    func lines(_ paint: Paint) -> [String] {
+        let rows = file.peers.map { peer -> [Table.Cell] in
+            let kind: Table.Cell =
+                switch report(of: peer.id) {
+                case nil: .init("no answer", .bad)
+                case let report? where !hasSameIDs(report): .init("other ids", .doubtful)
+                case let report? where report.file.difference(from: (file.digest.safety, file.digest.layout)) != nil:
+                    .init("same ids", .doubtful)
+                case _?: "same"
+                }
+            return ["\(peer.id)", "\(peer.address)", "\(part(of: peer.id))", kind]
+        }
+        let table = Table(
+            columns: [("ID", true), ("ADDRESS", false), ("PART", false), ("FILE", false)], rows: rows)
+        let waits = waitingFor.map { paint("waiting: \($0.printable)", .doubtful) }
+        let done = paint("the members are \(members.listed), as in this file", .good)
+        return table.lines(paint) + [""] + (waits.isEmpty ? [done] : waits)
+    }
+
+    var json: String {
+        JSONWriter.line { json in
+            json.write(members.map(\.number), "members")
+            json.write(wanted.map(\.number), "wanted")
+            json.write(texts: waitingFor, "waitingFor")
+            json.write(isFixed, "fixed")
+            json.writeList(of: file.peers, "peers") { peer, json in
+                json.write(peer.id.number, "id")
+                json.write("\(peer.address)", "address")
+                json.write(part(of: peer.id), "part")
+                json.write(report(of: peer.id) != nil, "reachable")
+                guard let report = report(of: peer.id) else { return }
+                json.write(hasSameIDs(report), "sameIds")
+                json.write(report.file.standing?.disk, "disk")
+                json.write(report.file.standing?.history, "history")
+            }
+        }
+    }
+}

@@ -1,0 +1,36 @@
+internal import Raft
+internal import RaftConfiguration
+internal import RaftHost
+
+/// Notices that `cluster.json` has changed, for `--watch-config`.
+///
+/// It reads the file by its path, because Kubernetes replaces a symbolic link above the file, which
+/// no watch of the file would see. It reads on a thread, because a file system may hang.
+struct ConfigurationWatch {
+    /// Reads the file; the result is empty if it cannot be used.
+    private var reader = Jobs<String, [ClusterConfiguration]> { path in
+        (try? ClusterConfiguration.load(path)).map { [$0] } ?? []
+    }
+
+    private let path: String
+    private var last: [ClusterConfiguration]
+    private var isReading = false
+    private(set) var deadline = Instant.zero
+
+    private static let pause = Duration.milliseconds(250)
+
+    init(_ path: String, from configuration: ClusterConfiguration) {
+        (self.path, last) = (path, [configuration.asListed])
+    }
+
+    /// Whether the file has changed since the last call that said so.
+    mutating func hasChanged(at now: Instant) -> Bool {
+        guard now >= deadline else { return false }
+        deadline = now + Self.pause
+        let read = isReading ? reader.next() : reader.start(path)
+        isReading = read == nil
+        guard let read, read != last else { return false }
+        last = read
+        return true
+    }
+}

@@ -1,0 +1,375 @@
+import Raft
+import RaftServer
+import RaftWire
+import Testing
+
+@Suite("Situations in which the members change")
+final class StoryTests {
+    private var world = World(seed: 1)
+    private let (one, three, five) = (file([1]), file(1...3), file(1...5))
+
+    deinit {
+        #expect(world.checker.violations == [], "\(world.story)")
+        world.end()
+    }
+
+    private func begin(_ file: File, isWriting: Bool = true, hasKeys: Bool = false) throws {
+        world.end()
+        world = World(seed: 1, hasKeys: hasKeys)
+        world.isWriting = isWriting
+        world.start(file.keys.sorted(), with: file)
+        try settle(on: file)
+        world.run(for: .milliseconds(500))
+    }
+
+    private func settle(
+        on file: File, upTo limit: Duration = .seconds(10), at line: SourceLocation = #_sourceLocation
+    ) throws {
+        try #require(world.settles(on: file, upTo: limit), "\(world.story)", sourceLocation: line)
+    }
+
+    /// Reloads every machine with a file, and starts the peers of that file.
+    private func change(to file: File) {
+        for machine in world.machines { world.reload(machine, with: file) }
+        world.start(file.keys.sorted(), with: file)
+    }
+
+    private var follower: Machine { world.running.first { !$0.isLeader } ?? world[1] }
+
+    private func state(_ host: Int) -> StateReport? { world[host].server?.state(at: world.now) }
+
+    private func expectWrites(at line: SourceLocation = #_sourceLocation) {
+        let before = world.checker.confirmedCount
+        world.isWriting = true
+        #expect(
+            world.run { world.checker.confirmedCount > before }, "\(world.story)", sourceLocation: line)
+    }
+
+    // MARK: Growing and shrinking
+
+    @Test("three peers become five within 4 s, and the work runs on", arguments: [false, true])
+    func grow(hasKeys: Bool) throws {
+        try begin(three, hasKeys: hasKeys)
+        change(to: five)
+        try settle(on: five, upTo: .seconds(4))
+        #expect(world.checker.starts == 1)
+    }
+
+    @Test("a cluster that only elects changes its members without writing an entry")
+    func noEntries() throws {
+        try begin(three, isWriting: false)
+        change(to: file(2...5))
+        try settle(on: file(2...5))
+        #expect(world.machines.allSatisfy { $0.directory.log.last == .zero })
+    }
+
+    @Test("a leader that leaves hands over once, is told so, and returns later with its data")
+    func leave() throws {
+        try begin(five)
+        let leaver = try #require(world.leader)
+        let rest = five.filter { $0.key != leaver.id }
+        change(to: rest)
+        try settle(on: rest)
+        #expect(world.checker.starts == 2)
+        #expect(world.run { leaver.logged("removed") })
+        world.crash(leaver)
+        world.start(leaver)
+        let disk = leaver.directory.id
+        change(to: five)
+        try settle(on: five)
+        #expect(world[1].record?[NodeID(leaver.id)]?.disk == disk)
+    }
+
+    @Test("the leader's file alone changes nothing, and the leader says what it waits for")
+    func filesVote() throws {
+        try begin(three)
+        let leader = try #require(world.leader)
+        world.reload(leader, with: five)
+        world.start([4, 5], with: five)
+        world.run(for: .seconds(5))
+        #expect(leader.record?.ids.count == 3)
+        #expect(leader.lines.contains { $0.event == "membersWait" && $0.message.contains("other ids") })
+        world.reload(follower, with: five)
+        #expect(world.run { leader.record?.ids.count == 5 })
+    }
+
+    @Test("a peer that never answers is not added")
+    func absent() throws {
+        try begin(three)
+        for machine in world.machines { world.reload(machine, with: five) }
+        world.start([4], with: five)
+        world.run(for: .seconds(5))
+        #expect(world.leader?.lines.last?.message.hasSuffix("peer 5 does not answer") == true)
+        #expect(world.leader?.record?.ids.count == 3)
+    }
+
+    @Test("a file without a member, or with only witnesses, is refused")
+    func wrongFiles() throws {
+        try begin(three)
+        world.reload(world[1], with: file(4...6))
+        world[2].priorities = [1: 0, 2: 0, 3: 0]
+        world.reload(world[2], with: three)
+        #expect(world[1].lines.last?.message.contains("keeps none of the members") == true)
+        #expect(world[2].lines.last?.message.contains("priority 0") == true)
+        world.run(for: .seconds(3))
+        #expect(world.hasSettled(on: three) && world.checker.starts == 1)
+    }
+
+    @Test("a leader that a reload makes a witness hands over")
+    func witness() throws {
+        try begin(three)
+        let old = try #require(world.leader)
+        for machine in world.machines { machine.priorities = [old.id: 0] }
+        change(to: three)
+        #expect(world.run { world.checker.starts == 2 && old.work == nil })
+    }
+
+    @Test("a peer moves after the others have reloaded, and the work runs on")
+    func move() throws {
+        try begin(three)
+        let mover = follower
+        let moved = three.merging([mover.id: 13]) { $1 }
+        for machine in world.machines { world.reload(machine, with: moved) }
+        world.crash(try #require(world.running.first { !$0.isLeader && $0 !== mover }))
+        world.run(for: .seconds(4))
+        world.machines.forEach(world.start)
+        world.run(for: .seconds(1))
+        world.crash(mover)
+        mover.host = 13
+        world.start(mover)
+        try settle(on: moved)
+        #expect(world.checker.starts == 1)
+    }
+
+    // MARK: Founding
+
+    @Test("newcomers found no cluster while a member with the old file answers", arguments: [false, true])
+    func newcomersFirst(hasKeys: Bool) throws {
+        try begin(one, hasKeys: hasKeys)
+        world.start([2, 3], with: three)
+        world.run(for: .seconds(5))
+        #expect(world[2].directory.state.isEmpty && world[2].logged("foundingHeld"))
+        change(to: three)
+        try settle(on: three)
+        #expect(world.checker.starts == 1)
+    }
+
+    @Test("newcomers found no cluster while a member of an earlier version answers")
+    func newcomersBeforeUpgrade() throws {
+        world.install(one, on: 1).isEarlierVersion = true
+        world.start([1], with: one)
+        expectWrites()
+        world.start([2, 3], with: three)
+        world.run(for: .seconds(3))
+        #expect(world[2].directory.state.isEmpty)
+        world.crash(world[1])
+        world[1].isEarlierVersion = false
+        change(to: three)
+        try settle(on: three)
+        expectWrites()
+    }
+
+    @Test("founders without a command join the older history when they meet it")
+    func foundersJoin() throws {
+        try begin(one)
+        world.crash(world[1])
+        (world.isWriting, world.checker.apart) = (false, [2, 3])
+        world.start([2, 3], with: three)
+        #expect(world.run { world.leader?.work != nil })
+        change(to: three)
+        try settle(on: three)
+        world.checker.apart = []
+        expectWrites()
+    }
+
+    @Test(
+        "founders with commands stop when they meet an older history, and nothing is overwritten",
+        arguments: [(false, false), (true, false), (false, true)])
+    func foundersYield(wasEarlierVersion: Bool, hasOldFile: Bool) throws {
+        world.install(one, on: 1).isEarlierVersion = wasEarlierVersion
+        world.start([1], with: one)
+        expectWrites()
+        world.run(for: .milliseconds(500))
+        world.crash(world[1])
+        (world[1].isEarlierVersion, world.checker.apart) = (false, [2, 3])
+        world.start([2, 3], with: three)
+        #expect(world.run { world[2].directory.log.last.index > LogIndex(3) })
+        world.start([1], with: hasOldFile ? one : three)
+        world.run(for: .seconds(3))
+        let log = world[2].directory.log
+        world.run(for: .seconds(5))
+        #expect(world.running.filter(\.isLeader).map(\.id) == [1])
+        #expect(world[2].directory.log == log && state(2)?.otherHistory == [NodeID(1)])
+        for id in [2, 3] { world.wipe(world[id]) }
+        world.checker.apart = []
+        change(to: three)
+        try settle(on: three)
+        expectWrites()
+    }
+
+    @Test("a cluster stays fixed until its last peer is upgraded, and then records its members")
+    func upgrade() throws {
+        for id in 1...3 { world.install(three, on: id).isEarlierVersion = true }
+        world.start(1...3, with: three)
+        for machine in world.machines {
+            expectWrites()
+            world.run(for: .seconds(1))
+            #expect(world.machines.allSatisfy { $0.record == nil })
+            world.crash(machine)
+            machine.isEarlierVersion = false
+            world.start(machine)
+        }
+        try settle(on: three)
+        expectWrites()
+    }
+
+    @Test("a cluster whose disks have no room for its first record still fails over")
+    func fullDisks() throws {
+        for id in 1...3 { world.install(three, on: id).isFull = true }
+        world.start(1...3, with: three)
+        for starts in 1...3 {
+            try #require(world.run { world.checker.starts == starts }, "\(world.story)")
+            world.run(for: .seconds(1))
+            let old = try #require(world.leader)
+            world.crash(old)
+            world.run(for: .seconds(1))
+            world.start(old)
+        }
+        for machine in world.machines { machine.isFull = false }
+        try settle(on: three)
+    }
+
+    @Test("a peer that missed the first record elects nobody with an emptied one")
+    func missedFirstRecord() throws {
+        world.drops = { _, to, bytes in to == 3 && bytes.contains(Array("SetMembers".utf8)) }
+        world.start(1...3, with: three)
+        expectWrites()
+        world.run(for: .seconds(1))
+        try #require(world[1].record != nil && world[3].record == nil)
+        world.island = [1]
+        world.wipe(world[2])
+        world.start(world[2])
+        world.run(for: .seconds(4))
+        #expect(!world[2].isLeader && !world[3].isLeader)
+        (world.island, world.drops) = ([], { _, _, _ in false })
+        try settle(on: three)
+        expectWrites()
+    }
+
+    // MARK: Disks and machines
+
+    @Test("an emptied peer votes again within 0.5 s, even while another of five is down")
+    func emptied() throws {
+        try begin(five, isWriting: false)
+        world.crash(follower)
+        let emptied = follower
+        world.wipe(emptied)
+        world.start(emptied)
+        #expect(world.run(upTo: .milliseconds(500)) { state(emptied.host)?.mayVote == true })
+        #expect(world.checker.starts == 1)
+    }
+
+    @Test("a replaced machine that returns, beside a peer with the old file, elects nobody")
+    func twin() throws {
+        try begin(three)
+        let moved = three.merging([3: 13]) { $1 }
+        world.crash(world[3])
+        world.run(for: .seconds(1))
+        for id in [1, 3] { world.start([id], with: moved) }
+        world.reload(world[2], with: moved)
+        try settle(on: moved)
+        world.crash(world[2])
+        world.start([2], with: three)
+        world.start(world[3])
+        let record = world[1].record?.members
+        for island in [[2, 3], [1, 13], [1], [13], []] {
+            world.island = Set(island)
+            world.run(for: .seconds(3))
+            #expect(world[2].record?.members == record && !world[3].isLeader)
+        }
+        expectWrites()
+    }
+
+    @Test("a lost disk of two peers, and two peers that become one, need no operator and lose nothing")
+    func lossless() throws {
+        try begin(file(1...2))
+        world.wipe(world[1])
+        world.start(world[1])
+        try settle(on: file(1...2))
+        expectWrites()
+        world.crash(world[2])
+        change(to: one)
+        try settle(on: one)
+        expectWrites()
+        #expect(world[1].directory.state.term < Term(100))
+    }
+
+    @Test("two emptied disks of three get the store of the third, under a much higher token")
+    func twoEmptied() throws {
+        try begin(three)
+        world.isWriting = false
+        world.run(for: .milliseconds(300))
+        for id in [1, 2] { world.wipe(world[id]) }
+        world.start([1, 2], with: three)
+        try settle(on: three)
+        expectWrites()
+        #expect(world[1].directory.state.term > Term(1_000_000))
+    }
+
+    // MARK: A lost majority
+
+    @Test("recover needs a file without the lost peers, and a majority that is really gone")
+    func recoveryRefused() throws {
+        try begin(five)
+        let gone = [3, 4, 5].map(NodeID.init)
+        for id in [4, 5] { world.crash(world[id]) }
+        for file in [five, file(1...2)] {
+            for id in [1, 2] { world.reload(world[id], with: file) }
+            world.run(for: .seconds(2))
+            for id in [1, 2] { world.ask(world[id], .recover(gone: gone)) }
+        }
+        for id in [2, 3] { world.crash(world[id]) }
+        world.run(for: .seconds(2))
+        world.ask(world[1], .recover(gone: gone))
+        world.run(for: .seconds(1))
+        #expect(world.machines.allSatisfy { $0.record?.ancestors == [] })
+    }
+
+    @Test("after recover, the best store goes on within 2 s, and a lost peer can join again")
+    func recovery() throws {
+        try begin(five)
+        world.crash(world[1])
+        world.run(for: .seconds(2))
+        world.isWriting = false
+        world.run(for: .milliseconds(300))
+        for id in [3, 4, 5] { world.crash(world[id]) }
+        change(to: file(1...2))
+        world.run(for: .seconds(2))
+        world.ask(world[1], .recover(gone: [3, 4, 5].map(NodeID.init)))
+        try settle(on: file(1...2), upTo: .seconds(2))
+        expectWrites()
+        #expect(world[1].directory.log.last.index > LogIndex(1_000_000_000))
+        change(to: three)
+        try settle(on: three)
+        expectWrites()
+    }
+
+    @Test("two survivors that each recover alone never exchange entries")
+    func twoRecoveries() throws {
+        try begin(three)
+        for machine in world.machines { world.crash(machine) }
+        world.checker.apart = [1, 2]
+        for id in [1, 2] {
+            world.start([id], with: file([id]))
+            world.run(for: .seconds(1))
+            world.ask(world[id], .vouchForFile)
+            try settle(on: file([id]))
+            world.run(for: .seconds(1))
+            world.crash(world[id])
+        }
+        world.start([1, 2], with: file(1...2))
+        world.run(for: .seconds(5))
+        #expect(state(1)?.otherHistory == [NodeID(2)] && state(2)?.otherHistory == [NodeID(1)])
+        #expect(world[1].record?.ids == [NodeID(1)] && world[2].record?.ids == [NodeID(2)])
+    }
+}
