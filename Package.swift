@@ -51,14 +51,15 @@ let package = Package(
     ],
     targets: [
         module("Raft"),
+        module("Support/CRaftBytes"),
         module("Support/CRaftSystem"),
         module("Support/RaftAddress"),
-        module("Support/RaftJSON"),
+        module("Support/RaftJSON", "CRaftBytes"),
         module("Support/RaftCommandLine", "RaftJSON"),
         module("Support/RaftHTTP", "Raft"),
         module("Support/RaftPOSIX", "CRaftSystem", "Raft", "RaftAddress"),
         module("Support/RaftHTTPSockets", "Raft", "RaftHTTP", "RaftPOSIX"),
-        module("Peer/RaftAuthentication"),
+        module("Peer/RaftAuthentication", "CRaftBytes"),
         module(
             "Peer/RaftConfiguration", "Raft", "RaftAuthentication", "RaftCommandLine", "RaftJSON",
             "RaftPOSIX"),
@@ -67,7 +68,7 @@ let package = Package(
             "Peer/RaftClient", "Raft", "RaftAuthentication", "RaftConfiguration", "RaftPOSIX",
             "RaftWire"),
         module("Peer/RaftServer", "Raft", "RaftAddress", "RaftAuthentication", "RaftWire"),
-        module("Peer/RaftStorage", "Raft", "RaftPOSIX"),
+        module("Peer/RaftStorage", "CRaftBytes", "Raft", "RaftPOSIX"),
         module(
             "Peer/RaftHost", "Raft", "RaftAuthentication", "RaftConfiguration", "RaftPOSIX",
             "RaftServer", "RaftStorage", "RaftWire"),

@@ -7,7 +7,23 @@ enum Hexadecimal {
 
     /// This many lower-case digits of a number, the highest first.
     static func digits(of number: some UnsignedInteger & FixedWidthInteger, count: Int) -> [UInt8] {
-        (0..<count).reversed().map { digit(UInt8(truncatingIfNeeded: (number >> ($0 * 4)) & 15)) }
+        var digits: [UInt8] = []
+        append(number, count: count, to: &digits)
+        return digits
+    }
+
+    /// Appends these digits to a text.
+    static func append(
+        _ number: some UnsignedInteger & FixedWidthInteger, count: Int, to text: inout [UInt8]
+    ) {
+        let start = text.count
+        text += repeatElement(0, count: count)
+        var digits = text.mutableSpan
+        var rest = number
+        for place in (start..<(start + count)).reversed() {
+            digits[place] = digit(UInt8(truncatingIfNeeded: rest) & 15)
+            rest >>= 4
+        }
     }
 
     /// The number that these digits spell.

@@ -37,6 +37,7 @@ package struct PeerDoors: ~Copyable {
         watched.add(snapshots.descriptor)
         for descriptor in lookups.descriptors { watched.add(descriptor) }
         sockets.add(to: &watched)
+        let deadline = sockets.hasArrivals ? .zero : deadline
         try HostFailure.calling { () throws(SystemError) in try watched.wait(until: deadline) }
     }
 
@@ -71,9 +72,7 @@ package struct PeerDoors: ~Copyable {
     }
 
     package mutating func send(_ datagrams: [OutgoingDatagram]) -> [ServerInput] {
-        datagrams.compactMap { datagram in
-            SendFailure(sockets.send(datagram)).map { ServerInput.undelivered($0) }
-        }
+        sockets.send(datagrams).compactMap { SendFailure($0).map(ServerInput.undelivered) }
     }
 
     package mutating func save(_ change: DurableChange) throws(HostFailure) {

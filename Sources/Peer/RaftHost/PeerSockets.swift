@@ -21,6 +21,7 @@ package struct PeerSockets: ~Copyable {
     private var refusedAt: [NodeID: Instant] = [:]
 
     private var turn = 0
+    private let buffer = ReceiveBuffer()
 
     /// The last datagrams at the listeners, the newest last: as many as may wait for their replies.
     private var questions: [Question] = []
@@ -59,6 +60,10 @@ package struct PeerSockets: ~Copyable {
         let socket: UDPSocket
         var isCertain: Bool
         var heard = Instant.now
+        let hasSegments: Bool
+
+        /// The datagrams that were taken from the socket, and wait for their turn.
+        var arrived: ArraySlice<RaftPOSIX.Datagram> = []
 
         var descriptor: CInt { socket.descriptor }
 
@@ -70,6 +75,7 @@ package struct PeerSockets: ~Copyable {
             self.address = address
             self.origin = origin
             self.isCertain = isCertain
+            hasSegments = socket.prepareForBatches()
             self.socket = socket
         }
     }
@@ -107,6 +113,32 @@ package struct PeerSockets: ~Copyable {
     func add(to list: inout PollList) {
         for listener in listeners { list.add(listener.descriptor) }
         for connection in connections { list.add(connection.descriptor) }
+    }
+
+    /// Whether datagrams wait that no descriptor announces.
+    var hasArrivals: Bool { connections.contains { !$0.arrived.isEmpty } }
+
+    /// Sends datagrams in order, those to one peer together, and returns what went wrong.
+    mutating func send(_ datagrams: [OutgoingDatagram]) -> [SendOutcome] {
+        var (rest, failures) = (datagrams[...], [SendOutcome]())
+        while let first = rest.first {
+            let end = rest.indices.first { rest[$0].destination != first.destination }
+            var batch = rest[..<(end ?? rest.endIndex)]
+            rest = rest.dropFirst(batch.count)
+            if batch.count > 1, let peer = first.envelope?.to,
+                let connection = connection(to: peer, at: first.destination)
+            {
+                batch = batch.dropFirst(
+                    connection.socket.send(
+                        batch.map(\.bytes), to: first.destination,
+                        hasSegments: connection.hasSegments))
+            }
+            for datagram in batch {
+                let outcome = send(datagram)
+                if outcome != .sent { failures.append(outcome) }
+            }
+        }
+        return failures
     }
 
     mutating func send(_ datagram: OutgoingDatagram) -> SendOutcome {
@@ -197,13 +229,20 @@ package struct PeerSockets: ~Copyable {
         -> ServerInput?
     {
         let listener = listeners[index]
-        return try Self.next(of: listener.socket, &ready) { datagram in
-            if questions.count == Self.mostQuestions { questions.removeFirst() }
-            questions.append(
-                Question(
-                    source: datagram.source, listener: index, destination: datagram.destination))
-            noteSpeaker(datagram.source, toldOf: datagram.destination ?? listener.address.host)
+        guard ready.isReady(listener.descriptor) else { return nil }
+        if let failure = listener.socket.nextFailure(&ready) { return failure }
+        let datagram = try HostFailure.calling { () throws(SystemError) in
+            try listener.socket.receive(maximumBytes: Limits.datagramBytes)
         }
+        guard let datagram else {
+            ready.settle(listener.descriptor, isReadable: false)
+            return nil
+        }
+        if questions.count == Self.mostQuestions { questions.removeFirst() }
+        questions.append(
+            Question(source: datagram.source, listener: index, destination: datagram.destination))
+        noteSpeaker(datagram.source, toldOf: datagram.destination ?? listener.address.host)
+        return listener.socket.input(datagram)
     }
 
     /// Learns which address a peer has for this one: the address that it sent a datagram to.
@@ -219,12 +258,20 @@ package struct PeerSockets: ~Copyable {
 
     /// The next input from a peer; a broken socket is closed, and a listener replaces it.
     private mutating func next(of connection: Connection, _ ready: inout PollList) -> ServerInput? {
-        do throws(HostFailure) {
-            return try Self.next(of: connection.socket, &ready) { _ in noteHeard(connection) }
-        } catch {
-            close(connection)
-            return nil
+        if connection.arrived.isEmpty, ready.isReady(connection.descriptor) {
+            if let failure = connection.socket.nextFailure(&ready) { return failure }
+            guard
+                let (datagrams, hasMore) = try? connection.socket.receive(
+                    through: buffer, maximumBytes: Limits.datagramBytes)
+            else {
+                close(connection)
+                return nil
+            }
+            ready.settle(connection.descriptor, isReadable: hasMore)
+            connection.arrived = datagrams[...]
+            if !datagrams.isEmpty { noteHeard(connection) }
         }
+        return connection.arrived.popFirst().map { connection.socket.input($0) }
     }
 
     private mutating func noteHeard(_ connection: Connection) {
@@ -234,34 +281,24 @@ package struct PeerSockets: ~Copyable {
         connection.isCertain = true
         origins.prove(origin, for: connection.address)
     }
-
-    /// The next input from a socket; if it is a datagram, `note` sees it first.
-    ///
-    /// Delivery failures come first; the system is asked for them only if `poll` has reported one.
-    private static func next(
-        of socket: borrowing UDPSocket, _ ready: inout PollList, note: (RaftPOSIX.Datagram) -> Void
-    ) throws(HostFailure) -> ServerInput? {
-        guard ready.isReady(socket.descriptor) else { return nil }
-        if ready[socket.descriptor].contains(.failed) {
-            if let failure = socket.nextDeliveryFailure() { return ServerInput(failure) }
-            ready.settle(socket.descriptor, isReadable: true)
-        }
-        let datagram = try HostFailure.calling { () throws(SystemError) in
-            try socket.receive(maximumBytes: Limits.datagramBytes)
-        }
-        guard let datagram else {
-            ready.settle(socket.descriptor, isReadable: false)
-            return nil
-        }
-        note(datagram)
-        return .datagram(
-            ArrivedDatagram(
-                datagram.bytes, from: datagram.source, at: socket.localAddress.family,
-                isTruncated: datagram.isTruncated))
-    }
 }
 
 extension UDPSocket {
+    /// The next delivery failure; the system is asked only if `poll` has reported one.
+    fileprivate borrowing func nextFailure(_ ready: inout PollList) -> ServerInput? {
+        guard ready[descriptor].contains(.failed) else { return nil }
+        if let failure = nextDeliveryFailure() { return ServerInput(failure) }
+        ready.settle(descriptor, isReadable: true)
+        return nil
+    }
+
+    fileprivate borrowing func input(_ datagram: RaftPOSIX.Datagram) -> ServerInput {
+        .datagram(
+            ArrivedDatagram(
+                datagram.bytes, from: datagram.source, at: localAddress.family,
+                isTruncated: datagram.isTruncated))
+    }
+
     /// Whether it can send to this family: a socket at IPv6's wildcard address serves IPv4 too.
     fileprivate borrowing func reaches(_ family: SocketAddress.Family) -> Bool {
         localAddress.family == family || (localAddress.isWildcard && localAddress.family == .ipv6)

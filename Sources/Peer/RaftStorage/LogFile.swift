@@ -84,7 +84,9 @@ struct LogFile<Handle: File> {
         var bytes = LogRecord.encode(change, at: size, layout)
         let end = size + bytes.count
         if layout.hasRoom, end > capacity {
-            let room = Self.room(behind: end, (directory.freeBytes ?? .max) - bytes.count)
+            // A short log of large records would otherwise grow with each of them.
+            let room = Self.room(
+                behind: max(end, 64 * bytes.count), (directory.freeBytes ?? .max) - bytes.count)
             bytes.pad(to: bytes.count + room)
         }
         do throws(SystemError) {

@@ -106,10 +106,11 @@ private func hexadecimal(_ number: UInt64, digits: Int) -> String {
 
 extension String {
     fileprivate func isHexadecimal(digits: Int) -> Bool {
-        utf8.count == digits
-            && utf8.allSatisfy {
-                UInt8(ascii: "0")...UInt8(ascii: "9") ~= $0
-                    || UInt8(ascii: "a")...UInt8(ascii: "f") ~= $0
+        let text = utf8.span
+        return text.count == digits
+            && text.indices.allSatisfy {
+                UInt8(ascii: "0")...UInt8(ascii: "9") ~= text[$0]
+                    || UInt8(ascii: "a")...UInt8(ascii: "f") ~= text[$0]
             }
     }
 }

@@ -22,7 +22,7 @@ extension DatagramCodec {
             change throws(WireError) in
             var fields = FieldWriter()
             try change.write(to: &fields)
-            return fields.object.count + ",".utf8.count
+            return fields.finish().count + ",".utf8.count
         }
         let page = HistoryPage(
             changes: Array(changes.prefix(count)), hasMore: count < changes.count)

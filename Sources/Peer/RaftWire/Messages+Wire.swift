@@ -1,4 +1,3 @@
-internal import RaftJSON
 internal import Raft
 
 extension RPC {
@@ -133,7 +132,7 @@ extension SnapshotPiece: WireObject {
     func write(to fields: inout FieldWriter) throws(WireError) {
         try fields.write(UInt64(offset), "offset")
         try fields.write(UInt64(total), "bytes")
-        fields.write(Base64.text(of: bytes), "data")
+        fields.write(base64: bytes, "data")
     }
 }
 
@@ -147,7 +146,7 @@ extension LogEntry: WireObject {
     func write(to fields: inout FieldWriter) throws(WireError) {
         try fields.write(term, "term")
         try fields.write(index, "index")
-        fields.write(Base64.text(of: command), "command")
+        fields.write(base64: command, "command")
     }
 }
 
@@ -157,12 +156,6 @@ extension FieldReader {
     /// An unknown word, from a later version, counts as no answer. It must not cost a heartbeat.
     fileprivate var electionCause: ElectionCause? {
         (try? text("cause")).flatMap(ElectionCause.init)
-    }
-
-    /// Bytes in Base64.
-    fileprivate func bytes(_ field: String) throws(WireError) -> [UInt8] {
-        guard let bytes = Base64.bytes(of: try text(field)) else { throw malformed(field) }
-        return bytes
     }
 }
 

@@ -4,8 +4,8 @@
 /// they are idle. So the window follows the delay, as in LEDBAT (RFC 6817), and only dense losses
 /// shrink it.
 package struct CongestionWindow: Hashable, Sendable {
-    /// The largest window: a socket's buffer holds about 90 datagrams.
-    package static let largest = 88
+    /// The largest window: with Linux's default limit, a peer's socket holds about 180 datagrams.
+    package static let largest = 176
 
     /// The size for a link of unknown speed.
     private let initial: Double

@@ -114,6 +114,8 @@ extension Progress {
             let isFull = entries.last.map { $0.index < log.last.index } ?? false
             guard asHeartbeat || isFull || ends.isEmpty && !entries.isEmpty else { return nil }
             let request = request(entries)
+            // Without the second reference, `ends` grows in place.
+            flow = .probe(nil)
             if request.last > previous {
                 ends.append(request.last)
                 window.noteSent(inFlight: ends.count, at: now)

@@ -103,7 +103,8 @@ package struct ApplyCursor: Hashable, Sendable {
             parts += entry.command.dropFirst()
             return nil
         case .command:
-            let command = parts + entry.command.dropFirst()
+            parts += entry.command.dropFirst()
+            let command = parts
             parts = []
             let response = machine.apply(command, at: entry.position)
             return AppliedCommand(position: entry.position, command: command, response: response)

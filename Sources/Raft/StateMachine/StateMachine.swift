@@ -42,12 +42,13 @@ public enum EntryKind: UInt8, Hashable, Sendable {
     /// Splits a command into entries of at most this many bytes.
     public static func entries(of command: [UInt8], bytes: Int) -> [[UInt8]] {
         precondition(bytes > 1, "an entry has room for its kind and for something else")
-        var rest = command[...]
-        var entries: [[UInt8]] = []
-        while rest.count > bytes - 1 {
-            entries.append([EntryKind.part.rawValue] + rest.prefix(bytes - 1))
-            rest = rest.dropFirst(bytes - 1)
+        return stride(from: 0, to: max(1, command.count), by: bytes - 1).map { start in
+            let end = min(start + bytes - 1, command.count)
+            var entry: [UInt8] = []
+            entry.reserveCapacity(1 + end - start)
+            entry.append((end < command.count ? EntryKind.part : .command).rawValue)
+            entry += command[start..<end]
+            return entry
         }
-        return entries + [[EntryKind.command.rawValue] + rest]
     }
 }

@@ -91,7 +91,8 @@ package struct StoreService: Sendable {
         let readTicket = lastTicket + 1
         var (hasReads, bytes) = (takeQueuedReads(readTicket), 0)
         lastTicket = readTicket
-        for (number, request) in server.waiting where requests[number]?.isRetry ?? true {
+        for number in server.waitingNumbers where requests[number]?.isRetry ?? true {
+            guard let request = server.request(of: number) else { continue }
             guard bytes == 0 || bytes + request.content.count <= Self.bytesPerTurn else { break }
             bytes += request.content.count
             if case .retry(let edit, let until)? = requests[number] {
@@ -144,6 +145,7 @@ package struct StoreService: Sendable {
 
     /// Takes up the reads that have to ask the leader again; false if there is none.
     private mutating func takeQueuedReads(_ ticket: UInt64) -> Bool {
+        guard requests.values.contains(where: \.isUnasked) else { return false }
         let queued = reads(of: nil)
         for (number, read) in queued {
             requests[number] = .read(read, ticket: ticket, until: requests[number]?.until ?? .zero)
@@ -184,7 +186,7 @@ package struct StoreService: Sendable {
         }
         guard store.revision != seen else { return inputs }
         seen = store.revision
-        for (number, request) in requests.inOrder {
+        for (number, request) in requests.filter(\.value.isWatch).inOrder {
             guard case .watch(let read, _) = request, read.isDue(in: store) else { continue }
             if let list = serve(read, to: number, from: store, at: now) { inputs.append(list) }
         }

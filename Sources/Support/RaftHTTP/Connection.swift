@@ -64,6 +64,19 @@ struct Connection: Sendable {
         }
     }
 
+    /// The facts by which a server finds a connection.
+    struct Standing {
+        var deadline: Instant?
+        var (isWaiting, isStreaming) = (false, false)
+    }
+
+    var standing: Standing {
+        var standing = Standing()
+        (standing.deadline, standing.isStreaming) = (deadline, streamingSince != nil)
+        if case .waiting = phase { standing.isWaiting = true }
+        return standing
+    }
+
     /// Eviction order: finished connections first; streams and requests that are being answered
     /// last.
     var worth: Int {

@@ -16,7 +16,9 @@ extension UInt8 {
     }
 
     /// "tchar" (RFC 9110, §5.6.2).
-    fileprivate var isTokenByte: Bool { isLetterOrDigit || "!#$%&'*+-.^_`|~".utf8.contains(self) }
+    fileprivate var isTokenByte: Bool {
+        isLetterOrDigit || self == UInt8(ascii: "-") || "!#$%&'*+.^_`|~".utf8.contains(self)
+    }
 
     /// Whether it may stand in a name or an IPv4 address.
     fileprivate var isHostByte: Bool { isLetterOrDigit || ".-_~%!$&'()*+,;=".utf8.contains(self) }

@@ -40,17 +40,21 @@ package struct HTTPServer: Sendable {
 
     /// Changes a connection, if there is one with this number.
     private mutating func change(_ number: Int, _ body: (inout Connection) -> Void) {
-        guard var connection = connections.removeValue(forKey: number) else { return }
-        connection.date = date
-        body(&connection)
-        store(connection, as: number)
+        guard let index = connections.index(forKey: number) else { return }
+        connections.values[index].date = date
+        body(&connections.values[index])
+        note(connections.values[index].standing, of: number)
     }
 
     private mutating func store(_ connection: Connection?, as number: Int) {
         connections[number] = connection
-        deadlines[number] = connection?.deadline
-        waitingNumbers.include(number, if: connection?.request != nil)
-        streamingNumbers.include(number, if: connection?.streamingSince != nil)
+        note(connection?.standing ?? Connection.Standing(), of: number)
+    }
+
+    private mutating func note(_ standing: Connection.Standing, of number: Int) {
+        deadlines[number] = standing.deadline
+        waitingNumbers.include(number, if: standing.isWaiting)
+        streamingNumbers.include(number, if: standing.isStreaming)
     }
 
     // MARK: Receiving
@@ -148,8 +152,11 @@ package struct HTTPServer: Sendable {
 
     /// The requests that wait for a response, in the order of their connections.
     package var waiting: [(number: Int, request: Request)] {
-        waitingNumbers.compactMap { number in connections[number]?.request.map { (number, $0) } }
+        waitingNumbers.compactMap { number in request(of: number).map { (number, $0) } }
     }
+
+    /// The request of a connection that waits for a response, if any.
+    package func request(of number: Int) -> Request? { connections[number]?.request }
 
     /// Answers the request of a connection.
     package mutating func respond(_ response: Response, to number: Int, at now: Instant) {
@@ -198,8 +205,9 @@ package struct HTTPServer: Sendable {
 extension [Int] {
     /// Adds a number to this sorted list, or removes it.
     fileprivate mutating func include(_ number: Int, if isMember: Bool) {
-        removeAll { $0 == number }
-        if isMember { insert(number, at: firstIndex { $0 > number } ?? endIndex) }
+        let place = firstIndex { $0 >= number } ?? endIndex
+        guard isMember != (place < endIndex && self[place] == number) else { return }
+        if isMember { insert(number, at: place) } else { remove(at: place) }
     }
 }
 

@@ -64,12 +64,12 @@ package struct Response: Hashable, Sendable {
 
     /// The status line, the common fields and these, and the empty line.
     func head(_ date: String?, keepsAlive: Bool, _ fields: [String]) -> [UInt8] {
-        var head: [UInt8] = []
+        var head = ""
         head.reserveCapacity(512)
         func line(_ name: String, _ value: String = "") {
-            head += name.utf8
-            head += value.utf8
-            head += [.carriageReturn, .lineFeed]
+            head += name
+            head += value
+            head += "\r\n"
         }
         line("HTTP/1.1 \(status.rawValue) ", status.reason)
         if let date { line("Date: ", date) }
@@ -87,7 +87,7 @@ package struct Response: Hashable, Sendable {
         if status == .serviceUnavailable { line("Retry-After: 1") }
         if status == .unsupportedMediaType { line("Accept-Encoding: identity") }
         line("")
-        return head
+        return Array(head.utf8)
     }
 }
 

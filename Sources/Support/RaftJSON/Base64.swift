@@ -1,3 +1,5 @@
+internal import CRaftBytes
+
 /// Base64 (RFC 4648, section 4).
 package enum Base64 {
     private static let alphabet = Array(
@@ -11,41 +13,72 @@ package enum Base64 {
     }()
 
     /// Encodes bytes, padded to a multiple of four characters.
-    package static func text(of bytes: [UInt8]) -> String {
+    package static func text(of bytes: [UInt8]) -> String { text(of: bytes, isPortable: false) }
+
+    /// Decodes a text; `nil` if it is not exactly what ``text(of:)`` writes.
+    package static func bytes(of text: String) -> [UInt8]? {
+        let characters = Array(text.utf8)
+        return bytes(of: characters.span)
+    }
+
+    static func text(of bytes: [UInt8], isPortable: Bool) -> String {
+        var text = [UInt8](repeating: 0, count: length(of: bytes))
+        var characters = text.mutableSpan
+        write(bytes, into: &characters, at: 0, isPortable: isPortable)
+        return String(decoding: text, as: UTF8.self)
+    }
+
+    /// The number of characters for these bytes.
+    static func length(of bytes: [UInt8]) -> Int { (bytes.count + 2) / 3 * 4 }
+
+    /// Overwrites characters from this offset on; `isPortable` does without vector instructions.
+    static func write(
+        _ bytes: [UInt8], into text: inout MutableSpan<UInt8>, at offset: Int,
+        isPortable: Bool = false
+    ) {
+        precondition(offset >= 0 && offset + length(of: bytes) <= text.count, "the text has room")
+        let done = unsafe text.withUnsafeMutableBufferPointer { text in
+            guard !isPortable, let start = text.baseAddress else { return 0 }
+            return unsafe cbytes_encode_base64(bytes, bytes.count, start + offset)
+        }
         let alphabet = Self.alphabet
-        var text = [UInt8](repeating: UInt8(ascii: "="), count: (bytes.count + 2) / 3 * 4)
-        for start in stride(from: 0, to: bytes.count, by: 3) {
+        for start in stride(from: done, to: bytes.count, by: 3) {
             let count = min(3, bytes.count - start)
             var bits = 0
             for index in 0..<3 {
                 bits = bits << 8 | (index < count ? Int(bytes[start + index]) : 0)
             }
-            for index in 0...count {
-                text[start / 3 * 4 + index] = alphabet[bits &>> (18 - 6 * index) & 63]
+            for index in 0..<4 {
+                text[offset + start / 3 * 4 + index] =
+                    index <= count ? alphabet[bits &>> (18 - 6 * index) & 63] : UInt8(ascii: "=")
             }
         }
-        return String(decoding: text, as: UTF8.self)
     }
 
-    /// Decodes a text; `nil` if it is not exactly what ``text(of:)`` writes.
-    package static func bytes(of text: String) -> [UInt8]? {
-        let characters = Array(text.utf8)
-        let padding = characters.suffix(2).count { $0 == UInt8(ascii: "=") }
-        guard characters.count.isMultiple(of: 4) else { return nil }
-        let values = Self.values
+    /// Decodes characters; `isPortable` does without vector instructions.
+    static func bytes(of text: Span<UInt8>, isPortable: Bool = false) -> [UInt8]? {
+        guard text.count.isMultiple(of: 4) else { return nil }
+        var end = text.count
+        while end > max(0, text.count - 2), text[end - 1] == UInt8(ascii: "=") { end -= 1 }
         var bytes: [UInt8] = []
-        bytes.reserveCapacity(characters.count / 4 * 3)
-        var bits = 0
-        for (index, character) in characters.dropLast(padding).enumerated() {
-            let value = values[Int(character)]
+        bytes += repeatElement(0, count: end * 3 / 4)
+        let done = unsafe text.withUnsafeBufferPointer { text in
+            isPortable ? 0 : unsafe cbytes_decode_base64(text.baseAddress, end, &bytes)
+        }
+        let values = Self.values
+        var (bits, next) = (0, done / 4 * 3)
+        for index in done..<end {
+            let value = values[Int(text[index])]
             guard value < 64 else { return nil }
             bits = (bits << 6 | Int(value)) & 0xFFFF
             // The second, the third and the fourth character of a group complete a byte each.
             let left = 6 - index % 4 * 2
-            if left < 6 { bytes.append(UInt8(bits &>> left & 255)) }
+            guard left < 6 else { continue }
+            bytes[next] = UInt8(bits &>> left & 255)
+            next += 1
         }
         // The unused bits of the last character must be zero.
-        let isExact = bits & [0, 3, 15][padding] == 0
+        let isExact = bits & (1 << (2 * (text.count - end)) - 1) == 0
         return isExact ? bytes : nil
     }
 }

@@ -1,7 +1,6 @@
 extension JSONParser {
-    /// A number in its own spelling: `-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?`.
-    mutating func number() throws(JSONProblem) -> String {
-        let start = position
+    /// Skips a number: `-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?`.
+    mutating func skipNumber() throws(JSONProblem) {
         advance(over: "-")
         if !advance(over: "0") { try digits() }
         if advance(over: ".") { try digits() }
@@ -9,33 +8,32 @@ extension JSONParser {
             if !advance(over: "+") { advance(over: "-") }
             try digits()
         }
-        return asciiText(from: start)
-    }
-
-    /// The text from this place up to the current one.
-    private func asciiText(from start: Int) -> String {
-        unsafe bytes.withUnsafeBytes { all in
-            unsafe String(
-                decoding: UnsafeRawBufferPointer(rebasing: all[start..<position]), as: UTF8.self)
-        }
     }
 
     private mutating func digits() throws(JSONProblem) {
-        let start = position
-        while UInt8(ascii: "0")...UInt8(ascii: "9") ~= next { position += 1 }
-        guard position > start else { throw problem("a digit") }
+        var end = position
+        while end < bytes.count, bytes[end] &- UInt8(ascii: "0") < 10 { end += 1 }
+        guard end > position else { throw problem("a digit") }
+        position = end
     }
 }
 
 extension JSONParser {
+    /// Skips a valid string, and returns its kind.
+    @inline(__always)
+    mutating func skipString() throws(JSONProblem) -> JSONDocument.Token.Kind {
+        let end = bytes.span.endOfPlainText(from: position + 1)
+        guard end < bytes.count, bytes[end] == UInt8(ascii: "\"") else {
+            _ = try string()
+            return .otherString
+        }
+        position = end + 1
+        return .plainString
+    }
+
     mutating func string() throws(JSONProblem) -> String {
         let start = position
-        position += 1
-        skipPlainText()
-        if next == UInt8(ascii: "\"") {
-            defer { position += 1 }
-            return asciiText(from: start + 1)
-        }
+        position = bytes.span.endOfPlainText(from: start + 1)
         var content = Array(bytes[(start + 1)..<position])
         while !advance(over: "\"") {
             guard next >= UInt8(ascii: " ") else {
@@ -51,13 +49,6 @@ extension JSONParser {
         if let text = String(validating: content, as: UTF8.self) { return text }
         position = start
         throw problem("text in UTF-8")
-    }
-
-    /// Skips the characters that stand for themselves: most texts have no others.
-    private mutating func skipPlainText() {
-        var end = position
-        while end < bytes.count, bytes[end].standsForItself { end += 1 }
-        position = end
     }
 
     /// Reads an escape, after its backslash.

@@ -17,63 +17,92 @@ package struct JSONParser {
     /// needs, and little enough for the stack.
     private static let greatestDepth = 32
 
+    /// The keys and values of a datagram with two entries.
+    private static let usualTokens = 56
+
     let bytes: [UInt8]
     var position = 0
+    private var tokens: [JSONDocument.Token] = []
 
     /// Parses a value; never traps, whatever the input.
     ///
     /// - Throws: the first error.
     package static func value(of bytes: [UInt8]) throws(JSONProblem) -> JSONValue {
+        try document(of: bytes).value(at: .root)
+    }
+
+    /// Checks a text, and finds its values; never traps, whatever the input.
+    ///
+    /// - Throws: the first error.
+    package static func document(of bytes: [UInt8]) throws(JSONProblem) -> JSONDocument {
         var parser = JSONParser(bytes: bytes)
-        let value = try parser.value(depth: 0)
+        guard bytes.count <= UInt32.max else { throw parser.problem("a shorter text") }
+        parser.tokens.reserveCapacity(usualTokens)
+        try parser.value(depth: 0)
         parser.skipSpace()
         guard parser.position == bytes.count else { throw parser.problem("the end of the file") }
-        return value
+        return JSONDocument(bytes: bytes, tokens: parser.tokens)
+    }
+
+    /// The string that begins at this position of a valid text.
+    static func string(at position: Int, of bytes: [UInt8]) -> String {
+        var parser = JSONParser(bytes: bytes)
+        parser.position = position
+        return (try? parser.string()) ?? ""
     }
 
     private init(bytes: [UInt8]) { self.bytes = bytes }
 }
 
 extension JSONParser {
-    private mutating func value(depth: Int) throws(JSONProblem) -> JSONValue {
+    private mutating func value(depth: Int) throws(JSONProblem) {
         skipSpace()
         guard depth <= Self.greatestDepth else { throw problem("no deeper nesting") }
+        let start = position
         switch next {
-        case UInt8(ascii: "{"): return .object(try members(depth: depth))
-        case UInt8(ascii: "["): return .list(try elements(depth: depth))
-        case UInt8(ascii: "\""): return .string(try string())
+        case UInt8(ascii: "{"): try members(depth: depth)
+        case UInt8(ascii: "["): try elements(depth: depth)
+        case UInt8(ascii: "\""): note(try skipString(), from: start)
         case UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"):
-            return .number(try number())
-        case _: return try word()
+            try skipNumber()
+            note(.number, from: start)
+        case _: note(try word(), from: start)
         }
     }
 
-    private mutating func members(depth: Int) throws(JSONProblem) -> [JSONValue.Member] {
-        var members: [JSONValue.Member] = []
-        members.reserveCapacity(depth < 2 ? 10 : 3)  // as in most datagrams
-        try sequence(closedBy: "}") { parser throws(JSONProblem) in
+    /// Notes a token that ends at the current place.
+    @inline(__always)
+    private mutating func note(_ kind: JSONDocument.Token.Kind, from start: Int) {
+        tokens.append(.init(kind, from: start, to: position, next: tokens.count + 1))
+    }
+
+    private mutating func members(depth: Int) throws(JSONProblem) {
+        try sequence(.object, closedBy: "}") { parser throws(JSONProblem) in
             guard parser.next == UInt8(ascii: "\"") else {
                 throw parser.problem("a key in quotation marks")
             }
-            let key = try parser.string()
+            let start = parser.position
+            parser.note(try parser.skipString(), from: start)
             guard parser.skip(":") else { throw parser.problem("a colon") }
-            members.append(.init(key: key, value: try parser.value(depth: depth + 1)))
+            try parser.value(depth: depth + 1)
         }
-        return members
     }
 
-    private mutating func elements(depth: Int) throws(JSONProblem) -> [JSONValue] {
-        var elements: [JSONValue] = []
-        try sequence(closedBy: "]") { parser throws(JSONProblem) in
-            elements.append(try parser.value(depth: depth + 1))
+    private mutating func elements(depth: Int) throws(JSONProblem) {
+        try sequence(.list, closedBy: "]") { parser throws(JSONProblem) in
+            try parser.value(depth: depth + 1)
         }
-        return elements
     }
 
     /// Parses the elements between two brackets, separated by commas.
+    @inline(__always)
     private mutating func sequence(
-        closedBy bracket: Unicode.Scalar, _ element: (inout JSONParser) throws(JSONProblem) -> Void
+        _ kind: JSONDocument.Token.Kind, closedBy bracket: Unicode.Scalar,
+        _ element: (inout JSONParser) throws(JSONProblem) -> Void
     ) throws(JSONProblem) {
+        let (index, start) = (tokens.count, position)
+        note(kind, from: start)
+        defer { tokens[index] = .init(kind, from: start, to: position, next: tokens.count) }
         position += 1
         if skip(bracket) { return }
         repeat {
@@ -83,9 +112,9 @@ extension JSONParser {
         guard skip(bracket) else { throw problem("a comma or \(bracket)") }
     }
 
-    private mutating func word() throws(JSONProblem) -> JSONValue {
-        if advance(overWord: "true") { return .bool(true) }
-        if advance(overWord: "false") { return .bool(false) }
+    private mutating func word() throws(JSONProblem) -> JSONDocument.Token.Kind {
+        if advance(overWord: "true") { return .yes }
+        if advance(overWord: "false") { return .no }
         if advance(overWord: "null") { return .null }
         throw problem("a JSON value")
     }
@@ -102,8 +131,9 @@ extension JSONParser {
     /// The current byte; at the end it is zero, which is never valid in JSON.
     var next: UInt8 { position < bytes.count ? bytes[position] : 0 }
 
+    @inline(__always)
     private mutating func skipSpace() {
-        while true {
+        while next <= UInt8(ascii: " ") {
             switch next {
             case UInt8(ascii: " "), UInt8(ascii: "\n"), UInt8(ascii: "\r"), UInt8(ascii: "\t"):
                 position += 1
@@ -114,6 +144,7 @@ extension JSONParser {
 
     /// Skips this character if it is the next one.
     @discardableResult
+    @inline(__always)
     mutating func advance(over character: Unicode.Scalar) -> Bool {
         guard next == UInt8(ascii: character) else { return false }
         position += 1
@@ -121,6 +152,7 @@ extension JSONParser {
     }
 
     /// Skips white space, and then this character if it is the next one.
+    @inline(__always)
     private mutating func skip(_ character: Unicode.Scalar) -> Bool {
         skipSpace()
         return advance(over: character)
@@ -130,51 +162,5 @@ extension JSONParser {
     /// datagrams.
     func problem(_ expected: String) -> JSONProblem {
         JSONProblem(offset: position, expected: expected)
-    }
-}
-
-/// A JSON value as it is written: objects keep the order of their keys and every duplicate, and
-/// numbers keep their spelling, so that an error can quote them.
-package enum JSONValue: Hashable, Sendable {
-    case null
-    case bool(Bool)
-    case number(String)
-    case string(String)
-    case list([JSONValue])
-    case object([Member])
-
-    /// A key and its value.
-    package struct Member: Hashable, Sendable {
-        /// The key, its escapes resolved.
-        package let key: String
-
-        package let value: JSONValue
-    }
-
-    /// The first field with this name; `nil` if there is none, or if this is no object.
-    package subscript(name: String) -> JSONValue? {
-        guard case .object(let members) = self else { return nil }
-        return members.first { $0.key == name }?.value
-    }
-
-    /// The text; `nil` if this is no string.
-    package var text: String? { if case .string(let text) = self { text } else { nil } }
-
-    /// The whole number; `nil` if this is none, or a negative one.
-    package var number: UInt64? { if case .number(let text) = self { UInt64(text) } else { nil } }
-}
-
-extension JSONValue: CustomStringConvertible {
-    /// The value in JSON, on one line.
-    package var description: String {
-        switch self {
-        case .null: "null"
-        case .bool(let isTrue): isTrue ? "true" : "false"
-        case .number(let spelling): spelling
-        case .string(let text): text.quoted
-        case .list(let values): "[\(values.map(\.description).joined(separator: ", "))]"
-        case .object(let members):
-            "{\(members.map { "\($0.key.quoted): \($0.value)" }.joined(separator: ", "))}"
-        }
     }
 }

@@ -1,50 +1,68 @@
 /// Writes a JSON object, field by field in the given order, without spaces.
 package struct JSONWriter: Sendable {
-    /// The text so far, without the closing brackets.
-    package private(set) var bytes = [UInt8(ascii: "{")]
+    /// The text so far, without the closing brackets, and then spare room.
+    private var buffer: [UInt8] = []
+    private var count = 1
 
     private var isFirst = true
 
-    package init() { bytes.reserveCapacity(640) }
+    /// Room for most datagrams, and small enough for the allocator's quickest path.
+    private static let usualBytes = 984
+
+    package init() {
+        buffer += repeatElement(0, count: Self.usualBytes)
+        buffer[0] = UInt8(ascii: "{")
+    }
 
     /// The finished object.
-    package var object: [UInt8] { bytes + [UInt8(ascii: "}")] }
+    package var object: [UInt8] { (copy self).finish() }
+
+    /// Returns the finished object without copying it.
+    package consuming func finish() -> [UInt8] {
+        close("}")
+        buffer.removeSubrange(count...)
+        return buffer
+    }
 
     package mutating func write(_ flag: Bool, _ key: String) {
-        begin(key)
-        bytes.append(plain: flag ? "true" : "false")
+        write(json: flag ? "true" : "false", key)
     }
 
-    package mutating func writeNull(_ key: String) {
-        begin(key)
-        bytes.append(plain: "null")
-    }
+    package mutating func writeNull(_ key: String) { write(json: "null", key) }
 
     /// Adds a whole number, or a null if there is none.
     package mutating func write(_ number: UInt64?, _ key: String) {
         guard var number else { return writeNull(key) }
-        begin(key)
-        let start = bytes.count
-        repeat {
-            bytes.append(UInt8(ascii: "0") + UInt8(number % 10))
-            number /= 10
-        } while number > 0
-        for place in 0..<(bytes.count - start) / 2 {
-            bytes.swapAt(start + place, bytes.count - 1 - place)
+        var (digits, rest) = (1, number)
+        while rest >= 10 { (digits, rest) = (digits + 1, rest / 10) }
+        write(digits, key) { text, start in
+            for place in (start..<(start + digits)).reversed() {
+                text[place] = UInt8(ascii: "0") + UInt8(number % 10)
+                number /= 10
+            }
         }
     }
 
     /// Adds a text, or a null if there is none.
     package mutating func write(_ text: String?, _ key: String) {
         guard let text else { return writeNull(key) }
-        begin(key)
-        bytes.append(quoted: text)
+        guard text.standsForItself else { return write(json: text.quoted, key) }
+        write(text.utf8.count + 2, key) { $0.put(quoted: text, at: $1) }
+    }
+
+    /// Adds bytes as a text in Base64.
+    package mutating func write(base64 bytes: [UInt8], _ key: String) {
+        let length = Base64.length(of: bytes)
+        write(length + 2, key) { text, start in
+            text[start] = UInt8(ascii: "\"")
+            Base64.write(bytes, into: &text, at: start + 1)
+            text[start + length + 1] = UInt8(ascii: "\"")
+        }
     }
 
     /// Adds a list of whole numbers.
     package mutating func write(_ numbers: [UInt64], _ key: String) {
-        begin(key)
-        bytes += "[\(numbers.map(String.init).joined(separator: ","))]".utf8
+        write(json: "[\(numbers.map(String.init).joined(separator: ","))]", key)
     }
 
     /// Adds a list of texts.
@@ -82,26 +100,44 @@ package struct JSONWriter: Sendable {
 
     /// Begins an object or a list; an element of a list has no key.
     package mutating func open(_ bracket: Unicode.Scalar, _ key: String? = nil) {
-        begin(key)
-        bytes.append(UInt8(ascii: bracket))
+        write(1, key) { $0[$1] = UInt8(ascii: bracket) }
         isFirst = true
     }
 
     /// Ends the innermost object or list.
     package mutating func close(_ bracket: Unicode.Scalar) {
-        bytes.append(UInt8(ascii: bracket))
+        buffer[extend(by: 1)] = UInt8(ascii: bracket)
         isFirst = false
     }
 
-    /// Begins the next value; keys are our own words and need no escapes.
-    private mutating func begin(_ key: String?) {
-        if !isFirst { bytes.append(UInt8(ascii: ",")) }
+    private mutating func write(json: String, _ key: String) {
+        write(json.utf8.count, key) { $0.put(json, at: $1) }
+    }
+
+    /// Adds a value of this length, which `fill` writes at an offset of the text.
+    ///
+    /// Keys are our own words and need no escapes.
+    @inline(__always)
+    private mutating func write(
+        _ length: Int, _ key: String?, fill: (inout MutableSpan<UInt8>, Int) -> Void
+    ) {
+        let (comma, label) = (isFirst ? 0 : 1, key.map { $0.utf8.count + 3 } ?? 0)
         isFirst = false
-        guard let key else { return }
-        bytes.append(UInt8(ascii: "\""))
-        bytes.append(plain: key)
-        bytes.append(UInt8(ascii: "\""))
-        bytes.append(UInt8(ascii: ":"))
+        let start = extend(by: comma + label + length) + comma
+        var text = buffer.mutableSpan
+        if comma > 0 { text[start - 1] = UInt8(ascii: ",") }
+        if let key {
+            text.put(quoted: key, at: start)
+            text[start + label - 1] = UInt8(ascii: ":")
+        }
+        fill(&text, start + label)
+    }
+
+    /// Makes the text longer, and returns where its new bytes begin.
+    private mutating func extend(by length: Int) -> Int {
+        count += length
+        if count > buffer.count { buffer += repeatElement(0, count: count) }
+        return count - length
     }
 }
 
@@ -123,6 +159,28 @@ extension JSONWriter {
     private static func text(_ body: (inout JSONWriter) -> Void) -> String {
         var writer = JSONWriter()
         body(&writer)
-        return String(decoding: writer.object, as: UTF8.self)
+        return String(decoding: writer.finish(), as: UTF8.self)
+    }
+}
+
+extension MutableSpan<UInt8> {
+    /// Overwrites bytes with those of a text.
+    @inline(__always)
+    fileprivate mutating func put(_ text: String, at start: Int) {
+        var text = text
+        text.withUTF8 { letters in
+            precondition(start >= 0 && start + letters.count <= count, "the text has room")
+            unsafe withUnsafeMutableBytes {
+                unsafe UnsafeMutableRawBufferPointer(rebasing: $0[start...])
+                    .copyMemory(from: UnsafeRawBufferPointer(letters))
+            }
+        }
+    }
+
+    @inline(__always)
+    fileprivate mutating func put(quoted text: String, at start: Int) {
+        self[start] = UInt8(ascii: "\"")
+        put(text, at: start + 1)
+        self[start + 1 + text.utf8.count] = UInt8(ascii: "\"")
     }
 }

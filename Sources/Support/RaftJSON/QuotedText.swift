@@ -1,9 +1,17 @@
+internal import CRaftBytes
+
 extension String {
     /// The text as a JSON string, so that a line that quotes it stays one line.
     package var quoted: String {
         var bytes: [UInt8] = []
         bytes.append(quoted: self)
         return String(decoding: bytes, as: UTF8.self)
+    }
+
+    /// Whether no character needs an escape.
+    var standsForItself: Bool {
+        var text = self
+        return text.withUTF8 { unsafe $0.allSatisfy { $0.standsForItself } }
     }
 
     /// The text with escapes for all characters that break a line, control a terminal or are
@@ -16,23 +24,12 @@ extension String {
 }
 
 extension [UInt8] {
-    /// Adds the bytes of a text in one piece.
-    mutating func append(plain text: String) {
-        var text = text
-        text.withUTF8 { unsafe append(contentsOf: $0) }
-    }
-
     /// Adds a text as a JSON string.
     mutating func append(quoted text: String) {
         append(UInt8(ascii: "\""))
-        let start = count
-        append(plain: text)
-        if !self[start...].allSatisfy(\.standsForItself) {
-            removeSubrange(start...)
-            for scalar in text.unicodeScalars {
-                if scalar == "\"" || scalar == "\\" { append(UInt8(ascii: "\\")) }
-                append(visible: scalar)
-            }
+        for scalar in text.unicodeScalars {
+            if scalar == "\"" || scalar == "\\" { append(UInt8(ascii: "\\")) }
+            append(visible: scalar)
         }
         append(UInt8(ascii: "\""))
     }
@@ -51,6 +48,18 @@ extension [UInt8] {
                 self += "\\u\(String(repeating: "0", count: 4 - digits.count))\(digits)".utf8
             }
         }
+    }
+}
+
+extension Span<UInt8> {
+    /// Where the characters end that stand for themselves: most texts have no others.
+    @inline(__always)
+    func endOfPlainText(from start: Int) -> Int {
+        var end = unsafe extracting(start...).withUnsafeBufferPointer {
+            unsafe start + cbytes_skip_plain_text($0.baseAddress, $0.count)
+        }
+        while end < count, self[end].standsForItself { end += 1 }
+        return end
     }
 }
 

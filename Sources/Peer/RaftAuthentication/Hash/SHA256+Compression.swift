@@ -1,11 +1,27 @@
+internal import CRaftBytes
+
 // The compression of a block (FIPS 180-4 §6.2.2).
 extension SHA256 {
+    /// Mixes whole blocks into the state, with the processor's instructions if it has them.
+    static func compress(_ blocks: Span<UInt8>, _ state: inout SIMD8<UInt32>) {
+        let done = unsafe withUnsafeMutableBytes(of: &state) { state in
+            unsafe blocks.withUnsafeBufferPointer { blocks in
+                unsafe cbytes_compress_sha256(
+                    blocks.baseAddress, blocks.count,
+                    state.assumingMemoryBound(to: UInt32.self).baseAddress, constants)
+            }
+        }
+        for start in stride(from: done, to: blocks.count, by: blockBytes) {
+            compressPortably(blocks.extracting(start..<(start + blockBytes)), &state)
+        }
+    }
+
     /// Mixes a block of 64 bytes into the state.
     ///
     /// Sixteen rounds are unrolled, which is a third faster than eight. The working variables
     /// rotate roles instead of being moved. The message schedule keeps only its last sixteen words,
     /// and needs no bounds checks.
-    static func compress(_ block: Span<UInt8>, _ state: inout SIMD8<UInt32>) {
+    static func compressPortably(_ block: Span<UInt8>, _ state: inout SIMD8<UInt32>) {
         var schedule = InlineArray<16, UInt32>(repeating: 0)
         for index in 0..<16 { schedule[index] = word(block, index * 4) }
         var (a, b, c, d) = (state[0], state[1], state[2], state[3])
@@ -79,7 +95,7 @@ extension SHA256 {
     ///
     /// "These words represent the first thirty-two bits of the fractional parts of the cube roots of
     /// the first sixty-four prime numbers."
-    private static let constants: InlineArray<64, UInt32> = [
+    private static let constants: [UInt32] = [
         0x428a_2f98, 0x7137_4491, 0xb5c0_fbcf, 0xe9b5_dba5,
         0x3956_c25b, 0x59f1_11f1, 0x923f_82a4, 0xab1c_5ed5,
         0xd807_aa98, 0x1283_5b01, 0x2431_85be, 0x550c_7dc3,

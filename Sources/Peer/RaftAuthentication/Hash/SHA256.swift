@@ -27,8 +27,9 @@ package struct SHA256: Sendable {
         var next = 0
         while next < piece.count {
             if waiting == 0, piece.count - next >= Self.blockBytes {
-                Self.compress(piece.extracting(next..<next + Self.blockBytes), &state)
-                next += Self.blockBytes
+                let end = piece.count - (piece.count - next) % Self.blockBytes
+                Self.compress(piece.extracting(next..<end), &state)
+                next = end
             } else {
                 add(piece[next])
                 next += 1

@@ -70,20 +70,22 @@ struct SessionID: Hashable, Sendable {
 /// It remembers the highest counter and the ``width`` − 1 before it, so that datagrams may overtake
 /// each other. Older counters are considered used.
 struct ReplayWindow: Hashable, Sendable {
-    /// How many counters it covers: at ten heartbeats a second, those of more than ten seconds.
-    static let width: UInt64 = 128
+    /// How many counters it covers: more than a leader has in flight.
+    static let width: UInt64 = 256
 
     /// The highest used counter; zero before the first one, because no datagram has that counter.
     private var highest: UInt64 = 0
     /// The used counters: bit n stands for the counter that is n below the highest.
     private var taken: UInt128 = 0
+    /// The next 128 bits.
+    private var takenEarlier: UInt128 = 0
 
     /// Whether this counter was not used yet.
     func isFresh(_ counter: UInt64) -> Bool {
         guard counter > 0 else { return false }
         guard counter <= highest else { return true }
         let age = highest - counter
-        return age < Self.width && taken >> age & 1 == 0
+        return age < Self.width && (taken >> age | takenEarlier >> (Int(age) - 128)) & 1 == 0
     }
 
     /// Marks a fresh counter as used.
@@ -92,11 +94,15 @@ struct ReplayWindow: Hashable, Sendable {
     mutating func take(_ counter: UInt64) {
         precondition(isFresh(counter), "a counter is taken once")
         if counter > highest {
-            // A shift by the width or more leaves no bit.
-            taken = taken << (counter - highest) | 1
+            // A shift by 128 or more leaves no bit, and a negative one goes the other way.
+            let step = Int(min(counter - highest, Self.width))
+            takenEarlier = takenEarlier << step | taken << (step - 128)
+            taken = taken << step | 1
             highest = counter
         } else {
-            taken |= 1 << (highest - counter)
+            let age = Int(highest - counter)
+            taken |= 1 << age
+            takenEarlier |= 1 << (age - 128)
         }
     }
 }

@@ -82,15 +82,23 @@ extension Signature {
         let count = unpaddedCount(datagram)
         precondition(
             count > 2 && datagram[count - 1] == UInt8(ascii: "}"), "an object with members")
-        var bytes = Array(datagram[..<(count - 1)])
+        var bytes: [UInt8] = []
         bytes.reserveCapacity(max(datagram.count, count + byteCount))
-        bytes += name + [UInt8(ascii: claims.kind.rawValue), dot]
-        bytes += Hexadecimal.digits(of: keyID.number, count: 8) + [dot]
-        bytes += Hexadecimal.digits(of: claims.sender.number, count: 16) + [dot]
-        bytes += Hexadecimal.digits(of: claims.receiver?.number ?? 0, count: 16) + [dot]
-        bytes += Hexadecimal.digits(of: claims.counter, count: counterDigits) + [dot]
+        bytes += datagram[..<(count - 1)]
+        bytes += name
+        bytes.append(UInt8(ascii: claims.kind.rawValue))
+        func add(_ number: UInt64, digits: Int) {
+            bytes.append(dot)
+            Hexadecimal.append(number, count: digits, to: &bytes)
+        }
+        add(UInt64(keyID.number), digits: 8)
+        add(claims.sender.number, digits: 16)
+        add(claims.receiver?.number ?? 0, digits: 16)
+        add(claims.counter, digits: counterDigits)
+        bytes.append(dot)
         let tag = key.code(of: bytes.span).leading128Bits
-        bytes += Hexadecimal.digits(of: tag, count: tagDigits) + end
+        Hexadecimal.append(tag, count: tagDigits, to: &bytes)
+        bytes += end
         bytes += repeatElement(UInt8(ascii: " "), count: max(0, datagram.count - bytes.count))
         return bytes
     }

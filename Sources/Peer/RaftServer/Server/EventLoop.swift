@@ -59,25 +59,24 @@ package struct EventLoop<Composition: Server>: Sendable {
 
     package var deadline: Instant { server.deadline.orEarlier(nextAttempt) }
 
+    @inline(never)
     package mutating func add(_ input: ServerInput) { inputs.append(Composition.input(input)) }
 
-    package mutating func add(_ more: [Input]) { inputs += more }
+    package mutating func add(_ more: [Input]) { if !more.isEmpty { inputs += more } }
 
     package mutating func endWrite(_ outcome: WriteOutcome, at now: Instant) {
-        server.peer.disk.writingSince = nil
+        let wasFull = server.peer.endWrite(outcome)
         let end: (actions: [Actions], persisted: DurableChange)
         switch outcome {
-        case .saved(let time):
-            server.peer.counters.flushes += 1
-            server.peer.counters.flushTime += time
-            if server.peer.disk.isFull { add(.diskFull(nil)) }
+        case .saved:
+            if wasFull { add(.diskFull(nil)) }
             end = commit.endWrite()
         case .full(let reason):
             nextAttempt = now + .seconds(1)
             add(.diskFull(reason))
             end = commit.endWriteWithoutLog()
         }
-        released += end.actions
+        if !end.actions.isEmpty { released += end.actions }
         add(.event(.persisted(end.persisted)))
     }
 
@@ -88,23 +87,54 @@ package struct EventLoop<Composition: Server>: Sendable {
     package mutating func next(
         at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> Effect? {
-        if !released.isEmpty { return .perform(released.removeFirst()) }
+        // This generic code looks up all types of a function on each call, so each effect has its own.
+        if !released.isEmpty { return release() }
         if inputs.isEmpty {
             if let change = commit.beginWrite(isRetrying: now >= nextAttempt ?? now) {
-                (nextAttempt, server.peer.disk.writingSince) = (nil, now)
-                return .save(change)
+                return save(change, at: now)
             }
             hasTicked = !hasTicked && now >= server.deadline
             guard hasTicked else { return nil }
             add(.tick)
         }
+        return step(at: now, using: &generator)
+    }
+
+    @inline(never)
+    private mutating func release() -> Effect? { .perform(released.remove(at: 0)) }
+
+    @inline(never)
+    private mutating func save(_ change: DurableChange, at now: Instant) -> Effect? {
+        (nextAttempt, server.peer.disk.writingSince) = (nil, now)
+        return .save(change)
+    }
+
+    @inline(never)
+    private mutating func step(
+        at now: Instant, using generator: inout some RandomNumberGenerator
+    ) -> Effect? {
         defer { inputs = [] }
         let output = server.handle(inputs, at: now, using: &generator)
         if let actions = commit.take(output) { released.append(actions) }
-        if !server.peer.disk.isWritable, let exit = output.actions.exit {
-            // The exit must not wait for a save that may never end.
-            released.append(exit)
-        }
+        if let exit = output.actions.exit { releaseIfUnwritable(exit) }
         return .step(inputs, output)
+    }
+
+    /// The exit must not wait for a save that may never end.
+    @inline(never)
+    private mutating func releaseIfUnwritable(_ exit: Actions) {
+        if !server.peer.disk.isWritable { released.append(exit) }
+    }
+}
+
+extension RaftServer {
+    /// Counts a write that has ended, and returns whether the disk was full before.
+    fileprivate mutating func endWrite(_ outcome: WriteOutcome) -> Bool {
+        disk.writingSince = nil
+        if case .saved(let time) = outcome {
+            counters.flushes += 1
+            counters.flushTime += time
+        }
+        return disk.isFull
     }
 }

@@ -32,14 +32,17 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
         if let change = output.durableChange {
             gathered = gathered.take()?.followed(by: change) ?? change
         }
-        guard waiting.isEmpty, !output.holdsActions else {
-            var output = output
-            let urgent = output.actions.takeUrgent()
-            if waiting.count >= Self.mostWaiting { output.actions.peer.datagrams = [] }
-            if output.holdsActions || output.actions != Actions() { waiting.append(output) }
-            return urgent
-        }
-        return output.actions
+        return waiting.isEmpty && !output.holdsActions ? output.actions : hold(output)
+    }
+
+    /// Holds the actions of a step back, and returns the urgent ones.
+    @inline(never)
+    private mutating func hold(_ output: ServerOutput<Actions>) -> Actions? {
+        var output = output
+        let urgent = output.actions.takeUrgent()
+        if waiting.count >= Self.mostWaiting { output.actions.peer.datagrams = [] }
+        if output.holdsActions || output.actions != Actions() { waiting.append(output) }
+        return urgent
     }
 
     /// Begins the next write of a change; `nil` if there is none, or while a write is under way.
@@ -57,11 +60,17 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
     /// Ends a write, and returns the actions to do before `Event.persisted(_:)`, in order.
     mutating func endWrite() -> (actions: [Actions], persisted: DurableChange) {
         guard let change = written else { preconditionFailure("a write is under way") }
-        let next = waiting.dropFirst(covered).firstIndex(where: \.holdsActions)
+        defer { (written, covered) = (nil, 0) }
+        return (waiting.isEmpty ? [] : release(), change)
+    }
+
+    /// Takes the actions that wait for no later write.
+    @inline(never)
+    private mutating func release() -> [Actions] {
+        let next = waiting.dropFirst(covered).firstIndex { $0.holdsActions }
         let released = waiting[..<(next ?? waiting.endIndex)]
         waiting.removeFirst(released.count)
-        (written, covered) = (nil, 0)
-        return (released.map(\.actions), change)
+        return released.map { $0.actions }
     }
 
     /// Ends a write like ``endWrite()``, although the disk had no room for the log.

@@ -45,7 +45,7 @@ extension RaftServer {
             if case .appendEntries = message, disk.isHung || !disk.isWritable {
                 step(.electionCooldown(for: node.timing.heartbeatInterval), &turn)
             }
-            step(.received(message, from: from, sequence: sequence), &turn)
+            deliver(message, from: from, sequence: sequence, &turn)
             requestMemory(by: from, &turn)
             noteCatchUp(after: message)
             return nil
@@ -124,7 +124,7 @@ extension RaftServer {
     private mutating func compare(
         _ other: ConfigurationDigest?, of peer: NodeID, _ turn: inout Turn
     ) throws(DropReason) {
-        guard let other else { return }
+        guard let other, other != digest || !mismatches.isEmpty else { return }
         if let difference = digest.difference(of: other),
             !digest.hasSameTiming(as: other) || areFixed(other, &turn)
         {
@@ -266,6 +266,8 @@ struct Mismatches: Hashable, Sendable {
     var layouts: Set<NodeID> = []
     var clusters: Set<NodeID> = []
     var versions: Set<NodeID> = []
+
+    var isEmpty: Bool { configurations.isEmpty && layouts.isEmpty && clusters.isEmpty }
 }
 
 /// Limits how many datagrams from strangers are examined, so that heartbeats do not have to wait.

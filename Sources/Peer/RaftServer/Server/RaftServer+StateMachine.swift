@@ -8,14 +8,20 @@ struct Replica<Machine: StateMachine>: Hashable, Sendable {
     var backlog: ArraySlice<LogEntry> = []
     var backlogSince = Instant.zero
 
-    var machine: Machine
+    /// The state machine, as the only element of an array.
+    ///
+    /// So the layout of a server does not depend on the type. Otherwise, code in other modules would
+    /// have to look that layout up at run time, for each access and each copy.
+    private var box: [Machine]
+
+    var machine: Machine { box[0] }
 
     /// `nil` if this kind of state machine cannot read the snapshot.
     init?(_ initial: Machine, restoring snapshot: Snapshot?) {
-        machine = initial
+        box = [initial]
         guard let snapshot else { return }
         guard let restored = Machine(snapshot: snapshot.data) else { return nil }
-        (machine, cursor) = (restored, ApplyCursor(after: snapshot.last))
+        (box, cursor) = ([restored], ApplyCursor(after: snapshot.last))
     }
 
     /// When to go on applying.
@@ -26,7 +32,7 @@ struct Replica<Machine: StateMachine>: Hashable, Sendable {
         var applied: [AppliedCommand] = []
         while turn.appliedBytes < limit, let entry = backlog.popFirst() {
             let before = cursor.bytes
-            if let command = cursor.apply(entry, to: &machine) { applied.append(command) }
+            if let command = cursor.apply(entry, to: &box[0]) { applied.append(command) }
             turn.appliedBytes += cursor.bytes - before
         }
         if backlog.isEmpty {

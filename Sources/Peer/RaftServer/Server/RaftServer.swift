@@ -118,6 +118,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         case .refused(let endpoint): noteRefusal(by: endpoint, &turn)
         case .undelivered(let failure): counters.unsent[failure, default: 0] += 1
         case .tick:
+            deliverJoinedRequests(&turn)
             guard turn.now >= node.deadline, repair == nil else { break }
             if node.isLeader { turn.note(heartbeatDelay.note(due: node.deadline, at: turn.now)) }
             step(.clockAdvanced, &turn)
@@ -144,6 +145,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
 
     /// Proposes the commands of this turn, and decides whether the work must end (``wantsWork``).
     package mutating func plan(_ turn: inout Turn) {
+        deliverJoinedRequests(&turn)
         advanceRepair(&turn)
         advanceMembers(&turn)
         proposeCommands(&turn)
@@ -175,6 +177,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// Takes one step of the algorithm, and returns the outcome of a proposed command, if any.
     @discardableResult
     mutating func step(_ event: Event, _ turn: inout Turn) -> ProposalOutcome? {
+        deliverJoinedRequests(&turn)
         let old = settings.keepsSteps ? node : nil
         node.leaseUse = work == .stuck ? .unbounded : .until(toldUntil)
         let output = node.handle(event, at: turn.now, using: &turn.generator)
@@ -211,7 +214,7 @@ extension RaftServer {
             if observation == .bootstrapped, settings.givesTokens { turn.note(.tokenBegins) }
         }
         history.learn(node.cause)
-        guard observations.contains(where: \.isAboutLeadership) else { return }
+        guard observations.contains(where: { $0.isAboutLeadership }) else { return }
         turn.changes.append(
             ChangeNotice(
                 term: node.durable.term, leader: node.leader,

@@ -124,6 +124,9 @@ package struct Turn {
     /// The size of the entries that were applied to the state machine.
     var appliedBytes = 0
 
+    /// The leader's last requests, which the algorithm has not seen yet.
+    var joined: JoinedRequests?
+
     /// The commands that clients want applied, with their tickets.
     var commands: [(command: [UInt8], ticket: UInt64)] = []
 
@@ -139,7 +142,7 @@ package struct Turn {
     }
 
     mutating func save(_ change: DurableChange) {
-        output.durableChange = output.durableChange?.followed(by: change) ?? change
+        output.durableChange = output.durableChange.take()?.followed(by: change) ?? change
     }
 
     package mutating func note(_ record: LogRecord?) { if let record { output.log.append(record) } }

@@ -25,7 +25,7 @@ struct DirectoryOpener<Files: FileSystem> {
         directory = try asking { () throws(SystemError) in try files.openDirectory(path) }
     }
 
-    func path(of name: FileName) -> String { "\(path)/\(name.rawValue)" }
+    func path(of name: FileName) -> String { path + ("/" + name.rawValue) }
 
     /// Opens and reads a file; `nil` if there is no such file.
     func read(_ name: FileName) throws(StorageError) -> (file: OpenFile, bytes: [UInt8])? {

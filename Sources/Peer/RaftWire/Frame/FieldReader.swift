@@ -5,71 +5,49 @@ internal import Raft
 ///
 /// If two fields have the same name, the first one counts.
 struct FieldReader {
-    private let members: [JSONValue.Member]
+    private let document: JSONDocument
+    private let object: JSONDocument.Place
 
-    /// The path of the object, such as `args.entries`; empty for the outermost one.
-    private let path: String
-
-    /// The place of the object in a list, if it is an element of one.
-    private let index: Int?
-
-    init(_ object: JSONValue, at path: String = "", _ index: Int? = nil) throws(WireError) {
-        (self.path, self.index) = (path, index)
-        guard case .object(let members) = object else {
-            throw path.isEmpty ? .notJSON : .malformed(field: Self.place(path, index))
+    init(_ document: JSONDocument, at object: JSONDocument.Place = .root) throws(WireError) {
+        guard document.isObject(object) else {
+            throw object == .root ? .notJSON : .malformed(field: document.path(to: object))
         }
-        self.members = members
+        (self.document, self.object) = (document, object)
     }
 
-    private static func place(_ path: String, _ index: Int?) -> String {
-        index.map { "\(path)[\($0)]" } ?? path
-    }
-
-    private subscript(field: String) -> JSONValue? {
-        // Lengths are much quicker to compare than texts.
-        let length = field.utf8.count
-        for index in members.indices
-        where members[index].key.utf8.count == length && members[index].key == field {
-            return members[index].value
-        }
-        return nil
-    }
+    private subscript(field: String) -> JSONDocument.Place? { document.field(field, of: object) }
 
     /// Whether the field is there, and is not null.
     private func hasValue(_ field: String) -> Bool {
-        if case .null = self[field] ?? .null { false } else { true }
+        self[field].map { !document.isNull($0) } ?? false
     }
 
     func contains(_ field: String) -> Bool { self[field] != nil }
 
     /// The error that names this field.
-    func malformed(_ field: String) -> WireError { .malformed(field: place(field)) }
-
-    private func place(_ field: String) -> String {
-        path.isEmpty ? field : "\(Self.place(path, index)).\(field)"
+    func malformed(_ field: String) -> WireError {
+        .malformed(field: object == .root ? field : "\(document.path(to: object)).\(field)")
     }
 
     func object(_ field: String) throws(WireError) -> FieldReader {
-        guard let value = self[field] else { throw malformed(field) }
-        return try FieldReader(value, at: place(field))
+        guard let place = self[field] else { throw malformed(field) }
+        return try FieldReader(document, at: place)
     }
 
     func list<Element: WireObject>(_ field: String) throws(WireError) -> [Element] {
-        guard case .list(let values) = self[field] else { throw malformed(field) }
-        var elements: [Element] = []
-        for (index, value) in values.enumerated() {
-            elements.append(try Element(FieldReader(value, at: place(field), index)))
+        guard let places = self[field].flatMap(document.elements) else { throw malformed(field) }
+        return try places.map { place throws(WireError) in
+            try Element(FieldReader(document, at: place))
         }
-        return elements
     }
 }
 
 extension FieldReader {
     /// A whole number from 0 to ``Limits/number``, written in digits: not `1.0`, not `1e3`.
     func number<Number: WireNumber>(_ field: String) throws(WireError) -> Number {
-        guard case .number(let spelling) = self[field], let number = UInt64(spelling),
-            number <= Limits.number
-        else { throw malformed(field) }
+        guard let number = self[field].flatMap(document.number), number <= Limits.number else {
+            throw malformed(field)
+        }
         return Number(number)
     }
 
@@ -80,7 +58,7 @@ extension FieldReader {
 
     /// A number; `nil` if the field is null, but not if it is absent.
     func numberOrNull<Number: WireNumber>(_ field: String) throws(WireError) -> Number? {
-        self[field] == .null ? nil : try number(field)
+        self[field].map(document.isNull) == true ? nil : try number(field)
     }
 
     /// Numbers in a text, separated by commas; empty if the field is absent or null.
@@ -100,7 +78,7 @@ extension FieldReader {
     }
 
     func flag(_ field: String) throws(WireError) -> Bool {
-        guard case .bool(let isTrue) = self[field] else { throw malformed(field) }
+        guard let isTrue = self[field].flatMap(document.flag) else { throw malformed(field) }
         return isTrue
     }
 
@@ -110,13 +88,19 @@ extension FieldReader {
     }
 
     func text(_ field: String) throws(WireError) -> String {
-        guard case .string(let text) = self[field] else { throw malformed(field) }
+        guard let text = self[field].flatMap(document.text) else { throw malformed(field) }
         return text
     }
 
     /// A text; `nil` if the field is absent or null.
     func textIfPresent(_ field: String) throws(WireError) -> String? {
         hasValue(field) ? try text(field) : nil
+    }
+
+    /// Bytes in Base64.
+    func bytes(_ field: String) throws(WireError) -> [UInt8] {
+        guard let bytes = self[field].flatMap(document.bytes(at:)) else { throw malformed(field) }
+        return bytes
     }
 
     /// A span of whole milliseconds.

@@ -5,8 +5,8 @@ internal import Raft
 struct FieldWriter {
     private var json = JSONWriter()
 
-    /// The bytes of the finished object.
-    var object: [UInt8] { json.object }
+    /// Returns the bytes of the finished object.
+    consuming func finish() -> [UInt8] { json.finish() }
 
     /// Writes a whole number; throws if it is above ``Limits/number``, because no peer would accept
     /// it.
@@ -47,6 +47,8 @@ struct FieldWriter {
     }
 
     mutating func write(_ text: String, _ field: String) { json.write(text, field) }
+
+    mutating func write(base64 bytes: [UInt8], _ field: String) { json.write(base64: bytes, field) }
 
     /// Writes a text, or leaves the field out.
     mutating func writeIfPresent(_ text: String?, _ field: String) {

@@ -11,8 +11,8 @@ extension DatagramCodec {
     /// So it recognizes a datagram of another version or cluster, whatever else the datagram
     /// contains.
     func datagram(in bytes: [UInt8]) throws(WireError) -> Datagram {
-        guard let value = try? JSONParser.value(of: bytes) else { throw .notJSON }
-        let fields = try FieldReader(value)
+        guard let document = try? JSONParser.document(of: bytes) else { throw .notJSON }
+        let fields = try FieldReader(document)
         let version: UInt64 = try fields.number("v")
         guard version == Self.version else { throw .otherVersion(version) }
         guard try fields.text("cluster") == cluster else { throw .otherCluster }
@@ -27,7 +27,7 @@ extension DatagramCodec {
         try fields.write(Self.version, "v")
         fields.write(cluster, "cluster")
         try datagram.write(to: &fields)
-        return fields.object
+        return fields.finish()
     }
 }
 

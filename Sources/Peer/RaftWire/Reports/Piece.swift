@@ -1,4 +1,3 @@
-internal import RaftJSON
 
 /// A piece of a question or an answer that may be too long for one datagram.
 ///
@@ -35,8 +34,8 @@ extension Piece: WireObject {
     init(_ fields: FieldReader, in pieceBytes: Int) throws(WireError) {
         let offset: UInt64 = try fields.number("offset")
         let wholeBytes: UInt64 = try fields.number("bytes")
-        guard let data = Base64.bytes(of: try fields.text("data")),
-            offset.isMultiple(of: UInt64(pieceBytes)), offset < wholeBytes,
+        let data = try fields.bytes("data")
+        guard offset.isMultiple(of: UInt64(pieceBytes)), offset < wholeBytes,
             data.count == min(UInt64(pieceBytes), wholeBytes - offset)
         else { throw fields.malformed("data") }
         self.init(offset: Int(offset), wholeBytes: Int(wholeBytes), data: data)
@@ -45,7 +44,7 @@ extension Piece: WireObject {
     func write(to fields: inout FieldWriter) throws(WireError) {
         try fields.write(UInt64(offset), "offset")
         try fields.write(UInt64(wholeBytes), "bytes")
-        fields.write(Base64.text(of: data), "data")
+        fields.write(base64: data, "data")
     }
 }
 

@@ -141,7 +141,9 @@ struct StoreDoor {
         case .leadership(let own): term = own
         case .standby(let run): isRunOver = run != server.run
         }
-        let isDeposed = term.map { !server.node.isLeader || server.node.durable.term != $0 }
+        let isDeposed = term.map {
+            !server.peer.node.isLeader || server.peer.node.durable.term != $0
+        }
         defer { if isRunOver || isDeposed == true { closeSocket() } }
         guard let store = server.peer.machine, let socket else { return [] }
         let now = Instant.now

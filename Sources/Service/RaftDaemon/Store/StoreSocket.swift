@@ -55,7 +55,8 @@ final class StoreSocket {
 
     /// When to call ``receive(from:isCommand:at:)`` even if nothing comes in.
     var deadline: Instant? {
-        [service.deadline, sockets.deadline, strangers.first?.until].compactMap(\.self).min()
+        (service.deadline ?? sockets.deadline ?? strangers.first?.until)?
+            .orEarlier(sockets.deadline).orEarlier(strangers.first?.until)
     }
 
     // MARK: Receiving

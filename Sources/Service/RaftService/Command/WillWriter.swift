@@ -35,6 +35,7 @@ struct WillWriter: Hashable, Sendable {
 
     /// Writes a new will if the last one is outdated; it is empty if this peer does not lead.
     mutating func update<Machine>(for peer: inout RaftServer<Machine>, _ turn: inout ServiceTurn) {
+        guard peer.node.isLeader || written.term != nil else { return }
         let subject = subject(of: peer, at: turn.now)
         guard subject != written else { return }
         written = subject

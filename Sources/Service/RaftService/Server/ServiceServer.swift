@@ -1,6 +1,7 @@
 package import Raft
 internal import RaftGuard
 package import RaftServer
+internal import RaftStore
 internal import RaftWire
 
 /// The server of `raftd` and of the simulator: a peer, the policy of its command, and the front of
@@ -79,6 +80,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         return turn.peer.end(adding: turn.actions)
     }
 
+    @_specialize(where Machine == Store)
     private mutating func take(_ input: ServiceInput, _ turn: inout ServiceTurn) {
         switch input {
         case .peer(let input):
@@ -126,6 +128,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     }
 
     /// Tells the peer and the values beside it what has changed on the other side.
+    @_specialize(where Machine == Store)
     private mutating func align(_ turn: inout ServiceTurn) {
         if !peer.wantsWork, let run = command?.run, !run.isStopping, !run.isStandby {
             command?.stop(&turn)

@@ -91,6 +91,47 @@ int64_t csystem_send_from(
     int descriptor, const void *bytes, size_t length, const void *source, const void *destination,
     uint32_t destination_length);
 
+/// Whether the system can cut one message into datagrams (`UDP_SEGMENT`); never fails.
+bool csystem_has_segments(int descriptor);
+
+/// Sends datagrams that lie one after the other, and returns how many the system accepted.
+///
+/// With `has_segments`, those of equal length pass through the system together. The destination is
+/// a `struct sockaddr` of the socket's family. A failure only ends the count.
+size_t csystem_send_many(
+    int descriptor, const uint8_t *bytes, const size_t *lengths, size_t count, bool has_segments,
+    const void *destination, uint32_t destination_length);
+
+/// Allows the system to join datagrams of equal length (`UDP_GRO`), for ``csystem_receive_many``.
+int csystem_join_datagrams(int descriptor);
+
+enum { csystem_most_messages = 8, csystem_message_bytes = 1 << 16 };
+
+/// One datagram, or several from one source that the system has joined.
+struct csystem_message {
+    size_t length;
+    /// The length of each datagram; the last one may be shorter.
+    size_t segment;
+    /// A `struct sockaddr_in` or a `struct sockaddr_in6`.
+    uint32_t source[8];
+};
+
+/// Takes at most `csystem_most_messages`, and returns their number.
+///
+/// Each message has `csystem_message_bytes` of the bytes to itself.
+int csystem_receive_many(int descriptor, uint8_t *bytes, struct csystem_message *messages);
+
+/// The identity and the size of a file.
+struct csystem_file {
+    uint64_t device, inode, size, links;
+};
+
+/// Looks at the file at a path, or at the descriptor's file if the path is null.
+///
+/// It does not ask for the file's times. After that question, Linux gives the next write an exact
+/// time, so that write and its flush have to change the inode too.
+int csystem_look_at_file(int descriptor, const char *path, struct csystem_file *found);
+
 enum { csystem_most_inherited = 8 };
 
 /// A program to start.

@@ -1,3 +1,4 @@
+import CRaftSystem
 import Glibc
 
 /// An open file of this host.
@@ -69,15 +70,13 @@ package final class LocalFile: File {
 }
 
 extension FileStatus {
-    init(_ status: stat) {
-        self.init(
-            id: [UInt64(status.st_dev), UInt64(status.st_ino)], size: Int(status.st_size),
-            hasName: status.st_nlink > 0)
+    init(_ file: csystem_file) {
+        self.init(id: [file.device, file.inode], size: Int(file.size), hasName: file.links > 0)
     }
 
     init(of descriptor: CInt, at path: String) throws(SystemError) {
-        var status = stat()
-        try retrying("fstat", path) { unsafe fstat(descriptor, &status) }
-        self.init(status)
+        var file = csystem_file()
+        try retrying("fstat", path) { unsafe csystem_look_at_file(descriptor, nil, &file) }
+        self.init(file)
     }
 }

@@ -1,3 +1,4 @@
+import CRaftSystem
 import Glibc
 
 /// The file system of this host.
@@ -21,9 +22,11 @@ package struct LocalFiles: FileSystem {
     }
 
     package func status(of path: String) throws(SystemError) -> FileStatus? {
-        var status = stat()
+        var status = csystem_file()
         do {
-            try retrying("stat", path) { unsafe stat(path.systemString, &status) }
+            try retrying("stat", path) {
+                unsafe csystem_look_at_file(-1, path.systemString, &status)
+            }
         } catch let error where error.number == .notFound {
             return nil
         }

@@ -59,7 +59,15 @@ extension String {
     }
 
     /// The text as a C string, to pass to a call.
-    var systemString: [CChar] { systemBytes.map { CChar(bitPattern: $0) } + [0] }
+    var systemString: [CChar] {
+        hasEscapes ? systemBytes.map { CChar(bitPattern: $0) } + [0] : Array(utf8CString)
+    }
+
+    /// Whether it may have an escaped byte: in UTF-8, only the last plane begins with 0xF4.
+    private var hasEscapes: Bool {
+        let bytes = utf8.span
+        return bytes.indices.contains { bytes[$0] == 0xF4 }
+    }
 }
 
 /// The strings of a list that a null closes, such as the environment.

@@ -1,0 +1,64 @@
+internal import Raft
+
+/// Requests of the leader that arrive in one turn, and whose entries continue each other.
+///
+/// The algorithm takes them in one step, because a large value has 150 of them. To the follower, it
+/// is as if the leader had sent all entries with its last request.
+struct JoinedRequests {
+    private let previous: LogPosition
+    private var entries: [LogEntry]
+
+    /// The last request, its sequence number, and the position of its datagram among the inputs.
+    private var last: AppendEntries
+    private var sequence: UInt64
+    private(set) var input: Int
+
+    init(_ request: AppendEntries, sequence: UInt64, input: Int) {
+        (previous, entries) = (request.previous, request.entries)
+        (last, self.sequence, self.input) = (request, sequence, input)
+    }
+
+    /// Adds a request of the same leader and term; false if it does not continue the others.
+    mutating func add(_ request: AppendEntries, sequence: UInt64, input: Int) -> Bool {
+        guard request.previous == entries.last?.position else { return false }
+        entries += request.entries
+        (last, self.sequence, self.input) = (request, sequence, input)
+        return true
+    }
+
+    var event: Event {
+        let request = AppendEntries(
+            term: last.term, leader: last.leader, previous: previous, entries: entries,
+            commit: last.commit, cause: last.cause, roundTrip: last.roundTrip)
+        return .received(.appendEntries(request), from: last.leader, sequence: sequence)
+    }
+}
+
+extension RaftServer {
+    /// Hands a peer's message to the algorithm, or keeps it to join it with the next ones.
+    ///
+    /// Only entries of the known leader wait, so neither a term nor a role changes late.
+    mutating func deliver(
+        _ message: Message, from peer: NodeID, sequence: UInt64, _ turn: inout Turn
+    ) {
+        guard case .appendEntries(let request) = message, !request.entries.isEmpty,
+            request.snapshot == nil, request.term == node.durable.term, node.leader == peer
+        else {
+            step(.received(message, from: peer, sequence: sequence), &turn)
+            return
+        }
+        let input = turn.input
+        guard turn.joined?.add(request, sequence: sequence, input: input) != true else { return }
+        deliverJoinedRequests(&turn)
+        turn.joined = JoinedRequests(request, sequence: sequence, input: input)
+    }
+
+    /// Takes the step for the requests that wait; that comes before any other step.
+    mutating func deliverJoinedRequests(_ turn: inout Turn) {
+        guard let joined = turn.joined.take() else { return }
+        let input = turn.input
+        turn.input = joined.input
+        step(joined.event, &turn)
+        turn.input = input
+    }
+}

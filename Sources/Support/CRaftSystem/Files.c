@@ -1,0 +1,24 @@
+#define _GNU_SOURCE
+#include "CRaftSystem.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+int csystem_look_at_file(int descriptor, const char *path, struct csystem_file *found) {
+    int base = path ? AT_FDCWD : descriptor, flags = path ? 0 : AT_EMPTY_PATH;
+    struct statx part;
+    if (statx(base, path ? path : "", flags, STATX_INO | STATX_SIZE | STATX_NLINK, &part) == 0) {
+        *found = (struct csystem_file){
+            makedev(part.stx_dev_major, part.stx_dev_minor), part.stx_ino, part.stx_size,
+            part.stx_nlink};
+        return 0;
+    }
+    // The system call filter of an old container may not know the call.
+    if (errno != EPERM && errno != ENOSYS) return -1;
+    struct stat whole;
+    if (fstatat(base, path ? path : "", &whole, flags) == -1) return -1;
+    *found = (struct csystem_file){whole.st_dev, whole.st_ino, whole.st_size, whole.st_nlink};
+    return 0;
+}
