@@ -78,6 +78,18 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: Peer {{ $labels.peer }} has another cluster.json than {{ $value }} of the others.
+      - alert: RaftTwoHistories
+        expr: max by (cluster, exported_cluster) (raft_other_histories) > 0
+        for: 30s
+        labels: { severity: page }
+        annotations:
+          summary: Cluster {{ or $labels.exported_cluster $labels.cluster }} has two histories; see raftctl state.
+      - alert: RaftMembersWait
+        expr: max by (cluster, exported_cluster) (raft_members_waiting) == 1
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: A change of the members of cluster {{ or $labels.exported_cluster $labels.cluster }} waits; see raftctl members.
       - alert: RaftDatagramsDropped
         expr: max by (cluster, exported_cluster, peer, reason) (rate(raft_datagrams_dropped_total[5m])) > 1
         for: 10m

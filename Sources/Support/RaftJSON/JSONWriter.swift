@@ -67,12 +67,7 @@ package struct JSONWriter: Sendable {
 
     /// Adds a list of texts.
     package mutating func write(texts: [String], _ key: String) {
-        open("[", key)
-        for text in texts {
-            begin(nil)
-            bytes.append(quoted: text)
-        }
-        close("]")
+        write(json: "[\(texts.map(\.quoted).joined(separator: ","))]", key)
     }
 
     /// Adds an object whose fields the body writes.

@@ -15,7 +15,7 @@ struct OperatingTests {
     ) -> TransferReport? {
         switch rig.ask(query, from: client) {
         case .drain(let report)?, .undrain(let report)?, .vouch(let report)?: report
-        case .state?, .transfer?, .history?, .metrics?, .store?, nil: nil
+        case .state?, .transfer?, .history?, .metrics?, .store?, .members?, .recover?, nil: nil
         }
     }
 

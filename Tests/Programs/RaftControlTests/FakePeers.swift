@@ -138,6 +138,7 @@ extension FakePeers.World {
                 })
         case .undrain: return .undrain(change { $0.drained.remove(peer) })
         case .vouch, .vouchForFile: return .vouch(change { _ in })
+        case .members, .recover: return nil
         case .history: return .history(HistoryPage(changes: [lastChange], hasMore: false))
         case .metrics:
             let text = "raft_term{peer=\"\(peer)\"} \(term)\n"

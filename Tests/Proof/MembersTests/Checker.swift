@@ -86,7 +86,8 @@ struct Checker {
             let runs = other.work.map { now < $0.until } ?? false
             expect(!runs, "peers \(machine.id) and \(other.id) both work", at: now)
         }
-        expect(term >= token, "the token goes down from \(token) to \(term)", at: now)
+        let last = token
+        expect(term >= last, "the token goes down from \(last) to \(term)", at: now)
         token = term
     }
 }

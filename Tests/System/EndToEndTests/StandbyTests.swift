@@ -1,6 +1,7 @@
 import RaftPOSIX
 import Raft
 import RaftClient
+import RaftConfiguration
 import RaftTesting
 import RaftWire
 import Testing

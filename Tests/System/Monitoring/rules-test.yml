@@ -1,6 +1,17 @@
 rule_files: [rules.yml]
 evaluation_interval: 5s
 tests:
+  # In cluster a, a change of the members takes a minute. In b, it waits. In c, there are two histories.
+  - interval: 1m
+    input_series:
+      - { series: 'raft_members_waiting{cluster="a",peer="1"}', values: 1 0x12 }
+      - { series: 'raft_members_waiting{cluster="b",peer="1"}', values: 1x13 }
+      - { series: 'raft_other_histories{cluster="a",peer="1"}', values: 0x13 }
+      - { series: 'raft_other_histories{cluster="c",peer="1"}', values: 2x13 }
+      - { series: 'raft_other_histories{cluster="c",peer="2"}', values: 1x13 }
+    alert_rule_test:
+      - { eval_time: 12m, alertname: RaftMembersWait, exp_alerts: [ { exp_labels: {severity: ticket, cluster: b}, exp_annotations: {summary: "A change of the members of cluster b waits; see raftctl members."} } ] }
+      - { eval_time: 1m, alertname: RaftTwoHistories, exp_alerts: [ { exp_labels: {severity: page, cluster: c}, exp_annotations: {summary: "Cluster c has two histories; see raftctl state."} } ] }
   # In cluster a, a follower's standby keeps restarting. In b, so does the only other one. In c, the leader's does.
   - interval: 1m
     input_series:

@@ -358,51 +358,56 @@ def rotate_the_key(walk):
 def replace_a_disk(walk):
     follower = walk.leader_last(walk.hosts)[0]
     walk.type("Replace a disk", "rm -r", follower)
-    wait(lambda: "heard from every other peer" in follower.log(), "it may vote again")
     walk.settles()
 
 
 def move_a_peer(walk):
     moved, *others = walk.leader_last(walk.hosts)
-    walk.type("Change an address", "systemctl stop", moved)
-    moved.set_address("10.0.1.20")
+    leader = walk.leader()
     walk.file["peers"][moved.number - 1]["address"] = "10.0.1.20:7001"
     walk.put_file()
-    for host in others:
-        walk.type("Change an address", "&& raftctl", host)
-    walk.type("Change an address", "systemctl start", moved)
-    walk.settles()
+    walk.type("Add or remove a peer", "reload", *others)
+    moved.set_address("10.0.1.20")
+    moved.type("systemctl restart raftd@cluster")
+    check(walk.settles() is leader, "the leader stays")
 
 
 def grow(walk):
+    leader = walk.leader()
     new = walk.empty_machine()
     new.write(KEYS, walk.hosts[0].type(f"cat {KEYS}"))
     walk.file["peers"].append({"id": 4, "address": f"{new.address}:7001"})
-    hosts = walk.leader_last(walk.hosts)
-    walk.put_file(*hosts)
-    for host in hosts:
-        walk.type("Add or remove a peer", "restart raftd@cluster\n", host)
+    walk.put_file()
+    walk.type("Add or remove a peer", "reload")
     walk.type("Install a package", "dpkg", new)
     walk.put_file(new)
     new.write("/root/edited", walk.service())
     walk.type("Switch keys on", "chown", new)
     walk.type("Start the cluster", "--check", new)
     walk.hosts.append(new)
+    walk.type("Add or remove a peer", "--wait", new)
     walk.type("Run a service", "systemctl edit", new)
-    walk.settles()
+    check(walk.settles() is leader, "the leader stays")
 
 
 def shrink(walk):
     *_, gone = walk.hosts
-    if walk.leader() is gone:
-        gone.type("raftctl transfer")
-    walk.type("Add or remove a peer", "disable", gone)
-    walk.hosts.remove(gone)
     walk.file["peers"].pop()
     walk.put_file()
-    for host in walk.leader_last(walk.hosts):
-        walk.type("Add or remove a peer", "restart raftd@cluster\n", host)
+    walk.type("Add or remove a peer", "reload")
+    walk.type("Add or remove a peer", "--wait", walk.hosts[0])
+    gone.type("systemctl disable --now raftd@cluster")
+    walk.hosts.remove(gone)
     walk.settles()
+
+
+def prefer_a_peer(walk):
+    leader = walk.settles()
+    walk.file["peers"][0]["priority"] = 2
+    walk.put_file()
+    walk.type("Change the configuration", "reload")
+    wait(lambda: "PRIORITY" in leader.enter("raftctl", "state").stdout, "the peers have the priority")
+    check(walk.settles() is leader, "the leader stays")
 
 
 def upgrade(walk):
@@ -430,23 +435,21 @@ def run_a_job(walk):
 
 
 def lose_a_majority(walk):
-    left, *lost = walk.hosts
+    left, *lost = sorted(walk.hosts, key=lambda host: host.number)
     for host in lost:
         host.cut_power()
     walk.hosts = [left]
     wait(lambda: "only 1 of 3 peers answers" in walk.verdict(), "nobody leads")
     wait(lambda: not left.serves(), "no service without a majority")
-    walk.type("Recover from a lost majority", "systemctl stop")
-    walk.file["cluster"] = "billing-2"
     walk.file["peers"] = [peer for peer in walk.file["peers"] if peer["id"] == left.number]
     walk.put_file()
-    walk.type("Recover from a lost majority", "rm -r")
-    walk.type("Recover from a lost majority", "systemctl start")
+    walk.type("Recover from a lost majority", "reload")
+    walk.type("Recover from a lost majority", "--gone")
     wait(lambda: "1 of 1 peer agrees" in walk.verdict() and left.serves(), "it runs again")
 
 
 STEPS = [install, run_a_job, fail_over, drain, hold_an_address, change_the_timing, switch_keys_on,
-         rotate_the_key, replace_a_disk, move_a_peer, grow, shrink, upgrade, lose_a_majority]
+         rotate_the_key, replace_a_disk, move_a_peer, grow, shrink, prefer_a_peer, upgrade, lose_a_majority]
 
 
 def inside(place, package):

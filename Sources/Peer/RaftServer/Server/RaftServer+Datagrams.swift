@@ -88,7 +88,7 @@ extension RaftServer {
         try compare(configuration, of: from, &turn)
         try meet(from, with: configuration, at: datagram.source, &turn)
         peers.hear(from, from: datagram.source, at: turn.now)
-        mismatches.clusters.remove(from)
+        if !mismatches.isEmpty { mismatches.clusters.remove(from) }
     }
 
     /// The silent peer that sends from another port of its host, if its signature can prove that.

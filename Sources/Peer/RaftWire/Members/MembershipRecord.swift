@@ -110,13 +110,13 @@ extension MembershipRecord: WireObject {
     package var bytes: [UInt8] {
         var fields = FieldWriter()
         do { try write(to: &fields) } catch { preconditionFailure("a record has valid numbers") }
-        return fields.object
+        return fields.finish()
     }
 
     /// `nil` if the bytes are not a record. Never traps, whatever the input.
     package init?(bytes: [UInt8]) {
-        guard let value = try? JSONParser.value(of: bytes),
-            let record = try? MembershipRecord(FieldReader(value))
+        guard let document = try? JSONParser.document(of: bytes),
+            let record = try? MembershipRecord(FieldReader(document))
         else { return nil }
         self = record
     }

@@ -84,6 +84,7 @@ struct LocalMachine: DaemonHost, ~Copyable {
         defer { write(doors.takeRecords()) }
         let results = try doors.takeResults().map(ServiceInput.peer)
         var inputs = doors.isReady(signals.descriptor) ? takeSignals() : []
+        let now = now
         if watch?.hasChanged(at: now) == true { inputs.append(.signal(.hangUp)) }
         let isDue = now >= due
         if isDue || doors.isReady(guardDoor.descriptor) {
