@@ -73,7 +73,8 @@ let package = Package(
             "Peer/RaftHost", "Raft", "RaftAuthentication", "RaftConfiguration", "RaftPOSIX",
             "RaftServer", "RaftStorage", "RaftWire"),
         module(
-            "Peer/RaftPeer", "Raft", "RaftAuthentication", "RaftConfiguration", "RaftHost", "RaftPOSIX", "RaftServer",
+            "Peer/RaftPeer", "Raft", "RaftAuthentication", "RaftConfiguration", "RaftHost",
+            "RaftPOSIX", "RaftServer",
             "RaftStorage"),
         module("Service/RaftGuard", "Raft"),
         module("Service/RaftStore", "Raft", "RaftJSON"),

@@ -23,6 +23,7 @@ usage: $me [start] [N] [-- COMMAND...]
        $me status          who leads, as each peer sees it
        $me kill ID         kill -9 a peer
        $me restart ID      stop a peer if it runs, and start it
+       $me resize N        grow or shrink the running cluster to N peers, 3 to 5
        $me pid ID          print the process id of a peer
        $me logs [-f] [ID]  print the logs, with COMMAND's output; -f follows them
        $me stop            stop all peers
@@ -131,7 +132,7 @@ derive() {
     mv "$run/cluster-$size.json.new" "$run/cluster-$size.json"
 }
 
-# Sets `size`, `config`, `ids` and `data` for a cluster of this size.
+# Sets `size`, `config`, `ids` and `data` for a cluster of this size, which began with `first` peers.
 choose() {
     size=$1
     config=$top/cluster.json
@@ -143,17 +144,24 @@ choose() {
     mapfile -t ids < <(values id "$config")
     [[ ${#ids[@]} == "$size" ]] ||
         refuse 78 "$(typed "$top/cluster.json") must list 3 peers; more are added to it here"
-    data=$run/data/$(values cluster "$config")-$size
+    data=$run/data/$(values cluster "$config")-$first
 }
 
 # Selects the most recently started cluster; fails if it was stopped.
 recall() {
     [[ -r $run/size ]] || return 1
     local recorded
-    read -r recorded <"$run/size" && [[ $recorded =~ ^[3-5]$ ]] || return 1
+    read -r recorded first <"$run/size" && [[ $recorded =~ ^[3-5]$ ]] || return 1
+    first=${first:-$recorded}
     choose "$recorded"
     bin=$top/.build/debug
     if is_built "$top/.build/release"; then bin=$top/.build/release; fi
+}
+
+# Records the size, and leads the link that the peers read to its file.
+record_size() {
+    printf '%s %s\n' "$size" "$first" >"$run/size"
+    ln -sfn "$config" "$run/cluster.json"
 }
 
 # Records the service, so that a peer that is restarted runs the same one.
@@ -229,9 +237,12 @@ running() {
 launch() {
     local id
     local -A child=()
+    # The name of a key file is relative to cluster.json, not to the link.
+    local key keys=()
+    if key=$(values keyFile "$config") && [[ $key != /* ]]; then keys=(--key-file "$top/$key"); fi
     for id in "$@"; do
         setsid env --chdir="$service_directory" LC_ALL="$given_locale" PATH="$bin:$PATH" \
-            "$bin/raftd" --config "$config" --id "$id" --data-dir "$data/$id" \
+            "$bin/raftd" --config "$run/cluster.json" --id "$id" --data-dir "$data/$id" "${keys[@]}" \
             ${service[0]+--} "${service[@]}" \
             >>"$run/$id.log" 2>&1 </dev/null 9>&- &
         child[$id]=$!
@@ -402,6 +413,7 @@ start_all() {
     build
     lock "$me $command"
     refuse_if_running
+    first=$1
     choose "$1" anew
     trap clean_up EXIT
     trap 'exit 130' INT
@@ -409,7 +421,7 @@ start_all() {
     trap 'exit 129' HUP
     trap 'exit 141' PIPE
     rm -f "$run"/*.log "$run"/*.pid
-    printf '%s\n' "$size" >"$run/size"
+    record_size
     save_service
     launch "${ids[@]}"
     if ! ctl --timeout 10000 wait >/dev/null || ! learn_leader; then
@@ -434,6 +446,7 @@ ${bold}Next:$plain
   $ask state
   $me kill leader
   $me restart $leader
+  $me resize $((size == 5 ? 3 : 5))
   $me logs
   $me stop
 EOF
@@ -454,6 +467,12 @@ stop() {
     local alive
     mapfile -t alive < <(running)
     end "${ids[@]}"
+    # After a resize that had to wait, peers that leave may still run.
+    local file id
+    for file in "$run"/*.pid; do
+        id=${file##*/}
+        if [[ -e $file ]]; then end "${id%.pid}"; fi
+    done
     rm -f "$run/size"
     say "Stopped ${#alive[@]} peers."
 }
@@ -481,6 +500,23 @@ restart() {
     end "$peer"
     launch "$peer"
     say "Peer $peer runs (process $(pid_of "$peer"))."
+}
+
+# Changes the members as the manual says: the new file, a reload, and a start of the newcomers.
+resize() {
+    need_cluster
+    build
+    lock "$me resize"
+    recall_service
+    local before=("${ids[@]}") id pid
+    choose "$1" anew
+    record_size
+    for id in "${before[@]}"; do
+        if pid=$(pid_of "$id"); then kill -HUP "$pid"; fi
+    done
+    for id in "${ids[@]:${#before[@]}}"; do launch "$id"; done
+    ctl members --wait --timeout 15s || refuse 1 "the change goes on when it no longer has to wait"
+    end "${before[@]:size}"
 }
 
 # Prints logs in the order of time. A line of the service has no time, so it follows the line
@@ -610,6 +646,10 @@ stop) take_nothing "$@" && stop ;;
 kill) take_id "$@" && kill_peer "$1" ;;
 pid) take_id "$@" && print_pid "$1" ;;
 restart) take_id "$@" && restart "$1" ;;
+resize)
+    [[ $* =~ ^[3-5]$ ]] || misused "resize takes a number from 3 to 5"
+    resize "$1"
+    ;;
 logs) logs "$@" ;;
 install | uninstall | package) RAFT_COMMAND=$me exec "$top/.packaging/install.sh" "$command" "$@" ;;
 help | -h | --help) usage ;;

@@ -28,10 +28,16 @@ package final class ClusterClient {
         transport = try ClientTransport(configuration, keys)
     }
 
-    /// Goes on with more peers.
-    func use(_ wider: ClusterConfiguration) throws(SystemError) {
-        transport = try ClientTransport(wider, keys)
-        configuration = wider
+    /// Goes on with other peers; a query that is under way must begin again.
+    package func use(_ other: ClusterConfiguration) throws(SystemError) {
+        var other = other
+        let here = expected.map { configuration.peers[$0] }
+        if let here, other.peer(here.id) == nil {
+            other = other.adding(here.id, at: here.address, priority: here.priority)
+        }
+        transport = try ClientTransport(other, keys)
+        configuration = other
+        expected = here.flatMap { index(of: $0.id) }
         if let expected { transport.peerAddresses.noteHere(expected) }
     }
 

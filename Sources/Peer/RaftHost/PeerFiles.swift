@@ -36,6 +36,8 @@ package struct PeerFiles: ~Copyable {
         guard (record == nil) == (storage.record == nil) else {
             throw .storage(.damaged(file: "\(directory)/identity", offset: 0, .members))
         }
+        // No other peer has the entries of the only member.
+        if let damage = storage.damage, record?.ids == [id] { throw .storage(damage) }
         self.record = record
         self.id = id
         self.configuration = configuration
@@ -47,7 +49,8 @@ package struct PeerFiles: ~Copyable {
     package var settings: ServerSettings {
         var settings = ServerSettings(
             cluster: configuration.cluster, id: id,
-            peers: configuration.peers.map(ServerSettings.Peer.init), timing: configuration.timing, isPreempting: configuration.isPreempting,
+            peers: configuration.peers.map(ServerSettings.Peer.init), timing: configuration.timing,
+            isPreempting: configuration.isPreempting,
             isDrained: storage.isDrained, keys: keys)
         if record != nil { settings.peers = configuration.listed.map(ServerSettings.Peer.init) }
         (settings.disk, settings.record) = (storage.disk, record)
@@ -92,7 +95,8 @@ package struct PeerFiles: ~Copyable {
             return try retrying(for: patience) { error in
                 if case .locked = error { true } else { false }
             } _: { () throws(StorageError) in
-                try Storage.open(directory, of: owner, in: LocalFiles(), keepingDamagedLog: !alone,
+                try Storage.open(
+                    directory, of: owner, in: LocalFiles(), keepingDamagedLog: !alone,
                     newDisk: .random(in: Standing.numbers))
             }
         } catch {

@@ -55,7 +55,9 @@ extension DataDirectory {
     /// The files whose path leads to nothing, to another file, or to one that was truncated.
     private func lostFiles() throws(SystemError) -> [FileName] {
         var lost: [FileName] = []
-        if try status(of: .identity)?.size != IdentityImage.size(with: record) { lost.append(.identity) }
+        if try status(of: .identity)?.size != IdentityImage.size(with: record) {
+            lost.append(.identity)
+        }
         if try !isInPlace(.state, stateFile.handle, StateImage.size) { lost.append(.state) }
         if let logFile, try !isInPlace(.log, logFile.handle, logFile.capacity) { lost.append(.log) }
         return lost

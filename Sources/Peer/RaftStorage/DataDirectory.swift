@@ -72,7 +72,8 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     private var failure: StorageError?
 
     init(
-        _ place: DirectoryOpener<Files>, _ record: [UInt8]?, state: StateFile<OpenFile>, log: LogFile<OpenFile>?,
+        _ place: DirectoryOpener<Files>, _ record: [UInt8]?, state: StateFile<OpenFile>,
+        log: LogFile<OpenFile>?,
         damage: StorageError?, repairs: [RepairNote]
     ) {
         peersFile = PeersFile(in: place.directory, of: place.owner)

@@ -13,7 +13,8 @@ struct StateFile<Handle: File> {
     /// The record keeps the span of the promises, unless there is a new one. It takes `newDisk` only
     /// if it has no disk id yet.
     mutating func write(
-        _ state: DurableState, isDrained: Bool, promiseSpan: Duration? = nil, newDisk: UInt64? = nil,
+        _ state: DurableState, isDrained: Bool, promiseSpan: Duration? = nil,
+        newDisk: UInt64? = nil,
         log: LogExtent
     ) throws(SystemError) {
         var next = StateRecord(

@@ -5,7 +5,7 @@ import RaftPOSIX
 struct Benchmark: Sendable {
     /// The benchmarks, in the order of the help.
     static let all: [Benchmark] = [
-        .failover, .start, .rest, .calm, .service, .standby, .store, .log, .hash,
+        .failover, .start, .rest, .calm, .service, .standby, .store, .log, .distance, .hash,
     ]
 
     let syntax: CommandSyntax
@@ -45,6 +45,8 @@ extension Flag {
         "--restarts", .required("N"), "kill and restart a follower N times, then stop")
     static let megabytes = Flag(
         "--megabytes", .required("N"), "the size of the service's cache (default 10)")
+    static let bytes = Flag(
+        "--bytes", .required("N"), "the size of each value or command (default 100)")
     static let busy = Flag("--busy", .required("N"), "keep N other processes busy")
 
     static func signal(_ signals: [Signal]) -> Flag {

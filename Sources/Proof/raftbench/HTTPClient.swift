@@ -35,6 +35,16 @@ final class HTTPClient {
         }
     }
 
+    /// Sends a request, and returns how long the response took; the cluster's proxy runs meanwhile.
+    func time(_ request: [UInt8], in cluster: Cluster) throws -> Duration {
+        try send(request)
+        let span = try cluster.poll(for: Self.patience, asking: [], every: .milliseconds(1)) { _ in
+            try Poll.wait(for: [connection.rawValue], until: .now)[0].isEmpty ? nil : take()?.span
+        }
+        guard let span else { throw Timeout("no answer within \(Self.patience)") }
+        return span
+    }
+
     /// Runs the clients concurrently; each repeats its request as soon as it has a response.
     ///
     /// Returns how long each response took. If `isLeft`, it does not wait for the last responses.

@@ -29,13 +29,13 @@ final class LibraryCluster {
         runs = peers.map { peer in Task { try await peer.run() } }
     }
 
-    /// Proposes commands of 100 bytes one after the other, and returns how long each took.
-    func propose(for span: Duration) throws -> [Duration] {
+    /// Proposes commands of this size one after the other, and returns how long each took.
+    func propose(_ bytes: Int, for span: Duration) throws -> [Duration] {
         let leader = try cluster.waitForLeader(among: cluster.ids).leader
         let peer = peers[cluster.ids.firstIndex(of: leader) ?? 0]
         return try waiting {
             try await peer.read { _ in }
-            let (end, command) = (Instant.now + span, [UInt8](repeating: 1, count: 100))
+            let (end, command) = (Instant.now + span, [UInt8](repeating: 1, count: bytes))
             var spans: [Duration] = []
             while case let start = Instant.now, start < end {
                 try await peer.propose(command)

@@ -14,10 +14,10 @@ extension Benchmark {
         syntax: CommandSyntax(
             "log", "how fast the replicated log is",
             explanation: """
-                Measures commands of 100 bytes, a failover while 32 clients write, how long a
+                Measures commands, a failover while 32 clients write, how long a
                 follower takes to get 4 MiB, and a start with 8 MiB of log.
                 """,
-            flags: [.rounds], excluding: [.peers], examples: ["raftbench log"]),
+            flags: [.rounds, .bytes], excluding: [.peers], examples: ["raftbench log"]),
         leastPeers: 3, measure: Log.measure)
 }
 
@@ -29,9 +29,15 @@ struct Log {
     /// How many clients write at the same time.
     private static let writers = 32
 
-    /// A change whose command has 100 bytes, for each writer.
-    private static let changes = (10..<10 + writers).map {
-        HTTPClient.request(.put, "/store/k\($0)", String(repeating: "x", count: 48))
+    /// The size of a command, of which key and header take 52 bytes.
+    private let bytes: Int
+
+    /// A change of that size for each writer.
+    private var changes: [[UInt8]] {
+        (10..<10 + Self.writers).map {
+            HTTPClient.request(
+                .put, "/store/k\($0)", String(repeating: "x", count: max(0, bytes - 52)))
+        }
     }
 
     /// The number of maximum-size values that fit into the store.
@@ -39,14 +45,18 @@ struct Log {
 
     static func measure(_ options: Options, _ progress: Progress) throws -> [Report] {
         let log = Log(
-            cluster: try .started(options.plan(), guarding: CommandStart.stamp), progress: progress)
+            cluster: try .started(options.plan(), guarding: CommandStart.stamp), progress: progress,
+            bytes: options.bytes)
         let flushes = try log.flushes()
         let commands = try log.commands(options.rounds, beside: LibraryCluster(options.plan()))
         let failovers = try log.failovers(options.rounds)
         let catchUps = try log.catchUps()
         let samples = [
             ("flush", "a flush of this disk", flushes),
-            ("command", "a command of 100 bytes, one after the other", commands.single),
+            (
+                "command", "a command of \(options.bytes) bytes, one after the other",
+                commands.single
+            ),
             ("proposal", "the same through RaftPeer, in one process", commands.proposals),
             (
                 "processorTime", "processor time of all peers for one of 32 at a time",
@@ -99,11 +109,11 @@ struct Log {
         let clients = try connect(Self.writers)
         var (single, rates, costs) = ([Duration](), [Int](), [Duration]())
         try progress.rounds(rounds, "commands, round") {
-            single += try HTTPClient.ask([clients[0]], for: .milliseconds(100), Self.changes)
-            proposals += try library.propose(for: .milliseconds(100))
+            single += try HTTPClient.ask([clients[0]], for: .milliseconds(100), changes)
+            proposals += try library.propose(bytes, for: .milliseconds(100))
             let before = try processorTime()
             let (rate, count) = try HTTPClient.rate(
-                of: clients, for: .milliseconds(200), Self.changes)
+                of: clients, for: .milliseconds(200), changes)
             rates.append(rate)
             costs.append(.microseconds((try processorTime() - before) / count))
         }
@@ -124,7 +134,7 @@ struct Log {
         try progress.rounds(rounds, "failover, round") {
             let old = try cluster.waitUntilCalm()
             _ = try HTTPClient.ask(
-                try connect(Self.writers), for: .milliseconds(100), Self.changes, isLeft: true)
+                try connect(Self.writers), for: .milliseconds(100), changes, isLeft: true)
             let (next, start) = try cluster.replace(old, by: .signal(.kill, withGuard: false))
             spans.leader.append(next.span)
             var client = StoreClient(
@@ -140,6 +150,9 @@ struct Log {
     private func catchUps() throws -> (spans: [Duration], lateHeartbeats: Int) {
         let (leader, follower) = try roles()
         let client = try connect(1)[0]
+        for number in 10..<10 + Self.writers {
+            _ = try client.ask(HTTPClient.request(.delete, "/store/k\(number)"))
+        }
         for number in 0..<Self.values { try fill(number, client) }
         var result = (spans: [Duration](), lateHeartbeats: 0)
         try progress.rounds(5, "a follower without a log, round") {

@@ -21,6 +21,7 @@ struct Options {
     let restarts: Int
     let busy: Int
     let megabytes: Int
+    let bytes: Int
 
     init(_ arguments: ParsedArguments) throws(UsageError) {
         guard let benchmark = Benchmark.all.first(where: { $0.syntax.name == arguments.command })
@@ -45,6 +46,7 @@ struct Options {
         delay = try arguments.count(.delay, in: 0...10_000, default: 0)
         restarts = try arguments.count(.restarts, in: 1...100_000, default: 0)
         megabytes = try arguments.count(.megabytes, in: 0...4_096, default: 10)
+        bytes = try arguments.count(.bytes, in: 0...65_536, default: 100)
         busy = try arguments.count(.busy, in: 1...1_024, default: 0)
     }
 

@@ -14,7 +14,8 @@ extension Benchmark {
                 with three members of etcd through its JSON gateway, in turn. Without etcd on PATH it
                 measures raftd alone.
                 """,
-            flags: [.rounds, .etcd], excluding: [.peers], examples: ["raftbench store"]),
+            flags: [.rounds, .etcd, .bytes, .keys, .against], excluding: [.peers],
+            examples: ["raftbench store --bytes 4096"]),
         leastPeers: 3, measure: measureStores)
 }
 
@@ -23,8 +24,14 @@ private func measureStores(_ options: Options, _ progress: Progress) throws -> [
     let cluster = try Cluster.started(options.plan(), guarding: CommandStart.stampWithCursor)
     let etcd = try options.etcd.map { try Etcd($0) }
     defer { withExtendedLifetime(etcd) {} }
-    var contenders = [try Contender(cluster)]
-    if let etcd { contenders.append(try Contender(etcd)) }
+    let others = try options.variants.dropFirst().map {
+        ($0, try Cluster.started(options.plan($0), guarding: CommandStart.stampWithCursor))
+    }
+    defer { withExtendedLifetime(others) {} }
+    var contenders = try ([(Variant(), cluster)] + others).map {
+        try Contender($1, "raftd" + $0.title, bytes: options.bytes)
+    }
+    if let etcd { contenders.append(try Contender(etcd, bytes: options.bytes)) }
     try progress.rounds(options.rounds) {
         for index in contenders.indices { try contenders[index].perform() }
     }
@@ -60,24 +67,24 @@ private struct Contender {
     var recovery: Sample?
 
     /// Measures a `raftd` cluster, including its guards.
-    init(_ cluster: Cluster) throws {
-        name = "raftd"
+    init(_ cluster: Cluster, _ name: String, bytes: Int) throws {
+        self.name = name
         processes = cluster.peers.flatMap { peer in
             (peer.processID.map { [$0] } ?? []) + peer.guards
         }
         let path = try cluster.storeSocket()
         clients = try (0..<Self.clientCount).map { _ in try HTTPClient(at: path) }
-        let value = String(repeating: "x", count: 100)
+        let value = String(repeating: "x", count: bytes)
         changes = clients.indices.map { HTTPClient.request(.put, "/store/k\($0)", value) }
         reads = clients.indices.map { HTTPClient.request(.get, "/store/k\($0)") }
     }
 
-    init(_ etcd: Etcd) throws {
+    init(_ etcd: Etcd, bytes: Int) throws {
         name = "etcd"
         processes = etcd.processes
         let path = try etcd.leader()
         clients = try (0..<Self.clientCount).map { _ in try HTTPClient(at: path) }
-        let value = Base64.text(of: [UInt8](repeating: 0x78, count: 100))
+        let value = Base64.text(of: [UInt8](repeating: 0x78, count: bytes))
         let keys = clients.indices.map { Base64.text(of: Array("k\($0)".utf8)) }
         changes = keys.map {
             HTTPClient.request(.post, "/v3/kv/put", #"{"key":"\#($0)","value":"\#(value)"}"#)

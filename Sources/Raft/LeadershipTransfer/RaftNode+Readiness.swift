@@ -42,7 +42,8 @@ extension RaftNode {
         guard readiness == .ready, !request.isReady, let follower = role.follower else {
             return false
         }
-        return follower.timer.turn != nil && follower.timer.yieldedUntil == nil
+        let hasTurn = follower.timer.turn != nil || !timing.isProbing && follower.preVote == nil
+        return hasTurn && follower.timer.yieldedUntil == nil
             && failedElections == 0 && request.lastLog == log.last && isWilling(at: now)
     }
 
@@ -53,8 +54,12 @@ extension RaftNode {
     /// far longer to start than this could save.
     mutating func noteLaterWill(_ order: TimeoutNow, _ step: inout Step) {
         guard readiness != .cold, order.isLeaderDead, order.term < durable.term,
-            order.term.next == durable.term, let leader = role.leader
+            order.term.next == durable.term
         else { return }
+        if role.candidate?.transfer?.leader == order.leader, order.isLeaseFree {
+            role.candidate?.transfer = order
+        }
+        guard let leader = role.leader else { return }
         let told = step.now + timing.leaseWait(after: order.lease)
         role.leader?.leaseFreeFrom = min(leader.leaseFreeFrom, told)
     }

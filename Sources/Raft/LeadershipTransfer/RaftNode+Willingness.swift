@@ -28,6 +28,7 @@ extension RaftNode {
 
     private func isSteady(_ peer: NodeID, of leader: Leader, at now: Instant) -> Bool {
         guard let follower = leader[peer], let since = follower.steadySince else { return false }
+        guard readiness == .cold || follower.readiness == .ready else { return false }
         return follower.keepsUp(at: now, timing) && now >= since + Self.preemptionDelay
     }
 

@@ -17,6 +17,9 @@ package enum Reconfiguration: Hashable, Sendable {
     /// This peer has joined a cluster under a new disk id, so it has forgotten no promise.
     case joined
 
+    /// This peer is in the term of a recovery, which lies above anything that it may have promised.
+    case promisesVoid
+
     /// A membership of this term exists; in a new history, any lease may still run.
     case entered(Term, isNewHistory: Bool)
 
@@ -48,6 +51,9 @@ extension RaftNode {
         case .joined:
             (recovery, isBootstrapping) = (nil, false)
             if durable.votingRights == nil { durable.grantVotingRights(.unlimited) }
+        case .promisesVoid:
+            recovery = nil
+            durable.narrowVotingRights(to: .unlimited)
         case .entered(let term, let isNewHistory): enter(term, isNewHistory, &step)
         case .wholeLogCommitted:
             if isLeader, log.last.index > commitIndex { commit(upTo: log.last.index, &step) }

@@ -14,19 +14,19 @@ struct Backlog: Hashable, Sendable {
     private var match: LogIndex
     private(set) var grown: Instant?
 
+    /// Whether the follower has had the whole log or reached a mark, so that its lag has a meaning.
+    private(set) var isMeasured: Bool
+
     init(from match: LogIndex, to last: LogIndex, at now: Instant) {
-        (self.match, mark, since) = (match, last, now)
+        (self.match, mark, since, isMeasured) = (match, last, now, match > .zero)
     }
 
     /// Notes how far the follower's disk and the leader's log are.
     mutating func note(_ match: LogIndex, of last: LogIndex, at now: Instant) {
         if match > self.match { grown = now }
         self.match = match
-        if match >= mark { (mark, since, previousLag) = (last, now, now - since) }
+        if match >= mark { (mark, since, previousLag, isMeasured) = (last, now, now - since, true) }
     }
-
-    /// Whether the follower has reached a mark, so that its lag is measured, and not only begun.
-    var isMeasured: Bool { previousLag > .zero }
 
     /// How far the follower's disk is behind, in time.
     func lag(at now: Instant) -> Duration { max(previousLag, now - since) }

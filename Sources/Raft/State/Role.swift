@@ -153,7 +153,7 @@ public struct Candidate: Hashable, Sendable {
     var electionDeadline: Instant
 
     /// The order of the leader that asked for this election, if any (dissertation §3.10).
-    let transfer: TimeoutNow?
+    var transfer: TimeoutNow?
 
     /// When every lease has expired that this candidate or a voter acknowledged.
     var leaseFreeFrom: Instant

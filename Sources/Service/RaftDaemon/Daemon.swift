@@ -60,7 +60,9 @@ package struct Daemon: ~Copyable {
                 guard case .moved(let addresses) = error else { throw error }
                 place = ListeningPlace(addresses)
                 // The peer may have reloaded its file, and must not go back to the old one.
-                let newest = options.configurationPath.flatMap { try? ClusterConfiguration.load($0) }
+                let newest = options.configurationPath.flatMap {
+                    try? ClusterConfiguration.load($0)
+                }
                 if let newest, newest.peer(id) != nil,
                     configuration.keysToRestart(id, for: newest).isEmpty
                 {

@@ -29,6 +29,7 @@ extension StoreService {
             throw StoreProblem(
                 .forbidden, "only the guarded command and what it started may ask to lead")
         }
+        if server.spared.flatMap({ requests[$0] })?.isLead != true { server.spared = number }
         requests[number] = .lead
         hasNewQuestion = true
     }

@@ -25,6 +25,9 @@ package struct StoreService: Sendable {
     /// Whether a question to lead has come since the server last gave its answer.
     var hasNewQuestion = false
 
+    /// Whether the clients that have asked to lead belong to the command; finding that out is slow.
+    private var askers: [Int: Bool] = [:]
+
     /// The requests that are being answered, by their connections.
     var requests: [Int: PendingRequest] = [:]
 
@@ -105,7 +108,9 @@ package struct StoreService: Sendable {
             }
             do throws(StoreProblem) {
                 guard request.path != Self.leadPath else {
-                    try takeQuestion(request, of: number, isFromCommand: isFromCommand(number))
+                    let isOwn = askers[number] ?? isFromCommand(number)
+                    askers[number] = isOwn
+                    try takeQuestion(request, of: number, isFromCommand: isOwn)
                     continue
                 }
                 switch try HTTPStoreRequest(request) {
@@ -298,6 +303,7 @@ package struct StoreService: Sendable {
         if case .listing(let listing)? = requests.removeValue(forKey: number) {
             withdrawn.append(listing)
         }
+        askers[number] = nil
         server.forget(number)
     }
 

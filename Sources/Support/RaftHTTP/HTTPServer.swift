@@ -22,6 +22,9 @@ package struct HTTPServer: Sendable {
     /// The connections whose requests wait for a response, in order.
     package private(set) var waitingNumbers: [Int] = []
 
+    /// A connection that is never evicted.
+    package var spared: Int?
+
     private var lastComment = Instant.zero
 
     package init(_ limits: Limits = Limits()) { self.limits = limits }
@@ -91,7 +94,7 @@ package struct HTTPServer: Sendable {
     /// from many addresses replace each other in the younger half. So they can neither end a stream
     /// that a client has watched for long, nor keep out later clients.
     private mutating func makeRoom(among isCandidate: (Connection) -> Bool) -> Bool {
-        let all = connections.filter { isCandidate($0.value) }
+        let all = connections.filter { $0.key != spared && isCandidate($0.value) }
         var candidates = all.ofThoseWithMost(by: \.client.network)
         let kept = candidates.count == all.count ? lastingStreams : []
         candidates = candidates.ofThoseWithMost(by: \.client).filter { !kept.contains($0.key) }

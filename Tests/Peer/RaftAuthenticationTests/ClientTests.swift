@@ -55,13 +55,13 @@ struct ClientTests {
         }
     }
 
-    @Test("a reply is accepted only if the peer signed it for one of the last 128 queries")
+    @Test("a reply is accepted only if the peer signed it for one of the last 256 queries")
     func answers() throws {
         var (client, peer) = (client(), Peer(2))
         let first = try asker(peer.receive(query: client.sign(question(1))))
         let second = try asker(peer.receive(query: client.sign(question(2))))
         #expect(client.receive(peer.authenticator.sign(reply: datagram(1), to: first)) == .reply)
-        for _ in 0..<127 { _ = client.sign(question(3)) }
+        for _ in 0..<255 { _ = client.sign(question(3)) }
         #expect(
             client.receive(peer.authenticator.sign(reply: datagram(1), to: first))
                 == .dropped(.replayed))

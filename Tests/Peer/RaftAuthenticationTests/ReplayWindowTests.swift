@@ -13,12 +13,12 @@ struct ReplayWindowTests {
             var taken: Set<UInt64> = []
             for _ in 0..<500 {
                 let highest = taken.max() ?? 0
-                let lowest = highest > 200 ? highest - 200 : 0
-                let far = UInt64.random(in: 0..<10, using: &chance) == 0 ? UInt64(300) : 10
+                let lowest = highest > 400 ? highest - 400 : 0
+                let far = UInt64.random(in: 0..<10, using: &chance) == 0 ? UInt64(600) : 10
                 let counter = UInt64.random(in: lowest...(highest + far), using: &chance)
                 let isFresh =
                     counter > 0 && !taken.contains(counter)
-                    && (counter > highest || highest - counter < 128)
+                    && (counter > highest || highest - counter < 256)
                 #expect(window.isFresh(counter) == isFresh)
                 if isFresh {
                     window.take(counter)
@@ -28,17 +28,17 @@ struct ReplayWindowTests {
         }
     }
 
-    @Test("the oldest acceptable counter is 127 below the highest")
+    @Test("the oldest acceptable counter is 255 below the highest")
     func edge() {
         var window = ReplayWindow()
         window.take(1_000)
-        #expect(window.isFresh(873))
-        #expect(!window.isFresh(872))
-        window.take(873)
-        #expect(!window.isFresh(873))
+        #expect(window.isFresh(745))
+        #expect(!window.isFresh(744))
+        window.take(745)
+        #expect(!window.isFresh(745))
         #expect(!window.isFresh(1_000))
         window.take(1_001)
-        #expect(!window.isFresh(873))
+        #expect(!window.isFresh(745))
     }
 
     @Test("a large jump clears the window, and zero is not a fresh counter")

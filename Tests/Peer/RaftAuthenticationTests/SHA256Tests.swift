@@ -5,6 +5,21 @@ import Raft
 
 @Suite("SHA-256")
 struct SHA256Tests {
+    @Test("the processor's instructions compress as the portable code does")
+    func portable() {
+        var generator = SplitMix64(seed: 1)
+        for blocks in 1...20 {
+            let bytes = (0..<64 * blocks).map { _ in UInt8.random(in: 0...255, using: &generator) }
+            var quick = SIMD8<UInt32>.random(in: 0 ... .max, using: &generator)
+            var portable = quick
+            SHA256.compress(bytes.span, &quick)
+            for start in stride(from: 0, to: bytes.count, by: 64) {
+                SHA256.compressPortably(bytes.span.extracting(start..<start + 64), &portable)
+            }
+            #expect(quick == portable)
+        }
+    }
+
     @Test(
         "the examples of FIPS 180-4 produce the published digests",
         arguments: [

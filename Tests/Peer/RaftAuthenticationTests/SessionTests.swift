@@ -102,9 +102,9 @@ struct SessionTests {
     func reordering() {
         var (one, two) = (Peer(1), Peer(2))
         meet(&one, &two)
-        let sent = (1...129).map { one.sign($0, to: two) }
-        #expect(two.receive(sent[128], from: one).verdict == .accepted)
-        for bytes in sent[1..<128].reversed() {
+        let sent = (1...257).map { one.sign($0, to: two) }
+        #expect(two.receive(sent[256], from: one).verdict == .accepted)
+        for bytes in sent[1..<256].reversed() {
             #expect(two.receive(bytes, from: one).verdict == .accepted)
         }
         #expect(two.receive(sent[0], from: one).verdict == .dropped(.replayed))

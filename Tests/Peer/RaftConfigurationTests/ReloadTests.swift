@@ -17,7 +17,8 @@ struct ReloadTests {
         "changing the name, the timing, the keys or its own address needs a restart of a peer",
         arguments: [
             ("cluster", #""other""#), ("heartbeatMilliseconds", "110"),
-            ("electionTimeoutMilliseconds", "[300,700]"), ("keyFile", #""cluster.key""#), ("unsigned", #""accepted""#),
+            ("electionTimeoutMilliseconds", "[300,700]"), ("keyFile", #""cluster.key""#),
+            ("unsigned", #""accepted""#),
             ("peers", #"[{"id":1,"address":"a:1"},{"id":2,"address":"b:2"}]"#),
         ])
     func restartKeys(_ key: String, _ value: String) throws {

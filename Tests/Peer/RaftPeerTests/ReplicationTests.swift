@@ -1,4 +1,7 @@
+import RaftClient
+import RaftPOSIX
 import RaftPeer
+import RaftWire
 import RaftTesting
 import Testing
 
@@ -34,6 +37,30 @@ struct ReplicationTests {
             let again = try trio.start(id)
             try await waitUntil("the commands") { await again.readLocally { $0.sum } == 6 }
             #expect(await old.readLocally { $0.sum } == 5)
+        }
+    }
+
+    @Test("after a reload, three peers become one, which leads alone; a wrong file is an error")
+    func reload() async throws {
+        try await Trio.running(timing: Trio.patient) { trio in
+            let (id, leader) = try await trio.leader()
+            try await leader.propose([5])
+            let client = try ClusterClient(trio.cluster.configuration)
+            func waitForMembers(_ ids: [NodeID]) async throws {
+                try await waitUntil("the members \(ids)") {
+                    try client.view(until: .now + .seconds(1)).report(of: id)?.members == ids
+                }
+            }
+            try await waitForMembers(trio.cluster.ids)
+            try trio.cluster.directory.write("{", to: "cluster.json")
+            #expect(throws: PeerError.self) { try leader.reload() }
+            let entry = #"{"id":\#(id),"address":"\#(trio.cluster[id].address)"}"#
+            try trio.cluster.directory.write(
+                #"{"cluster":"test","peers":[\#(entry)]}"#, to: "cluster.json")
+            for peer in trio.peers.values { try peer.reload() }
+            try await waitForMembers([id])
+            for other in trio.cluster.ids where other != id { try await trio.stop(other) }
+            #expect(try await leader.propose([1]) == Array("6".utf8))
         }
     }
 

@@ -248,7 +248,7 @@ extension Rig {
 
     /// Starts a guard, wins an election with these peers' votes, and waits for the lease.
     mutating func lead(_ peers: [UInt64] = [2, 3]) {
-        take(.guardReport(.ready))
+        if server.run == nil { take(.guardReport(.ready)) }
         while server.node.lease(at: now) == nil {
             now = max(server.deadline, now + .microseconds(1))
             take(.tick)

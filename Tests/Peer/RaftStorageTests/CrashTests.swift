@@ -43,6 +43,36 @@ struct CrashTests {
         #expect(cuts > 1_000)
     }
 
+    @Test("a power cut while the members are saved leaves the old or the new ones, and the disk id")
+    func members() throws {
+        func life(_ disk: SimulatedDisk, saving records: [[UInt8]]) throws -> ([UInt8]?, UInt64?) {
+            let files = SimulatedFiles(disk: disk)
+            var storage = try DataDirectory.open(path, of: owner, in: files, newDisk: 8)
+            for record in records { try storage.save(record: record) }
+            return (storage.record, storage.disk)
+        }
+        var generator = SplitMix64(seed: 3)
+        let earlier = SimulatedDisk()
+        _ = earlier.run(script)
+        let (whole, records) = (SimulatedDisk(earlier.image), [[1], [2, 2]] as [[UInt8]])
+        _ = try life(whole, saving: records)
+        let memory = try SimulatedDisk(earlier.image).readBack()
+        var found: Set<[UInt8]?> = []
+        for call in Self.changes(among: whole.calls) {
+            for fault in Self.faults(at: call) {
+                let disk = SimulatedDisk(earlier.image, (call, fault), chance: generator.next())
+                _ = try? life(disk, saving: records)
+                for image in powerCuts(of: disk.image, limit: 8, &generator) {
+                    #expect(try SimulatedDisk(image).readBack() == memory)
+                    let (record, id) = try life(SimulatedDisk(image), saving: [])
+                    #expect(id == 8)
+                    found.insert(record)
+                }
+            }
+        }
+        #expect(found == [nil, [1], [2, 2]])
+    }
+
     @Test("after a kill, a second crash at any call of the next start loses nothing either")
     func crashWhileStarting() throws {
         var generator = SplitMix64(seed: 2)

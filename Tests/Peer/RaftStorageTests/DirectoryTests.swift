@@ -102,7 +102,7 @@ struct DirectoryTests {
 
     @Test(
         "a file of a newer version is refused, and the error names the version",
-        arguments: [("identity", UInt32(2)), ("state", 2), ("log", 3)])
+        arguments: [("identity", UInt32(3)), ("state", 2), ("log", 3)])
     func newer(name: String, version: UInt32) throws {
         var image = disk()
         var bytes = try #require(image.contents(of: "\(path)/\(name)"))

@@ -16,6 +16,17 @@ struct FormatTests {
         #expect(Checksum.of([]) == 0)
     }
 
+    @Test("the processor's instruction gives the portable checksum, at every length and offset")
+    func portableChecksum() {
+        let bytes = (0..<80).map { UInt8(truncatingIfNeeded: $0 &* 167) }
+        for start in 0..<9 {
+            for end in start...bytes.count {
+                let part = bytes[start..<end]
+                #expect(Checksum.of(part, after: 7) == Checksum.portable(of: part, after: 7))
+            }
+        }
+    }
+
     @Test("the file header has the documented layout")
     func header() {
         let bytes = FileHeader(kind: .identity, owner: owner).encoded
@@ -34,13 +45,16 @@ struct FormatTests {
             votingRights: VotingRights(
                 floor: Term(5), log: LogPosition(term: Term(6), index: LogIndex(7))))
         var record = StateRecord(sequence: 2, state: state, logEnd: 0x0809)
-        record.logSize = 0x0A0B
+        (record.logSize, record.disk) = (0x0A0B, 0x0C0D)
         let bytes = record.encoded(for: owner)
-        #expect(bytes.count == 172)
+        #expect(bytes.count == 184)
+        #expect(Array(bytes[172..<180]) == [0x0D, 0x0C, 0, 0, 0, 0, 0, 0])
+        #expect(bytes[180...].number(at: 0) == Checksum.of(bytes[172..<180]))
         #expect(Array(bytes[160..<168]) == [0x0B, 0x0A, 0, 0, 0, 0, 0, 0])
         #expect(bytes[168...].number(at: 0) == Checksum.of(bytes[160..<168]))
         // An earlier program writes zeros after the first checksum.
-        let earlier = Array(bytes[..<160]) + [UInt8](repeating: 0, count: 12)
+        let earlier = Array(bytes[..<160]) + [UInt8](repeating: 0, count: 24)
+        #expect(StateRecord(copy: earlier[...])?.disk == nil)
         #expect(StateRecord(copy: earlier[...])?.log == LogExtent(end: 0x0809, size: 0x0809))
         #expect(Array(bytes[..<96]) == FileHeader(kind: .state, owner: owner).encoded)
         let numbers = stride(from: 96, to: 152, by: 8).map { bytes[...].number(at: $0) as UInt64 }

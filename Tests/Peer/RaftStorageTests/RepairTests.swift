@@ -55,7 +55,7 @@ struct RepairTests {
         let disk = SimulatedDisk(disk())
         var storage = try open(disk)
         var writes: [Bool] = []
-        for (index, bytes): (UInt64, Int) in [(13, 9_000), (14, 5), (15, 5), (16, 9_000)] {
+        for (index, bytes): (UInt64, Int) in [(13, 30_000), (14, 5), (15, 30_000), (16, 500_000)] {
             let before = disk.calls.count
             try storage.save(save(entries: [3], from: index, bytes: bytes))
             writes.append(disk.calls[before...].contains("write state"))

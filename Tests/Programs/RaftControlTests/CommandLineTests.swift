@@ -22,8 +22,8 @@ struct CommandLineTests {
     }
 
     private static let list =
-        "the commands are state, leader, wait, transfer, drain, undrain, vouch, watch, history, metrics, "
-        + "get, put, delete, keys, export, import, check, serve, keygen, completions"
+        "the commands are state, leader, wait, transfer, drain, undrain, members, recover, vouch, watch, "
+        + "history, metrics, get, put, delete, keys, export, import, lead, check, serve, keygen, completions"
     private static let usage =
         "usage: raftctl [--config FILE] [--key-file FILE] [--timeout TIME] [--json]\n"
         + "               COMMAND"

@@ -23,7 +23,9 @@ struct Checker {
     /// Allows the loss of confirmed commands so far.
     mutating func allowLoss() { confirmed = nil }
 
-    private mutating func expect(_ isTrue: Bool, _ sentence: @autoclosure () -> String, at now: Instant) {
+    private mutating func expect(
+        _ isTrue: Bool, _ sentence: @autoclosure () -> String, at now: Instant
+    ) {
         if !isTrue { violations.append("at \(now): \(sentence())") }
     }
 
@@ -36,15 +38,19 @@ struct Checker {
         if node.isLeader {
             let first = leaders[node.durable.term] ?? ObjectIdentifier(machine)
             leaders[node.durable.term] = first
-            expect(first == ObjectIdentifier(machine), "term \(node.durable.term) has two leaders", at: now)
+            expect(
+                first == ObjectIdentifier(machine), "term \(node.durable.term) has two leaders",
+                at: now)
         }
-        for line in lines where ["contradicted", "termLedTwice", "unencodable"].contains(line.event) {
+        for line in lines
+        where ["contradicted", "termLedTwice", "unencodable"].contains(line.event) {
             expect(false, "peer \(machine.id) logs: \(line.message)", at: now)
         }
     }
 
     mutating func note(
-        _ actions: Machine.Peer.Actions, of machine: Machine, among machines: [Machine], at now: Instant
+        _ actions: Machine.Peer.Actions, of machine: Machine, among machines: [Machine],
+        at now: Instant
     ) {
         let counts = !apart.contains(machine.host)
         for order in actions.orders {
@@ -61,7 +67,8 @@ struct Checker {
         for command in actions.peer.applied {
             let first = responses[command.position] ?? command.response
             responses[command.position] = first
-            expect(first == command.response, "two histories differ at \(command.position)", at: now)
+            expect(
+                first == command.response, "two histories differ at \(command.position)", at: now)
         }
         for answer in actions.answers {
             guard case .applied(_, let response) = answer.outcome,
@@ -70,7 +77,8 @@ struct Checker {
             else { continue }
             confirmedCount += 1
             if let confirmed, confirmed.count <= numbers[0] {
-                expect(digests[confirmed.count - 1] == confirmed.digest, "a command is lost", at: now)
+                expect(
+                    digests[confirmed.count - 1] == confirmed.digest, "a command is lost", at: now)
             } else if confirmed != nil {
                 expect(false, "a journal is shorter than a confirmed one", at: now)
             }

@@ -24,7 +24,9 @@ struct Journal: StateMachine {
     func snapshot() -> [UInt8] { Self.bytes(digests) }
 
     private static func bytes(_ numbers: [UInt64]) -> [UInt8] {
-        numbers.flatMap { number in (0..<8).map { UInt8(truncatingIfNeeded: number >> (56 - 8 * $0)) } }
+        numbers.flatMap { number in
+            (0..<8).map { UInt8(truncatingIfNeeded: number >> (56 - 8 * $0)) }
+        }
     }
 }
 
@@ -88,7 +90,9 @@ final class Machine {
     var work: (term: Term, until: Instant)?
     var lines: [LogRecord] = []
 
-    init(_ id: Int, at host: Int, _ file: File) { (self.id, self.host, self.file) = (id, host, file) }
+    init(_ id: Int, at host: Int, _ file: File) {
+        (self.id, self.host, self.file) = (id, host, file)
+    }
 
     var server: RaftServer<Journal>? { loop?.server.peer }
     var isLeader: Bool { server?.node.isLeader == true }

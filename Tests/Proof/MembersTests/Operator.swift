@@ -60,7 +60,9 @@ final class Operator {
         if kind == 3 { move() }
         if kind > 3 { wanted = nextIDs() }
         // Newcomers that are a majority found a cluster if they cannot reach any member.
-        let empty = wanted.filter { id, _ in world.install(old[id] == wanted[id] ? old : wanted, on: id).record == nil }
+        let empty = wanted.filter { id, _ in
+            world.install(old[id] == wanted[id] ? old : wanted, on: id).record == nil
+        }
         let isFaulty = empty.count <= wanted.count / 2 && !world.oneIn(4)
         diary.append("at \(world.now): kind \(kind), \(old) to \(wanted), faults \(isFaulty)")
         let (leader, starts) = (world.leader, world.checker.starts)
@@ -75,7 +77,8 @@ final class Operator {
             world.start(machine)
         }
         guard world.settles(on: wanted, upTo: .seconds(20)) else { return "it does not settle" }
-        if kind > 3, !isFaulty, let leader, wanted[leader.id] != nil, world.checker.starts != starts {
+        if kind > 3, !isFaulty, let leader, wanted[leader.id] != nil, world.checker.starts != starts
+        {
             return "the work was restarted without a fault"
         }
         return rest()
@@ -83,8 +86,13 @@ final class Operator {
 
     /// Expects that nothing changes by itself, and stops or starts some machines that are no members.
     private func rest() -> String? {
-        for machine in world.machines where wanted[machine.id] != machine.host && machine.record != nil {
-            if world.oneIn(6) { world.start(machine) } else if !world.oneIn(3) { world.crash(machine) }
+        for machine in world.machines
+        where wanted[machine.id] != machine.host && machine.record != nil {
+            if world.oneIn(6) {
+                world.start(machine)
+            } else if !world.oneIn(3) {
+                world.crash(machine)
+            }
         }
         let member = machines(of: wanted)[0]
         let before = member.record
@@ -97,7 +105,8 @@ final class Operator {
         while next == wanted {
             let kept = pick(wanted.keys.sorted())
             next = wanted.filter { $0.key == kept }
-            for id in 1...7 where id != kept && world.number(1...10) <= (wanted[id] == nil ? 3 : 7) {
+            for id in 1...7 where id != kept && world.number(1...10) <= (wanted[id] == nil ? 3 : 7)
+            {
                 next[id] = wanted[id] ?? world.machines.last { $0.id == id }?.host ?? id
             }
         }
@@ -201,8 +210,12 @@ final class Operator {
         guard world.settles(on: wanted) else { return "it does not recover" }
         lost.forEach(world.start)
         let history = rest[0].record?.history
-        guard world.run(until: { lost.allSatisfy { $0.record?.history == history && $0.work == nil } })
-        else { return "a lost peer goes on apart" }
+        func hasYielded(_ machine: Machine) -> Bool {
+            machine.record?.history == history && machine.work?.until ?? .zero < world.now
+        }
+        guard world.run(until: { lost.allSatisfy(hasYielded) }) else {
+            return "a lost peer goes on apart"
+        }
         world.checker.apart = []
         return nil
     }

@@ -23,7 +23,8 @@ final class StoryTests {
     }
 
     private func settle(
-        on file: File, upTo limit: Duration = .seconds(10), at line: SourceLocation = #_sourceLocation
+        on file: File, upTo limit: Duration = .seconds(10),
+        at line: SourceLocation = #_sourceLocation
     ) throws {
         try #require(world.settles(on: file, upTo: limit), "\(world.story)", sourceLocation: line)
     }
@@ -42,7 +43,8 @@ final class StoryTests {
         let before = world.checker.confirmedCount
         world.isWriting = true
         #expect(
-            world.run { world.checker.confirmedCount > before }, "\(world.story)", sourceLocation: line)
+            world.run { world.checker.confirmedCount > before }, "\(world.story)",
+            sourceLocation: line)
     }
 
     // MARK: Growing and shrinking
@@ -88,7 +90,8 @@ final class StoryTests {
         world.start([4, 5], with: five)
         world.run(for: .seconds(5))
         #expect(leader.record?.ids.count == 3)
-        #expect(leader.lines.contains { $0.event == "membersWait" && $0.message.contains("other ids") })
+        #expect(
+            leader.lines.contains { $0.event == "membersWait" && $0.message.contains("other ids") })
         world.reload(follower, with: five)
         #expect(world.run { leader.record?.ids.count == 5 })
     }
@@ -143,7 +146,9 @@ final class StoryTests {
 
     // MARK: Founding
 
-    @Test("newcomers found no cluster while a member with the old file answers", arguments: [false, true])
+    @Test(
+        "newcomers found no cluster while a member with the old file answers",
+        arguments: [false, true])
     func newcomersFirst(hasKeys: Bool) throws {
         try begin(one, hasKeys: hasKeys)
         world.start([2, 3], with: three)
@@ -290,7 +295,9 @@ final class StoryTests {
         expectWrites()
     }
 
-    @Test("a lost disk of two peers, and two peers that become one, need no operator and lose nothing")
+    @Test(
+        "a lost disk of two peers, and two peers that become one, need no operator and lose nothing"
+    )
     func lossless() throws {
         try begin(file(1...2))
         world.wipe(world[1])
@@ -316,7 +323,81 @@ final class StoryTests {
         #expect(world[1].directory.state.term > Term(1_000_000))
     }
 
+    @Test("new machines at new addresses do not recover by themselves beside the old majority")
+    func majorityReplaced() throws {
+        try begin(three)
+        let moved = [1: 1, 2: 12, 3: 13]
+        world.crash(world[1])
+        world.start(1...3, with: moved)
+        world.run(for: .seconds(5))
+        #expect(world.machines.allSatisfy { $0.record?.ancestors ?? [] == [] })
+    }
+
+    @Test("a backup from the time when a peer was alone undoes neither members nor commands")
+    func restoredSoleMember() throws {
+        try begin(one)
+        let backup = world[1].directory
+        change(to: three)
+        try settle(on: three)
+        expectWrites()
+        world.crash(world[1])
+        world.run(for: .seconds(1))
+        world[1].directory = backup
+        world.start(world[1])
+        world.run(for: .seconds(2))
+        try settle(on: three)
+        expectWrites()
+    }
+
+    @Test("two peers swap their addresses, and swap them back")
+    func swap() throws {
+        try begin(three)
+        let (first, second) = (world[1], world[2])
+        for file in [[1: 2, 2: 1, 3: 3], three] {
+            for machine in [first, second] { world.crash(machine) }
+            (first.host, second.host) = (second.host, first.host)
+            change(to: file)
+            try settle(on: file)
+        }
+    }
+
+    @Test("a newcomer with the directory of an earlier cluster does not stop this one")
+    func staleNewcomer() throws {
+        try begin(five)
+        for id in 1...5 { if id == 4 { world.crash(world[id]) } else { world.wipe(world[id]) } }
+        world.run(for: .seconds(1))
+        world.checker = Checker()
+        world.checker.apart = [4]
+        world.start(1...3, with: three)
+        try settle(on: three)
+        world.start(1...4, with: file(1...4))
+        world.run(for: .seconds(5))
+        #expect(world.checker.starts == 1 && world.leader?.work != nil)
+        #expect(state(world.leader?.host ?? 1)?.otherHistory == [NodeID(4)])
+    }
+
     // MARK: A lost majority
+
+    @Test("a peer whose disk went back recovers without the dead peer that it waits for")
+    func rolledBack() throws {
+        try begin(three)
+        let backup = world[1].directory
+        for _ in 1...3 {
+            let old = try #require(world.leader)
+            world.crash(old)
+            world.run(for: .seconds(1))
+            world.start(old)
+            world.run(for: .seconds(1))
+        }
+        for id in [1, 2, 3] { world.crash(world[id]) }
+        world[1].directory = backup
+        world.checker.allowLoss()
+        world.start([1, 2], with: file(1...2))
+        world.run(for: .seconds(2))
+        try #require(state(1)?.awaitedPeers == [NodeID(3)], "\(world.story)")
+        world.ask(world[1], .recover(gone: [NodeID(3)]))
+        try settle(on: file(1...2))
+    }
 
     @Test("recover needs a file without the lost peers, and a majority that is really gone")
     func recoveryRefused() throws {
@@ -367,7 +448,7 @@ final class StoryTests {
             world.run(for: .seconds(1))
             world.crash(world[id])
         }
-        world.start([1, 2], with: file(1...2))
+        for id in [1, 2] { world.start(world[id]) }
         world.run(for: .seconds(5))
         #expect(state(1)?.otherHistory == [NodeID(2)] && state(2)?.otherHistory == [NodeID(1)])
         #expect(world[1].record?.ids == [NodeID(1)] && world[2].record?.ids == [NodeID(2)])

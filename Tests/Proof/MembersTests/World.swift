@@ -89,7 +89,9 @@ final class World {
     @discardableResult
     func install(_ file: File, on id: Int) -> Machine {
         let host = file[id] ?? id
-        if !machines.contains(where: { $0.host == host }) { machines.append(Machine(id, at: host, file)) }
+        if !machines.contains(where: { $0.host == host }) {
+            machines.append(Machine(id, at: host, file))
+        }
         reload(self[host], with: file)
         return self[host]
     }
@@ -112,7 +114,8 @@ final class World {
         machine.directory.id = machine.isEarlierVersion ? nil : id
         let saved = machine.directory
         var settings = ServerSettings(
-            cluster: "test", id: NodeID(machine.id), peers: [machine.peer(machine.id, at: machine.host)],
+            cluster: "test", id: NodeID(machine.id),
+            peers: [machine.peer(machine.id, at: machine.host)],
             keys: keys.map { KeySettings($0) })
         (settings.peers, settings.disk, settings.record) = (machine.peers, saved.id, machine.record)
         (settings.memory, settings.promiseSpan) = (saved.memory, saved.promiseSpan)
@@ -141,7 +144,8 @@ final class World {
     /// Asks a peer as a client on its machine would; keys are not supported.
     func ask(_ machine: Machine, _ query: Query) {
         ticket += 1
-        let bytes = (try? DatagramCodec(cluster: "test").encode(.query(query, sequence: ticket))) ?? []
+        let bytes =
+            (try? DatagramCodec(cluster: "test").encode(.query(query, sequence: ticket))) ?? []
         give(machine, .peer(.datagram(ArrivedDatagram(bytes, from: .loopback(.ipv4, port: 9)))))
     }
 
@@ -149,7 +153,8 @@ final class World {
     private func propose() {
         for machine in machines where isWriting && machine.isLeader {
             ticket += 1
-            let command = Array("\(ticket)".utf8) + (oneIn(20) ? [UInt8](repeating: 1, count: 900) : [])
+            let command =
+                Array("\(ticket)".utf8) + (oneIn(20) ? [UInt8](repeating: 1, count: 900) : [])
             give(machine, .command(command, ticket: ticket))
         }
         after(.milliseconds(number(1...200))) { self.propose() }
@@ -186,7 +191,8 @@ final class World {
                 }
             }
         }
-        guard let deadline = machine.loop?.deadline, deadline < machine.wakeAt ?? deadline + .seconds(1)
+        guard let deadline = machine.loop?.deadline,
+            deadline < machine.wakeAt ?? deadline + .seconds(1)
         else { return }
         machine.wakeAt = deadline
         later(machine, max(.microseconds(10), deadline - now)) {
@@ -196,7 +202,9 @@ final class World {
         }
     }
 
-    private var flushTime: Duration { .microseconds(number(200...(loss > 0 && oneIn(20) ? 150_000 : 3_000))) }
+    private var flushTime: Duration {
+        .microseconds(number(200...(loss > 0 && oneIn(20) ? 150_000 : 3_000)))
+    }
 
     private func perform(_ actions: Machine.Peer.Actions, of machine: Machine) {
         for datagram in actions.peer.datagrams { send(datagram, from: machine) }
@@ -226,7 +234,9 @@ final class World {
     }
 
     private func send(_ datagram: OutgoingDatagram, from sender: Machine) {
-        let (source, host) = (sender.host, Int(datagram.destination.hostText.split(separator: ".")[3]) ?? 0)
+        let (source, host) = (
+            sender.host, Int(datagram.destination.hostText.split(separator: ".")[3]) ?? 0
+        )
         guard !datagram.destination.isLoopback, island.contains(source) == island.contains(host),
             number(1...100) > loss, !drops(source, host, datagram.bytes)
         else { return }
@@ -246,7 +256,8 @@ extension World {
     /// and have a leader that works.
     func hasSettled(on file: File) -> Bool {
         let members = file.values.map { self[$0] }
-        guard let bytes = members[0].directory.record, members.allSatisfy({ $0.directory.record == bytes }),
+        guard let bytes = members[0].directory.record,
+            members.allSatisfy({ $0.directory.record == bytes }),
             let record = members[0].record, record.phase == .settled,
             record.ids == file.keys.sorted().map(NodeID.init)
         else { return false }
@@ -265,7 +276,8 @@ extension World {
     var story: String {
         machines.map { machine in
             let record = machine.directory.record.map { String(decoding: $0, as: UTF8.self) }
-            return "peer \(machine.id) at \(machine.host), \(machine.loop == nil ? "down" : "up"), disk "
+            return
+                "peer \(machine.id) at \(machine.host), \(machine.loop == nil ? "down" : "up"), disk "
                 + "\(machine.directory.id ?? 0), file \(machine.file.sorted { $0 < $1 }.map { "\($0)@\($1)" }), "
                 + "term \(machine.directory.state.term), \(machine.directory.log.last)\n  \(record ?? "fixed")\n"
                 + machine.lines.suffix(8).map { "    \($0.message)\n" }.joined()

@@ -41,7 +41,8 @@ struct PageTablesTests {
     func commands() {
         #expect(
             script.keys(of: "COMMAND_NEWS").isSubset(
-                of: CommandReport.State.allCases.map(\.rawValue)))
+                of: CommandReport.State.allCases.map(\.rawValue)
+                    + CommandReport.Standby.allCases.map(\.rawValue)))
     }
 
     @Test("every election cause on the page exists")
@@ -52,7 +53,8 @@ struct PageTablesTests {
 
     @Test("the page knows every peer datagram, and refused connections")
     func datagrams() throws {
-        let peers = RPC.all.filter { $0.queryBytes == 0 }.map(\.name)
+        // The peers of a recording are a fixed cluster.
+        let peers = RPC.all.filter { $0.queryBytes == 0 && $0.name != "SetMembers" }.map(\.name)
         #expect(try Script("recording.js").cases == Set(peers).union(["Challenge", "Put"]))
         #expect(script.keys(of: "DATAGRAMS").contains("refused"))
     }

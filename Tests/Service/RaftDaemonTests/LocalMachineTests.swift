@@ -36,7 +36,7 @@ struct LocalMachineTests {
             guardDoor: door,
             hook: Hook(command: onChange, environment: .inherited),
             files: SettingsFiles(
-                id: NodeID(1),                configuration: configuration,
+                id: NodeID(1), configuration: configuration,
                 options: DaemonOptions(
                     directory: directory.path, configurationPath: configurationPath)),
             log: LogWriter(cluster: "demo", peer: NodeID(1), level: .error, format: .text),
@@ -140,7 +140,7 @@ struct LocalMachineTests {
             if !inputs.contains(.hookEnded) { _ = try Self.wait(for: .hookEnded, on: &machine) }
 
             var lookup = ServiceActions()
-            lookup.peer.lookups = [NodeID(1)]
+            (lookup.peer.lookups, lookup.peer.names) = ([NodeID(1)], [NodeID(1): "127.1:1"])
             #expect(machine.perform(lookup) == [])
             _ = try Self.wait(
                 for: .peer(.resolved(NodeID(1), [.loopback(.ipv4, port: 1)])), on: &machine)

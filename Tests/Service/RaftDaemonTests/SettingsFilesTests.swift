@@ -33,7 +33,8 @@ struct SettingsFilesTests {
             let options = DaemonOptions(
                 directory: directory.path, configurationPath: path, logLevel: flag)
             let files = SettingsFiles(
- id: NodeID(1),                configuration: try DaemonDirectory.configuration(port: 1), options: options)
+                id: NodeID(1), configuration: try DaemonDirectory.configuration(port: 1),
+                options: options)
             return files.read(at: present).map { input in
                 if case .configurationRead(let change) = input { change.logLevel } else { nil }
             }
@@ -49,7 +50,8 @@ struct SettingsFilesTests {
     func keys() throws {
         let options = DaemonOptions(directory: "data", keyFile: "/no/such/key")
         let files = SettingsFiles(
- id: NodeID(1),            configuration: try DaemonDirectory.configuration(port: 1), options: options)
+            id: NodeID(1), configuration: try DaemonDirectory.configuration(port: 1),
+            options: options)
         let inputs = files.read(at: .info)
         guard case .keysRefused(let reason)? = inputs.first else {
             return #expect(Bool(false), "\(inputs)")

@@ -42,6 +42,15 @@ struct LeadTests {
         #expect(desk.service.takeRequests(at: desk.now) == [.asksToLead(false, run: 9)])
     }
 
+    @Test("a question is not evicted by other connections")
+    mutating func spared() {
+        let question = desk.send("POST /lead")
+        for _ in 0..<3 { _ = desk.send("GET /store/a") }
+        while desk.service.server.makeRoom() {}
+        desk.service.answerQuestions(with: .granted(Term(3)), at: desk.now)
+        #expect(desk.response(question) == granted)
+    }
+
     @Test("a socket never gives a second term", arguments: [LeadAnswer.fenced, .granted(Term(4))])
     mutating func fenced(answer: LeadAnswer) {
         desk.service.answerQuestions(with: .granted(Term(3)), at: desk.now)

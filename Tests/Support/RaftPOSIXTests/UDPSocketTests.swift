@@ -15,6 +15,30 @@ struct UDPSocketTests {
         #expect(try other.receive(maximumBytes: 100) == expected)
     }
 
+    @Test(
+        "a batch arrives as its datagrams, in order, with segments and without",
+        arguments: [false, true])
+    func batch(usesSegments: Bool) throws {
+        let one = try UDPSocket.local()
+        let other = try UDPSocket.local()
+        let hasSegments = one.prepareForBatches() && usesSegments
+        _ = other.prepareForBatches()
+        let lengths = Array(repeating: 90, count: 70) + [40, 90, 0, 100, 101, 101, 1]
+        let sent = lengths.enumerated().map { [UInt8](repeating: UInt8($0), count: $1) }
+        #expect(one.send(sent, to: other.localAddress, hasSegments: hasSegments) == sent.count)
+        let buffer = ReceiveBuffer()
+        var received: [Datagram] = []
+        while received.count < sent.count {
+            let states = try Poll.wait(for: [other.descriptor], until: .now + .seconds(20))
+            try #require(!states[0].isEmpty)
+            received += try other.receive(through: buffer, maximumBytes: 100).datagrams
+        }
+        #expect(received.map(\.bytes) == sent.map { Array($0.prefix(100)) })
+        #expect(received.map(\.isTruncated) == lengths.map { $0 > 100 })
+        let source = one.localAddress
+        #expect(received.allSatisfy { $0.source == source })
+    }
+
     @Test("a socket at the IPv6 wildcard exchanges datagrams with plain IPv4 addresses")
     func dualStack() throws {
         let both = try UDPSocket(boundTo: .wildcard(.ipv6, port: 0))

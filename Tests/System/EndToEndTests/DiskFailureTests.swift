@@ -75,8 +75,13 @@ extension RealProcesses {
             let codec = DatagramCodec(cluster: "test")
             let heartbeat = AppendEntries(
                 term: term.next, leader: other, previous: .zero, commit: .zero)
+            let file = try cluster.wait(for: "the state of peer \(other)", upTo: .seconds(10)) {
+                $0[other]?.configuration
+            }
             let bytes = try codec.encode(
-                .peer(from: other, to: leader, sequence: 1, .appendEntries(heartbeat)))
+                .peer(
+                    from: other, to: leader, sequence: 1, .appendEntries(heartbeat),
+                    configuration: file))
             proxy.inject(bytes, on: Route(from: other, to: leader))
         }
     }

@@ -125,7 +125,9 @@ extension RealProcesses {
             }
             func with(_ key: String) -> String { "{" + key + "," + file.dropFirst() }
             expectLevel(
-                "debug", try reload(with(#""logLevel":"debug","preempt":true"#)), restart: "preempt"
+                "debug",
+                try reload(with(#""logLevel":"debug","unsigned":"accepted","keyFile":"k""#)),
+                restart: "keyFile, unsigned"
             )
             cluster[leadership.leader].send(.stop)
             let next = try cluster.waitForLeader(
@@ -200,7 +202,8 @@ extension RealProcesses {
             let digests = try cluster.wait(for: "all reports", upTo: .seconds(10)) { reports in
                 reports.count == 3 ? reports.values.map(\.configuration) : nil
             }
-            #expect(digests == [expected, expected, expected])
+            #expect(digests.map { $0?.safety } == Array(repeating: expected.safety, count: 3))
+            #expect(digests.map { $0?.layout } == Array(repeating: expected.layout, count: 3))
         }
 
         @Test("--on-exit resign: two broken machines do not keep the healthy one from leading")

@@ -9,6 +9,8 @@ struct SystemCallTrace {
     static let isAvailable =
         (try? ProgramRun("strace", ["-D", "-o", "/dev/null", "true"]))?.exit == .status(0)
 
+    private static let calls = "trace=recvfrom,recvmmsg,pwrite64,fdatasync,fsync,sendto,sendmmsg"
+
     /// A wrapper that runs a peer under `strace`, with the trace in a file beside the peer's data.
     ///
     /// With `-D`, the started process becomes the peer itself, so that it gets the signals.
@@ -16,8 +18,8 @@ struct SystemCallTrace {
         _ file: String
     ) -> @Sendable (NodeID, String) -> [String] {
         { _, path in
-            ["strace", "-D", "-f", "-ttt", "-s", "1200", "-o", "\(path)-\(file)"]
-                + ["-e", "trace=recvfrom,pwrite64,fdatasync,fsync,sendto"]
+            ["strace", "-D", "-f", "-ttt", "-s", "4800", "-o", "\(path)-\(file)"]
+                + ["-e", Self.calls]
         }
     }
 
@@ -30,8 +32,8 @@ struct SystemCallTrace {
             Launch(
                 "strace",
                 [
-                    "-q", "-f", "-ttt", "-s", "1200", "-o", path, "-e",
-                    "trace=recvfrom,pwrite64,fdatasync,fsync,sendto", "-e", "inject=\(fault)",
+                    "-q", "-f", "-ttt", "-s", "4800", "-o", path, "-e",
+                    Self.calls, "-e", "inject=\(fault)",
                     "-p", "\(process)",
                 ], diesWithParent: true))
         try cluster.wait(for: "strace to attach", upTo: .seconds(10)) { _ in
@@ -73,10 +75,12 @@ struct SystemCallTrace {
         for line in lines {
             if line.contains(" pwrite64(") { written.formUnion(asked) }
             if isFlush(line) { saved.formUnion(written) }
-            switch said(in: line) {
-            case .candidacy(let term): asked.insert(term)
-            case .promise(let promise): note(promise, saved.contains(promise.term))
-            case nil: break
+            for payload in payloads(of: line) {
+                switch said(payload, isSent: line.contains(" send")) {
+                case .candidacy(let term): asked.insert(term)
+                case .promise(let promise): note(promise, saved.contains(promise.term))
+                case nil: break
+                }
             }
         }
         return found
@@ -97,9 +101,8 @@ struct SystemCallTrace {
         line.contains(" fdatasync") && line.hasSuffix(" = 0")
     }
 
-    private func said(in line: Substring) -> Saying? {
-        let isSent = line.contains(" sendto(")
-        guard isSent || line.contains(" recvfrom"), let bytes = payload(of: line),
+    private func said(_ bytes: [UInt8], isSent: Bool) -> Saying? {
+        guard
             case .peer(let from, let to, _, let message, _)? =
                 try? DatagramCodec(cluster: "test").decode(bytes)
         else { return nil }
@@ -116,12 +119,11 @@ struct SystemCallTrace {
         }
     }
 
-    /// The payload of a call: the first text between quotation marks.
+    /// The texts between quotation marks in a call; datagrams that travel together are split.
     ///
     /// `strace` escapes nothing in JSON except its quotation marks.
-    private func payload(of line: Substring) -> [UInt8]? {
-        let parts = line.replacing("\\\"", with: "\u{1}")
-            .split(separator: "\"", maxSplits: 2, omittingEmptySubsequences: false)
-        return parts.count == 3 ? Array(parts[1].replacing("\u{1}", with: "\"").utf8) : nil
+    private func payloads(of line: Substring) -> [[UInt8]] {
+        line.replacing("}{\\\"v\\\"", with: "}\"{\\\"v\\\"").replacing("\\\"", with: "\u{1}")
+            .split(separator: "\"").map { Array($0.replacing("\u{1}", with: "\"").utf8) }
     }
 }

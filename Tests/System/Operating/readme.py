@@ -76,6 +76,13 @@ def a_restarted_peer_runs_the_same_service_in_the_same_directory(clone):
     clone.paste("./run-cluster.sh stop")
 
 
+def a_cluster_grows_and_shrinks_under_its_service(clone):
+    output = clone.paste("""./run-cluster.sh -- sh -c 'echo >>starts; exec sleep 1d'
+        ./run-cluster.sh resize 5; ./run-cluster.sh status; ./run-cluster.sh resize 3; ./run-cluster.sh status""")
+    check(re.search("5 of 5 peers agree.*the members are 1, 2, 3, as in.*3 of 3 peers agree", output, re.DOTALL), output)
+    check((clone.directory / "starts").read_text() == "\n", "the service was started once")
+
+
 def a_service_that_cannot_start_leaves_no_cluster(clone):
     output = clone.paste("./run-cluster.sh -- no-such-program", status=69)
     check(output.startswith("run-cluster.sh: cannot start no-such-program: "), output)
@@ -97,8 +104,8 @@ def the_demo_shows_the_service_move(clone):
 
 def main():
     for test in (the_readme_shows_what_its_commands_print, a_restarted_peer_runs_the_same_service_in_the_same_directory,
-                 a_service_that_cannot_start_leaves_no_cluster, wrong_usage_starts_nothing,
-                 the_demo_shows_the_service_move):
+                 a_cluster_grows_and_shrinks_under_its_service, a_service_that_cannot_start_leaves_no_cluster,
+                 wrong_usage_starts_nothing, the_demo_shows_the_service_move):
         with tempfile.TemporaryDirectory() as directory:
             clone = Clone(directory, sys.argv[1:3])
             try:

@@ -108,7 +108,9 @@ struct LogRepair: Hashable, Sendable {
 extension RaftServer {
     /// The peers that this peer waits for before it may vote.
     var awaitedPeers: [NodeID] {
-        repair?.waits(of: node, memory.memory).keys.sorted() ?? node.awaitedPeers
+        if let repair { return repair.waits(of: node, memory.memory).keys.sorted() }
+        guard node.membership.vacancies.contains(node.id) else { return node.awaitedPeers }
+        return node.others.filter { peers.lastContact(of: $0) == nil }
     }
 
     /// Asks the others, and replaces the damaged log as soon as their replies allow it.

@@ -64,7 +64,8 @@ extension RaftServer {
     }
 
     /// Takes a datagram if it answers such a question.
-    mutating func takeFoundingReply(_ bytes: [UInt8], from peer: NodeID, _ turn: inout Turn) -> Bool {
+    mutating func takeFoundingReply(_ bytes: [UInt8], from peer: NodeID, _ turn: inout Turn) -> Bool
+    {
         guard var question = members.founding.questions[peer] else { return false }
         guard turn.now < question.asked + Contact.foreignSpan else {
             members.founding.questions[peer] = nil

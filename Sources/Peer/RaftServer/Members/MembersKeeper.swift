@@ -47,6 +47,8 @@ struct MembersKeeper: Hashable, Sendable {
     var busyUntil: Instant
     var seenTerm = Term.zero
 
+    let started: Instant
+
     struct Mark: Hashable {
         let version: MembershipRecord.Version
         let index: LogIndex
@@ -65,6 +67,7 @@ struct MembersKeeper: Hashable, Sendable {
 
     init(disk: UInt64?, record: MembershipRecord?, at now: Instant) {
         (self.disk, self.record, saved, busyUntil) = (disk, record, record, now + .seconds(1))
+        started = now
     }
 
     var isSaved: Bool { saved?.history == record?.history && saved?.version == record?.version }
@@ -110,6 +113,9 @@ struct Contact: Hashable, Sendable {
     /// Until when it counts as a peer of another history, and whether this peer must yield to it.
     var foreignUntil = Instant.zero
     var isRival = false
+
+    /// Until when it counts as a leader, of whatever history.
+    var leadsUntil = Instant.zero
 
     struct Probed: Hashable {
         let reply: Probe.Reply

@@ -32,7 +32,8 @@ extension RaftServer {
     /// Adopts a record in this leader's term, and sends it to everybody.
     mutating func write(_ record: MembershipRecord, _ turn: inout Turn) {
         var record = record
-        let isChange = record.members != members.record?.members || record.phase != members.record?.phase
+        let isChange =
+            record.members != members.record?.members || record.phase != members.record?.phase
         record.version = .init(node.durable.term, record.version.number + (isChange ? 1 : 0))
         members.mark = .init(
             version: record.version, index: node.log.last.index,
@@ -73,7 +74,9 @@ extension RaftServer {
     /// Gives a history to a directory of an earlier version whose peer was alone, before it meets
     /// newcomers that may have founded a cluster of their own.
     mutating func recordSoleMembership(_ turn: inout Turn) {
-        guard members.disk != nil, memory.memory.members == [node.id], node.durable.votingRights != nil, canSave else {
+        guard members.disk != nil, memory.memory.members == [node.id],
+            node.durable.votingRights != nil, canSave
+        else {
             return
         }
         var record = firstRecord(of: settings.peers.filter { $0.id == node.id }, &turn)
@@ -81,7 +84,9 @@ extension RaftServer {
         adopt(record, &turn)
     }
 
-    private func firstRecord(of peers: [ServerSettings.Peer], _ turn: inout Turn) -> MembershipRecord {
+    private func firstRecord(of peers: [ServerSettings.Peer], _ turn: inout Turn)
+        -> MembershipRecord
+    {
         MembershipRecord(
             history: .random(in: Standing.numbers, using: &turn.generator),
             version: .init(node.durable.term, 0),
@@ -91,7 +96,9 @@ extension RaftServer {
     /// A peer of the file as a member, with the disk that answers for it.
     func member(_ peer: ServerSettings.Peer) -> MembershipRecord.Member? {
         let disk = peer.id == node.id ? members.disk : members.contacts[peer.id]?.standing?.disk
-        return disk.map { Member(peer.id, disk: $0, address: peer.address, priority: peer.priority) }
+        return disk.map {
+            Member(peer.id, disk: $0, address: peer.address, priority: peer.priority)
+        }
     }
 
     // MARK: A change
@@ -136,7 +143,10 @@ extension RaftServer {
     /// Takes new disks, and the addresses and priorities that most files have; returns why a new disk
     /// has to wait.
     private func followFile(_ record: inout MembershipRecord, at now: Instant) -> String? {
-        let layouts = settings.peers.filter { answers($0.id, at: now) }.map { file(of: $0.id)?.layout }
+        // A disk that is no member has no say, or a machine that was replaced would vote for itself.
+        let layouts = settings.peers.map(\.id)
+            .filter { answers($0, at: now) && !node.membership.vacancies.contains($0) }
+            .map { file(of: $0)?.layout }
         func isMajority(_ layout: String?) -> Bool {
             layouts.count { $0 == layout } > settings.peers.count / 2
         }
@@ -150,13 +160,17 @@ extension RaftServer {
                 if hasMoved { record.members[index].formerAddress = old.address }
                 record.members[index].address = listed.address
             }
-            guard node.membership.vacancies.contains(old.id), let new = member(listed) else { continue }
+            guard node.membership.vacancies.contains(old.id), let new = member(listed) else {
+                continue
+            }
             // Behind routers, each file has its own addresses, and no majority is against this one.
-            let isDisputed = layouts.contains(where: isMajority) || old.formerAddress == listed.address
+            let isDisputed =
+                layouts.contains(where: isMajority) || old.formerAddress == listed.address
             if let lack = lack(of: old.id, at: now) {
                 reason = reason ?? lack
             } else if hasMoved, !isAgreed, isDisputed {
-                reason = reason ?? "most files have another address for the new disk of peer \(old.id)"
+                reason =
+                    reason ?? "most files have another address for the new disk of peer \(old.id)"
             } else if node.membership.isQuorum(where: { answers($0, at: now) }) {
                 (record.members[index].disk, record.members[index].part) = (new.disk, .replacing)
             }

@@ -46,6 +46,9 @@ extension RaftServer {
         _ message: Message, from peer: NodeID, _ standing: Standing?, _ turn: inout Turn
     ) throws(DropReason) -> Bool {
         guard members.disk != nil else { return true }
+        if message.isFromLeader {
+            members.contacts[peer]?.leadsUntil = turn.now + Contact.foreignSpan
+        }
         guard let record = members.record else {
             guard standing?.history != nil else { return true }
             offerRecord(to: peer, &turn)
@@ -66,10 +69,10 @@ extension RaftServer {
             offerRecord(to: peer, &turn)
         }
         note(message, from: peer, standing, at: turn.now)
-        guard case .requestVote = message, standing.version != record.version else { return true }
+        if standing.version.map({ $0 > record.version }) == true { askForRecord(of: peer, &turn) }
         // A vote counts only between equal records. The candidate repeats its request in a moment.
-        if standing.version.map({ $0 > record.version }) == true { probe(peer, &turn) }
-        return false
+        if case .requestVote = message { return standing.version == record.version }
+        return true
     }
 
     /// Answers only the probes of an earlier version, so that it does not found a second cluster.
@@ -99,13 +102,22 @@ extension RaftServer {
     private mutating func offerRecord(
         to peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout Turn
     ) {
-        guard let next = members.contacts[peer]?.nextOffer, turn.now >= next else { return }
-        members.contacts[peer]?.nextOffer = turn.now + .milliseconds(20)
-        guard members.record != nil else { return probe(peer, &turn) }
-        sendRecord(to: peer, at: endpoint, &turn)
+        guard members.record != nil else { return askForRecord(of: peer, &turn) }
+        if mayOffer(to: peer, at: turn.now) { sendRecord(to: peer, at: endpoint, &turn) }
     }
 
-    mutating func sendRecord(to peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout Turn) {
+    private mutating func askForRecord(of peer: NodeID, _ turn: inout Turn) {
+        if mayOffer(to: peer, at: turn.now) { probe(peer, &turn) }
+    }
+
+    private mutating func mayOffer(to peer: NodeID, at now: Instant) -> Bool {
+        guard let next = members.contacts[peer]?.nextOffer, now >= next else { return false }
+        members.contacts[peer]?.nextOffer = now + .milliseconds(20)
+        return true
+    }
+
+    mutating func sendRecord(to peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout Turn)
+    {
         guard let bytes = members.record?.bytes,
             let endpoint = endpoint ?? peers.endpoint(of: peer, at: turn.now)
         else { return }
@@ -121,7 +133,8 @@ extension RaftServer {
     }
 
     /// Takes a piece of a peer's record, and the record when it is whole.
-    mutating func take(_ piece: Piece, from peer: NodeID, _ standing: Standing?, _ turn: inout Turn) {
+    mutating func take(_ piece: Piece, from peer: NodeID, _ standing: Standing?, _ turn: inout Turn)
+    {
         guard let standing, members.contacts[peer] != nil else { return }
         var incoming = members.contacts[peer]?.incoming.take()
         if incoming?.history != standing.history || incoming?.version != standing.version
@@ -139,7 +152,9 @@ extension RaftServer {
         if let record = MembershipRecord(bytes: bytes) { consider(record, of: peer, &turn) }
     }
 
-    private mutating func consider(_ theirs: MembershipRecord, of peer: NodeID, _ turn: inout Turn) {
+    private mutating func consider(_ theirs: MembershipRecord, of peer: NodeID, _ turn: inout Turn)
+    {
+        deliverJoinedRequests(&turn)
         guard let own = members.record else {
             // A peer with entries never joins a history in which it had no part.
             guard theirs[node.id]?.disk == members.disk || !hasEntries else {
@@ -147,7 +162,15 @@ extension RaftServer {
             }
             return adopt(theirs, &turn)
         }
-        if own.history == theirs.history, node.isLeader, theirs.version.term < node.durable.term {
+        if own.history == theirs.history, theirs.version.number > own.version.number + 1,
+            theirs.version > own.version
+        {
+            // A peer that has missed a committed record leads only if its disk went back.
+            if node.isLeader { step(.barred(true), &turn) }
+            adopt(theirs, &turn)
+        } else if own.history == theirs.history, node.isLeader,
+            theirs.version.term < node.durable.term
+        {
             // A leader's own record wins, as its own log does.
             if theirs.version > own.version { write(own, &turn) }
         } else if theirs.supersedes(own, at: node.id, disk: members.disk) {
@@ -156,8 +179,11 @@ extension RaftServer {
             offerRecord(to: peer, &turn)
         } else if own.history != theirs.history {
             // A cluster that counts on this very peer goes before one that the peer has founded apart.
-            let isCountedOn = theirs[node.id].map { $0.votes && $0.address == own[node.id]?.address }
-            noteForeign(peer, isRival: isCountedOn == true && own[peer] == nil, &turn)
+            let isCountedOn = theirs[node.id].map {
+                $0.votes && $0.address == own[node.id]?.address
+            }
+            let isLed = turn.now < members.contacts[peer]?.leadsUntil ?? .zero
+            noteForeign(peer, isRival: isCountedOn == true && isLed && own[peer] == nil, &turn)
         }
     }
 
@@ -170,6 +196,16 @@ extension RaftServer {
         members.contacts[peer]?.foreignUntil = turn.now + Contact.foreignSpan
         members.contacts[peer]?.isRival = isRival
         members.stir(at: turn.now)
+    }
+}
+
+extension Message {
+    fileprivate var isFromLeader: Bool {
+        switch self {
+        case .appendEntries: true
+        case .probeReply(let reply): reply.isLeader
+        default: false
+        }
     }
 }
 

@@ -12,7 +12,7 @@ extension RaftServer {
 
     /// Recovers without an operator if nothing can be lost, or if no old disk can come back.
     mutating func recoverUnattended(_ turn: inout Turn) {
-        guard members.leaderlessSince != nil, let record = members.record,
+        guard members.leaderlessSince != nil, let record = members.record, node.mayVote,
             settings.peers.map(\.id).min() == node.id, obstacleToRecovery(at: turn.now) == nil,
             !hasQuorum(record, at: turn.now)
         else { return }
@@ -23,7 +23,16 @@ extension RaftServer {
             && [record.ids, record.nextIDs].allSatisfy { half in
                 half.count { !isKept($0) || record[$0]?.part == .replacing } <= half.count / 2
             }
-        guard isLossless || (record.ids + record.nextIDs).allSatisfy(file.lists) else { return }
+        // Behind routers, each file has addresses of its own, so a move does not show.
+        let isBehindRouters =
+            Set(file.peers.map { self.file(of: $0.id)?.layout }).count == file.peers.count
+        // The old disk of a member that the files have moved may still run at its old address.
+        func isAccountedFor(_ peer: NodeID) -> Bool {
+            file.lists(peer)
+                && (isKept(peer) || isBehindRouters
+                    || settings.address(of: peer) == record[peer]?.address)
+        }
+        guard isLossless || (record.ids + record.nextIDs).allSatisfy(isAccountedFor) else { return }
         recover(from: record, isLossless: isLossless, &turn)
     }
 
@@ -31,19 +40,25 @@ extension RaftServer {
     ///
     /// `nil` stands for all members that the file lacks.
     mutating func recover(gone: [NodeID]?, request: UInt64, _ turn: inout Turn) -> String? {
-        guard let record = members.record else { return "its cluster is fixed; see raftctl members" }
+        guard let record = members.record else {
+            return "its cluster is fixed; see raftctl members"
+        }
         guard request != members.recoveryRequest else { return nil }
         let (file, now) = (settings.file, turn.now)
         let missing = record.members.filter { $0.votes && !file.lists($0.id) }.map(\.id)
         if let peer = gone?.first(where: file.lists) {
             return "its file still has peer \(peer); write the new file, and reload"
         }
-        if let peer = gone?.first(where: { record[$0] == nil }) { return "peer \(peer) is no member" }
+        if let peer = gone?.first(where: { record[$0] == nil }) {
+            return "peer \(peer) is no member"
+        }
         if let gone, let peer = missing.first(where: { !gone.contains($0) }) {
             return "peer \(peer) is a member, but neither in its file nor in --gone"
         }
         if let obstacle = obstacleToRecovery(at: now) { return obstacle }
-        if let peer = missing.first(where: { wasHeard($0, at: now) }) { return "peer \(peer) answers" }
+        if let peer = missing.first(where: { wasHeard($0, at: now) }) {
+            return "peer \(peer) answers"
+        }
         guard !hasQuorum(record, at: now) else {
             return record.isUnanimous ? nil : "a majority is left"
         }
@@ -56,7 +71,8 @@ extension RaftServer {
     private func obstacleToRecovery(at now: Instant) -> String? {
         guard let since = members.leaderlessSince else { return "it hears a leader" }
         guard settings.file.lists(node.id) else { return "its file omits it" }
-        guard canSave, members.isSaved, node.mayVote else { return "it cannot vote" }
+        guard canSave, members.isSaved else { return "it cannot write its files" }
+        guard !isSnapshotTooLarge else { return "its state is too large for a snapshot" }
         if let mistake = mistake(in: settings.file) { return mistake }
         for peer in settings.peers.map(\.id) where peer != node.id {
             guard let contact = members.contacts[peer], let probed = contact.probed,
@@ -79,7 +95,9 @@ extension RaftServer {
 
     /// Whether a member answers with its own disk.
     private func isPresent(_ peer: NodeID, _ record: MembershipRecord, at now: Instant) -> Bool {
-        guard peer != node.id else { return record.counts(peer, disk: members.disk) }
+        guard peer != node.id else {
+            return node.mayVote && record.counts(peer, disk: members.disk)
+        }
         return wasHeard(peer, at: now)
             && record.counts(peer, disk: members.contacts[peer]?.standing?.disk)
     }
@@ -89,7 +107,8 @@ extension RaftServer {
         record.membership().isQuorum { isPresent($0, record, at: now) }
     }
 
-    private mutating func recover(from old: MembershipRecord, isLossless: Bool, _ turn: inout Turn) {
+    private mutating func recover(from old: MembershipRecord, isLossless: Bool, _ turn: inout Turn)
+    {
         let file = settings.file
         let highest = members.contacts.values.compactMap(\.probed?.reply.term)
             .reduce(node.durable.term, max)
@@ -104,6 +123,22 @@ extension RaftServer {
         record.phase = isLossless ? .regrouping : .recovering
         adopt(record, &turn)
         for peer in node.others { sendRecord(to: peer, &turn) }
+    }
+
+    /// Lets this peer vote for any log in a recovery, because the log that it waited for may be lost.
+    mutating func voidPromises(_ turn: inout Turn) {
+        guard let record = members.record, record.phase == .recovering, canSave, !members.isJoining,
+            node.durable.term >= record.version.term, node.durable.votingRights != .unlimited
+        else { return }
+        step(.promisesVoid, &turn)
+    }
+
+    /// The members that a recovery has left behind, and that may still go on apart.
+    var lostPeers: [NodeID] {
+        guard let record = members.record, node.isLeader else { return [] }
+        return record.members.filter { member in
+            member.part == .lost && members.contacts[member.id]?.standing?.history != record.history
+        }.map(\.id)
     }
 
     /// Replaces this leader's log by a snapshot far ahead, which replaces any log of a lost peer.

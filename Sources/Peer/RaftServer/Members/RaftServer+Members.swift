@@ -30,6 +30,7 @@ extension RaftServer {
         members.seenTerm = node.durable.term
         members.leaderlessSince = isLeaderless ? members.leaderlessSince ?? turn.now : nil
         enterTermOfRecord(&turn)
+        voidPromises(&turn)
         yieldToRivals(&turn)
         changeMembers(&turn)
         recoverUnattended(&turn)
@@ -44,16 +45,18 @@ extension RaftServer {
             members.record != nil && members.leaderlessSince != nil && (isMember || isListed)
         let asked =
             isSearching ? node.others + node.learners : members.foreigners(at: turn.now)
-        let (moving, unheard) = (peers.moving, unheardPeers)
-        guard !asked.isEmpty || !moving.isEmpty || !unheard.isEmpty || !members.isSaved || isSearching
-        else { return members.nextRound = nil }
+        let (moving, unheard, lost) = (peers.moving, unheardPeers, lostPeers)
+        let isUrgent = isSearching || !members.isSaved || !(asked + moving + unheard).isEmpty
+        guard isUrgent || !lost.isEmpty else { return members.nextRound = nil }
         // A failover is over before the first round.
-        let pause = Duration.milliseconds(node.durable.isEmpty ? 100 : 250)
-        guard let due = members.nextRound else { return members.nextRound = turn.now + pause }
+        let pause = Duration.milliseconds(!isUrgent ? 1_000 : node.durable.isEmpty ? 100 : 250)
+        guard let due = members.nextRound, due <= turn.now + pause else {
+            return members.nextRound = turn.now + pause
+        }
         guard turn.now >= due else { return }
         members.nextRound = turn.now + pause
         guard repair == nil else { return }
-        for peer in asked where !moving.contains(peer) { probe(peer, &turn) }
+        for peer in Set(asked + lost).sorted() where !moving.contains(peer) { probe(peer, &turn) }
         for peer in moving {
             for endpoint in peers.everyEndpoint(of: peer) { probe(peer, at: endpoint, &turn) }
         }
@@ -101,9 +104,23 @@ extension RaftServer {
     private mutating func yieldToRivals(_ turn: inout Turn) {
         let isBarred =
             members.isJoining || members.founding.isHeld(at: turn.now)
+            || mayBeOutgrown(at: turn.now)
             || members.contacts.values.contains { $0.isRival && $0.isForeign(at: turn.now) }
         if isBarred { members.stir(at: turn.now) }
         if isBarred != node.isBarred { step(.barred(isBarred), &turn) }
+    }
+
+    /// Whether this peer has just started as the only member, and the other peers of its file may have a
+    /// newer record. A directory from a backup would otherwise lead at once, and undo their changes.
+    func mayBeOutgrown(at now: Instant) -> Bool {
+        guard now < members.started + patience, let record = members.record,
+            record.ids == [node.id], record.phase == .settled
+        else { return false }
+        return node.learners.contains { peer in
+            guard let standing = members.contacts[peer]?.standing else { return true }
+            return standing.history == record.history
+                && standing.version.map { $0 > record.version } ?? true
+        }
     }
 
     private mutating func saveRecord(_ turn: inout Turn) {
@@ -165,7 +182,8 @@ extension RaftServer {
         guard file.peers.contains(where: { $0.priority > 0 }) else {
             return "all peers of the file have priority 0, so none of them could lead"
         }
-        guard let record = members.record, !(record.ids + record.nextIDs).contains(where: file.lists)
+        guard let record = members.record,
+            !(record.ids + record.nextIDs).contains(where: file.lists)
         else { return nil }
         return "the file keeps none of the members; change them in two steps"
     }
@@ -184,6 +202,7 @@ extension RaftServer {
     /// Tells the algorithm whose votes count, as far as that depends on ids.
     mutating func updateNode(_ turn: inout Turn) {
         let (membership, learners) = quorums
+        health.isRemoved = members.record?[node.id]?.votes == false
         guard membership != node.membership || learners != node.learners else { return }
         step(.members(membership, learners: learners), &turn)
     }
@@ -196,9 +215,11 @@ extension RaftServer {
             let isOwn = member.id == node.id
             let heard = members.contacts[member.id].map { $0.standing?.disk } ?? member.disk
             if (isOwn ? members.disk : heard) != member.disk { vacancies.append(member.id) }
-            let isOnItsWay = member.part == .leaving && !(isOwn && members.mark?.keepsLeading == true)
+            let isOnItsWay =
+                member.part == .leaving && !(isOwn && members.mark?.keepsLeading == true)
             priorities[member.id] =
-                isOnItsWay ? 0 : settings.peers.first { $0.id == member.id }?.priority ?? member.priority
+                isOnItsWay
+                ? 0 : settings.peers.first { $0.id == member.id }?.priority ?? member.priority
         }
         let membership = record.membership(vacancies: vacancies, priorities: priorities)
         let learners = Set(settings.peers.map(\.id) + vacancies).filter { peer in

@@ -8,6 +8,10 @@ struct ClusterHealth: Hashable, Sendable {
     /// When the log last said that a peer contradicts the others.
     private var contradictions: [NodeID: Instant] = [:]
     private var isUsedUp = false
+
+    /// Whether this peer is a former member, which misses no leader.
+    var isRemoved = false
+
     static let reminder = Duration.seconds(10)
 
     /// The shortest pause between two lines about the contradictions of a peer.
@@ -64,7 +68,7 @@ struct ClusterHealth: Hashable, Sendable {
     private mutating func updateLeaderless(
         _ node: RaftNode, _ peers: PeerDirectory, _ patience: Duration, _ turn: inout Turn
     ) {
-        guard node.leader == nil else { return leaderless = nil }
+        guard node.leader == nil, !isRemoved else { return leaderless = nil }
         let state = leaderless ?? Leaderless(since: turn.now, next: turn.now + Self.reminder)
         leaderless = state
         guard turn.now >= state.next else { return }

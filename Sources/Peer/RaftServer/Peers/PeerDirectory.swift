@@ -86,7 +86,12 @@ struct PeerDirectory: Hashable, Sendable {
         let unlisted = members.filter { member in
             !listed.contains { $0.id == member.id || $0.address == member.address }
         }
-        var next = listed.map { entry(of: $0, record?[$0.id], at: now) }
+        var next = listed.map { peer in
+            // If the file has given a member's address to another peer, only the file can be followed.
+            let member = record?[peer.id]
+            let isTaken = listed.contains { $0.id != peer.id && $0.address == member?.address }
+            return entry(of: peer, isTaken ? nil : member, at: now)
+        }
         for member in unlisted.sorted(by: { $0.votes && !$1.votes }) {
             let known = self[member.id].flatMap { $0.address == member.formerAddress ? nil : $0 }
             let peer = ServerSettings.Peer(id: member.id, address: member.address, endpoint: nil)
@@ -104,7 +109,9 @@ struct PeerDirectory: Hashable, Sendable {
         of peer: ServerSettings.Peer, _ member: MembershipRecord.Member?, at now: Instant
     ) -> Entry {
         let moved = member?.formerAddress == peer.address && member?.votes == true ? member : nil
-        let (address, endpoint) = (moved?.address ?? peer.address, moved == nil ? peer.endpoint : nil)
+        let (address, endpoint) = (
+            moved?.address ?? peer.address, moved == nil ? peer.endpoint : nil
+        )
         let old = self[peer.id]
         var entry = Entry(
             id: peer.id, address: address, isName: endpoint == nil,
@@ -198,7 +205,9 @@ struct PeerDirectory: Hashable, Sendable {
         (entry.heard, entry.refused) = (now, nil)
         entry.detour = entry.endpoints.contains(source) ? nil : source
         if entry.detour == nil, entry.outdated == nil { entry.spare = [] }
-        if entry.pausedAt != nil, !entry.endpoints.isEmpty { (entry.pausedAt, entry.pause) = (now, Self.patience) }
+        if entry.pausedAt != nil, !entry.endpoints.isEmpty {
+            (entry.pausedAt, entry.pause) = (now, Self.patience)
+        }
         self[id] = entry
     }
 

@@ -150,11 +150,12 @@ extension LogRecord {
         LogRecord(.info, "undrained", [], "is no longer drained: it may lead again")
     }
 
-    static func givesWay(_ succession: Succession) -> LogRecord {
+    static func givesWay(_ succession: Succession, isLeaving: Bool) -> LogRecord {
         let reason =
             switch succession.reason {
             case .drained: "this peer is drained"
             case .deaf: "no peer answers this one any longer"
+            case .priority where isLeaving: "this peer leaves the cluster"
             case .priority: "that peer has a higher priority"
             }
         return LogRecord(

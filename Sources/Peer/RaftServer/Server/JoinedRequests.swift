@@ -10,7 +10,7 @@ struct JoinedRequests {
 
     /// The last request, its sequence number, and the position of its datagram among the inputs.
     private var last: AppendEntries
-    private var sequence: UInt64
+    private(set) var sequence: UInt64
     private(set) var input: Int
 
     init(_ request: AppendEntries, sequence: UInt64, input: Int) {
@@ -26,11 +26,13 @@ struct JoinedRequests {
         return true
     }
 
-    var event: Event {
-        let request = AppendEntries(
-            term: last.term, leader: last.leader, previous: previous, entries: entries,
-            commit: last.commit, cause: last.cause, roundTrip: last.roundTrip)
-        return .received(.appendEntries(request), from: last.leader, sequence: sequence)
+    var leader: NodeID { last.leader }
+
+    var message: Message {
+        .appendEntries(
+            AppendEntries(
+                term: last.term, leader: last.leader, previous: previous, entries: entries,
+                commit: last.commit, cause: last.cause, roundTrip: last.roundTrip))
     }
 }
 
@@ -58,7 +60,8 @@ extension RaftServer {
         guard let joined = turn.joined.take() else { return }
         let input = turn.input
         turn.input = joined.input
-        step(joined.event, &turn)
+        step(.received(joined.message, from: joined.leader, sequence: joined.sequence), &turn)
+        noteCatchUp(after: joined.message)
         turn.input = input
     }
 }

@@ -1,4 +1,5 @@
 package import Raft
+internal import RaftWire
 
 /// The state of the work that runs under a peer's lease, such as a command.
 package enum Work: Hashable, Sendable {
@@ -59,6 +60,7 @@ extension RaftServer {
         // A newcomer was stopped right after it had saved its first record.
         if members.record != nil, node.durable.isEmpty, canSave { join(&turn) }
         requestMemory(&turn)
+        if mayBeOutgrown(at: turn.now) { for peer in node.learners { probe(peer, &turn) } }
         if settings.isDrained {
             step(.willingness(false), &turn)
             turn.note(.drained)
@@ -88,7 +90,7 @@ extension RaftServer {
         guard let succession = preferredSuccession(at: turn.now) else {
             return handOverWhileWarming(&turn)
         }
-        turn.note(.givesWay(succession))
+        turn.note(.givesWay(succession, isLeaving: members.record?[node.id]?.part == .leaving))
         lifecycle = .givingWay(to: succession.successor)
     }
 

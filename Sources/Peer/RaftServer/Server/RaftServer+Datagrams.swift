@@ -36,7 +36,9 @@ extension RaftServer {
         switch try decode(datagram.bytes) {
         case .peer(let from, let to, let sequence, let message, let configuration):
             try hear(from, to: to, configuration, in: datagram, of: speaker, proof, &turn)
-            guard try admits(message, from: from, configuration?.standing, &turn) else { return nil }
+            guard try admits(message, from: from, configuration?.standing, &turn) else {
+                return nil
+            }
             if case .probeReply(let reply) = message { repair?.note(reply, from: from, sequence) }
             guard repair == nil, !mustIgnore(message) else { return nil }
             turn.note(memory.note(message, from: from, sequence, at: turn.now))
@@ -164,7 +166,8 @@ extension RaftServer {
         settings.datagramBytes - (trust.hasKeys ? Authenticator.signatureBytes : 0)
     }
 
-    mutating func send(_ envelope: Envelope, to endpoint: SocketAddress? = nil, _ turn: inout Turn) {
+    mutating func send(_ envelope: Envelope, to endpoint: SocketAddress? = nil, _ turn: inout Turn)
+    {
         let envelope = Envelope(
             to: envelope.to, sequence: envelope.sequence,
             message: complete(envelope.message, to: envelope.to, at: turn.now))

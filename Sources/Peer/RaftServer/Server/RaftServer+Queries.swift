@@ -171,7 +171,8 @@ extension RaftServer {
 
     /// Takes the operator's word that no process has ever run under this id, or that the file is
     /// the current one; each settles one doubt.
-    private mutating func vouch(_ isForFile: Bool, _ request: UInt64, _ turn: inout Turn) -> String? {
+    private mutating func vouch(_ isForFile: Bool, _ request: UInt64, _ turn: inout Turn) -> String?
+    {
         guard canSave else { return "it cannot write its files" }
         if let record = members.record, isForFile, node.mayVote {
             let isLost = members.leaderlessSince != nil && !hasQuorum(record, at: turn.now)

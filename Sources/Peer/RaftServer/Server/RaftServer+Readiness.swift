@@ -8,9 +8,16 @@ extension RaftServer {
         set { node.readiness = newValue }
     }
 
+    /// Whether this peer's file gives it priority 0, or omits it and it has left.
+    package var isWitness: Bool {
+        let mayLead = node.membership.contains(node.id) && node.membership.priority(of: node.id) > 0
+        return settings.peers.first { $0.id == node.id }.map { $0.priority == 0 } ?? !mayLead
+    }
+
     /// Whether this peer is drained, stops or has resigned, so that it is never ready.
     package func shunsLeadership(at now: Instant) -> Bool {
-        node.isDrained || isLeaving || lifecycle == .resigning || node.isCoolingDown(at: now)
+        node.isDrained || isLeaving || !isMember || lifecycle == .resigning
+            || node.isCoolingDown(at: now)
     }
 
     /// Hands over to a ready peer if this leader is warming; no work has to end for that.

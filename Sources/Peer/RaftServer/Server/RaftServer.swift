@@ -62,8 +62,10 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         digest = settings.digest
         codec = DatagramCodec(cluster: settings.cluster, datagramBytes: settings.datagramBytes)
         node = RaftNode(
-            settings.id, in: settings.record == nil ? settings.membership : Membership([settings.id]),
-            timing: settings.timing, limits: codec.replication, restoring: durable, log: log, snapshot: snapshot, at: now,
+            settings.id,
+            in: settings.record == nil ? settings.membership : Membership([settings.id]),
+            timing: settings.timing, limits: codec.replication, restoring: durable, log: log,
+            snapshot: snapshot, at: now,
             using: &generator)
         replica = machine.flatMap { Replica($0, restoring: snapshot) }
         peers = PeerDirectory(
@@ -79,8 +81,13 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         promise = SavedPromise(settings.promiseSpan)
         if settings.record != nil {
             let (membership, learners) = quorums
-            _ = node.reconfigure(.members(membership, learners: learners), at: now, using: &generator)
-            memory = MemoryKeeper(settings.memory, restoring: durable, others: node.others, at: now)
+            _ = node.reconfigure(
+                .members(membership, learners: learners), at: now, using: &generator)
+            health.isRemoved = settings.record?[settings.id]?.votes == false
+            if mayBeOutgrown(at: now) {
+                _ = node.reconfigure(.barred(true), at: now, using: &generator)
+            }
+            memory = MemoryKeeper(settings.memory, restoring: durable, others: peers.ids, at: now)
         }
         node.keepEarlierPromises(of: settings.promiseSpan, at: now)
         if settings.record == nil, let doubt = settings.memory.doubt(about: node.membership) {
@@ -132,8 +139,10 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         case .keysRead(let ring): turn.note(trust.replaceKeys(ring, using: &turn.secrets))
         case .keysRefused(let reason): turn.note(.keysRefused(reason, trust.signingKey))
         case .resolved(let id, let endpoints):
-            if peers.resolve(id, to: endpoints, at: turn.now) {
-                turn.note(.nameResolved(id, peers.address(of: id) ?? "", endpoints))
+            if peers.resolve(id, to: endpoints, at: turn.now), let name = peers.address(of: id),
+                name != "\(endpoints[0])"
+            {
+                turn.note(.nameResolved(id, name, endpoints))
             }
         case .lookupFailed(let id, let reason):
             if peers.failLookup(of: id, at: turn.now) {
@@ -153,7 +162,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         turn.note(drops.take(at: turn.now))
         turn.note(trust.takeReminder(at: turn.now))
         turn.output.actions.lookups = peers.dueLookups(isLed: node.leader != nil, at: turn.now)
-        for id in turn.output.actions.lookups { turn.output.actions.names[id] = peers.address(of: id) }
+        for id in turn.output.actions.lookups {
+            turn.output.actions.names[id] = peers.address(of: id)
+        }
     }
 
     /// Hands over if that is planned and the work has ended, and answers the clients.
@@ -190,6 +201,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     }
 
     mutating func step(_ change: Reconfiguration, _ turn: inout Turn) {
+        deliverJoinedRequests(&turn)
         carryOut(node.reconfigure(change, at: turn.now, using: &turn.generator), &turn)
     }
 
@@ -218,7 +230,9 @@ extension RaftServer {
         turn.changes.append(
             ChangeNotice(
                 term: node.durable.term, leader: node.leader,
-                address: node.leader.flatMap { settings.address(of: $0) ?? members.record?[$0]?.address },
+                address: node.leader.flatMap {
+                    settings.address(of: $0) ?? members.record?[$0]?.address
+                },
                 reason: node.cause?.rawValue ?? history.loss ?? ""))
     }
 

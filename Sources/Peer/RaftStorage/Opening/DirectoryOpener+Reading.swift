@@ -18,7 +18,8 @@ extension DirectoryOpener {
             log = try recoverLog(newest)
         } catch {
             guard keepingDamagedLog, error.isLogDamage else { throw error }
-            return DataDirectory(self, record, state: stateFile, log: nil, damage: error, repairs: repairs)
+            return DataDirectory(
+                self, record, state: stateFile, log: nil, damage: error, repairs: repairs)
         }
         let recovery = log.recovery
         try seal(log.file, log.bytes, recovery)
@@ -31,7 +32,8 @@ extension DirectoryOpener {
             try directory.remove(FileName.log.unfinished)
         }
         repairs = (isNew ? [.made(directory: path)] : []) + repairs + tornTail(of: recovery)
-        return DataDirectory(self, record, state: stateFile, log: logFile, damage: nil, repairs: repairs)
+        return DataDirectory(
+            self, record, state: stateFile, log: logFile, damage: nil, repairs: repairs)
     }
 
     /// Reads the state, and writes nothing.

@@ -1,4 +1,3 @@
-
 /// A piece of a question or an answer that may be too long for one datagram.
 ///
 /// All pieces of a whole have the same size, except the last one.
@@ -23,7 +22,8 @@ package struct Piece: Hashable, Sendable {
     }
 
     /// The positions of all pieces of a whole of this size.
-    package static func offsets(of wholeBytes: Int, in pieceBytes: Int = Limits.pieceBytes) -> [Int] {
+    package static func offsets(of wholeBytes: Int, in pieceBytes: Int = Limits.pieceBytes) -> [Int]
+    {
         Array(stride(from: 0, to: wholeBytes, by: pieceBytes))
     }
 }

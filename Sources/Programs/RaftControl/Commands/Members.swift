@@ -25,7 +25,8 @@ extension Command {
                 A cluster is fixed until all of its peers have answered with this version or a later
                 one. Until then, a change of the members needs restarts.
                 """,
-            flags: [.untilSettled], examples: ["systemctl reload raftd@cluster && raftctl members --wait"])
+            flags: [.untilSettled],
+            examples: ["systemctl reload raftd@cluster && raftctl members --wait"])
     ) { given in
         let isWaiting = given.arguments.has(.untilSettled)
         let context = isWaiting ? given.waitingByDefault(.seconds(60)) : given

@@ -76,12 +76,17 @@ extension CommandContext {
     ) throws -> String? {
         let view = try client.view(until: min(deadline, .now + .milliseconds(400)))
         if let leadership = view.agreement.leadership { return "\(leadership)" }
-        if let id = gone.first(where: { view.report(of: $0) != nil }) { return "peer \(id) answers" }
+        if let id = gone.first(where: { view.report(of: $0) != nil }) {
+            return "peer \(id) answers"
+        }
         if let id = remaining.first(where: { view.report(of: $0) == nil }) {
             return "peer \(id) does not answer"
         }
         let here = try client.peersHere().map { client.configuration.peers[$0].id }
-        let id = remaining.first(where: here.contains) ?? remaining[0]
+        // Only a peer that waits for its voting rights knows that it counts in no majority.
+        let waiting = remaining.filter { view.report(of: $0)?.awaitedPeers.isEmpty == false }
+        let id =
+            (waiting + remaining).first { client.isSigning || here.contains($0) } ?? remaining[0]
         let report = try ask(.recover(gone: gone), of: id, client)
         guard report.reason != TransferReport.notLocal else {
             throw client.refusal(report, of: id, "refuses")

@@ -2,6 +2,7 @@ internal import RaftHTTP
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
+internal import RaftConfiguration
 internal import RaftWire
 
 /// One cluster of `raftctl serve`: queries its peers, and answers the requests about it.
@@ -20,6 +21,10 @@ final class ClusterSite {
     private var questions: Questions
     private var foundPeersHereAt: Instant?
     private var nextFollowing = Instant.zero
+
+    /// The path of `cluster.json`, which is read again when the peers have another one.
+    var path: String?
+
     /// Whether something has happened since the last query of the history.
     private var isHistoryOld = false
 
@@ -119,12 +124,26 @@ final class ClusterSite {
         questions.rounds[.here]?.query.view(of: client.configuration, at: now)
     }
 
-    /// Asks members too that have joined since the file was read.
+    /// Follows a change of the members: reads the file again, and asks the members that it omits.
     private func followMembers(in view: ClusterView, at now: Instant) {
-        guard view.hasUnknownMembers, now >= nextFollowing else { return }
+        guard now >= nextFollowing else { return }
+        let digest = client.configuration.digest
+        guard
+            view.hasUnknownMembers
+                || view.reports.contains(where: { $0.configuration?.layout != digest.layout })
+        else { return }
         nextFollowing = now + Self.pause
-        guard client.followMembers(in: view, until: now + questions.timeout) else { return }
-        service.configuration = client.configuration
+        let file = path.flatMap { try? ClusterConfiguration.load($0) }
+        if let file, file.cluster == client.configuration.cluster,
+            file != client.configuration.asListed
+        {
+            guard (try? client.use(file)) != nil else { return }
+        } else if !client.followMembers(in: view, until: now + questions.timeout) {
+            return
+        }
+        (service.configuration, service.peersHere, foundPeersHereAt) = (
+            client.configuration, [], nil
+        )
         for kind in Questions.Kind.allCases { questions.end(kind) }
         isHistoryOld = true
     }

@@ -56,7 +56,9 @@ extension Command {
         try findPeerHere(client, context)
         let listener = try listener(context)
         let address = listener.localAddress
-        var server = try WebServer(client, listener, hosts: hosts, timeout: context.timeout)
+        var server = try WebServer(
+            client, listener, hosts: hosts, timeout: context.timeout,
+            path: context.configurationPath)
         return try run(&server, at: address, context)
     }
 
@@ -70,8 +72,10 @@ extension Command {
             do {
                 let client = try own.connect()
                 try findPeerHere(client, own)
-                sites.append(
-                    ClusterSite(client, named: service.name, hosts: hosts, timeout: own.timeout))
+                let site = ClusterSite(
+                    client, named: service.name, hosts: hosts, timeout: own.timeout)
+                site.path = service.path
+                sites.append(site)
                 served.append(service)
             } catch {
                 problems.append("\(service.name): \("\(error)".printable)")

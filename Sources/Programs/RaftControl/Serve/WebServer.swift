@@ -18,9 +18,10 @@ struct WebServer: ~Copyable {
     /// peers.
     init(
         _ client: ClusterClient, _ listener: consuming TCPListener, hosts: HostNames,
-        timeout: Duration
+        timeout: Duration, path: String? = nil
     ) throws(SystemError) {
         let site = ClusterSite(client, named: nil, hosts: hosts, timeout: timeout)
+        site.path = path
         try self.init([site], startPage: nil, listener, hosts: hosts)
     }
 

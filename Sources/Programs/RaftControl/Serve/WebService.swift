@@ -12,7 +12,7 @@ struct WebService {
     var peersHere: [Int] = []
 
     var configuration: ClusterConfiguration {
-        didSet { watch.machines = Machines(configuration) }
+        didSet { (watch.machines, confirmed) = (Machines(configuration), []) }
     }
     /// The cluster's name in paths; `nil` if the server has only this cluster.
     private let name: String?

@@ -14,13 +14,16 @@ extension ClusterView {
         let own = ids { $0.configuration?.standing?.history == history }
             .filter { !one.otherHistory.contains($0) }
         let others = Set(one.otherHistory + ids { $0.lastLog != .zero }).subtracting(own).sorted()
-        return "there are two histories, one on \(own.asPeers) and another on \(others.asPeers): to "
+        return
+            "there are two histories, one on \(own.asPeers) and another on \(others.asPeers): to "
             + "keep either, stop the peers of the other, empty their data directories, and start them"
     }
 
     /// A sentence about members that are not the peers of this view.
     var otherMembers: String? {
-        guard let members = newestMembers?.members, Set(members) != Set(listedIDs) else { return nil }
+        guard let members = newestMembers?.members, Set(members) != Set(listedIDs) else {
+            return nil
+        }
         return "the members are \(members.asPeers), not those of this machine's cluster.json: "
             + (waitingFor.map { "a change waits, because \($0.printable)" } ?? "see raftctl members")
     }

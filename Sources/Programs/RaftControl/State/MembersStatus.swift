@@ -38,10 +38,13 @@ struct MembersStatus {
             let silent = wanted.filter { report(of: $0) == nil }
             return silent.isEmpty
                 ? otherFiles + ["the cluster is fixed until it has a leader that hears all peers"]
-                : silent.map { "the cluster is fixed: peer \($0) does not answer, or runs an earlier version" }
+                : silent.map {
+                    "the cluster is fixed: peer \($0) does not answer, or runs an earlier version"
+                }
         }
         let newDisks = reports.filter { report in
-            record[report.id]?.votes == true && record[report.id]?.disk != report.file.standing?.disk
+            record[report.id]?.votes == true
+                && record[report.id]?.disk != report.file.standing?.disk
         }
         let isCommitted = record.membership().isQuorum { id in
             guard let standing = report(of: id)?.file.standing else { return false }
@@ -54,8 +57,11 @@ struct MembersStatus {
         var reasons = absent.map { "peer \($0) does not answer" }
         if record.ids != wanted { reasons += otherFiles }
         reasons += reports.compactMap(\.waitingFor).filter { !reasons.contains($0) }
-        if !record.membership().isQuorum(where: { record.counts($0, disk: report(of: $0)?.file.standing?.disk) }) {
-            reasons.append("a majority of the members does not answer; start them, or see raftctl recover")
+        if !record.membership().isQuorum(where: {
+            record.counts($0, disk: report(of: $0)?.file.standing?.disk)
+        }) {
+            reasons.append(
+                "a majority of the members does not answer; start them, or see raftctl recover")
         }
         guard reasons.isEmpty else { return reasons }
         return newDisks.map { "the new disk of peer \($0.id) has no vote yet" }
@@ -81,14 +87,16 @@ struct MembersStatus {
                 switch report(of: peer.id) {
                 case nil: .init("no answer", .bad)
                 case let report? where !hasSameIDs(report): .init("other ids", .doubtful)
-                case let report? where report.file.difference(from: (file.digest.safety, file.digest.layout)) != nil:
+                case let report?
+                where report.file.difference(from: (file.digest.safety, file.digest.layout)) != nil:
                     .init("same ids", .doubtful)
                 case _?: "same"
                 }
             return ["\(peer.id)", "\(peer.address)", "\(part(of: peer.id))", kind]
         }
         let table = Table(
-            columns: [("ID", true), ("ADDRESS", false), ("PART", false), ("FILE", false)], rows: rows)
+            columns: [("ID", true), ("ADDRESS", false), ("PART", false), ("FILE", false)],
+            rows: rows)
         let waits = waitingFor.map { paint("waiting: \($0.printable)", .doubtful) }
         let done = paint("the members are \(members.listed), as in this file", .good)
         return table.lines(paint) + [""] + (waits.isEmpty ? [done] : waits)

@@ -95,7 +95,7 @@ struct LocalMachine: DaemonHost, ~Copyable {
         if isDue || doors.isReady(storeDoor.descriptor) {
             inputs += storeDoor.receive(
                 from: { $0.isPrivileged || guardDoor.hasStarted($0) },
-                isCommand: { guardDoor.hasStarted($0) })
+                isCommand: { guardDoor.hasStarted($0) && $0.isKillable })
         }
         if doors.isReady(lister.descriptor), let result = lister.next() { inputs.append(result) }
         return inputs

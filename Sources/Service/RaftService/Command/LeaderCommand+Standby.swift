@@ -25,7 +25,7 @@ extension LeaderCommand {
         guard settings.isStandby, run?.isStandby != false else { return false }
         lookedAt = turn.now
         let node = peer.node
-        let isWanted = !peer.isLeaving && !node.isWitness
+        let isWanted = !peer.isLeaving && !peer.isWitness
         if let run, !run.isStopping {
             if !isWanted { stop(&turn) } else if peer.wantsWork { lead(run, node, &turn) }
             noteSlowWarming(&turn)
@@ -109,7 +109,7 @@ extension LeaderCommand {
     /// an alert about the service must not fire for a standby.
     func report<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> CommandReport {
         var report = report(of: peer.node, isWanted: peer.wantsWork, at: now)
-        guard settings.isStandby, !peer.node.isWitness else { return report }
+        guard settings.isStandby, !peer.isWitness else { return report }
         guard run?.isAnswered != true else {
             report.standby = .answered
             return report
@@ -142,10 +142,6 @@ extension LeaderCommand {
 extension CommandRun {
     /// Whether a standby has asked to lead, and could go on at once.
     fileprivate var isWaiting: Bool { isAsking && state == .running && stopped == nil }
-}
-
-extension RaftNode {
-    fileprivate var isWitness: Bool { membership.priority(of: id) == 0 }
 }
 
 extension ServiceServer {

@@ -78,6 +78,9 @@ package struct LocalClient: Hashable, Sendable {
     /// Whether the client's user is root, or the user of this process.
     package var isPrivileged: Bool { user == 0 || user == geteuid() }
 
+    /// Whether this process has the right to kill the client.
+    package var isKillable: Bool { (try? process?.send(number: 0)) != nil }
+
     /// Whether the client is a descendant of a process.
     ///
     /// After the client has ended, another process may get its ID. That process counts only if it

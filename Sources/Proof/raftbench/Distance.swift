@@ -1,0 +1,66 @@
+import Raft
+import RaftClient
+import RaftCommandLine
+import RaftHTTP
+import RaftJSON
+import RaftPOSIX
+import RaftTesting
+import RaftWire
+
+extension Benchmark {
+    static let distance = Benchmark(
+        syntax: CommandSyntax(
+            "distance", "how fast the log is between peers that are 50 ms apart",
+            explanation: """
+                Measures a value of 64 KiB, and how long an emptied follower takes to get 4 MiB, over
+                links with a round trip of 50 ms. --delay adds jitter.
+                """,
+            flags: [.rounds, .loss, .delay, .against], excluding: [.peers],
+            examples: ["raftbench distance --rounds 3 --loss 1"]),
+        leastPeers: 3
+    ) { options, progress in
+        try options.variants.map { try measureDistance($0, options, progress) }
+    }
+}
+
+private func measureDistance(
+    _ variant: Variant, _ options: Options, _ progress: Progress
+) throws -> Report {
+    var plan = options.plan(variant)
+    plan.isProxied = true
+    let cluster = try Cluster.started(plan, guarding: CommandStart.stamp)
+    cluster.proxy?.isRecording = false
+    let leader = try cluster.waitUntilCalm().leader
+    let follower = cluster.ids.filter { $0 != leader }[0]
+    let client = try HTTPClient(at: cluster.storeSocket())
+    func put(_ number: Int) throws -> Duration {
+        let value = String(repeating: "x", count: 65_536)
+        return try client.time(HTTPClient.request(.put, "/store/s\(number)", value), in: cluster)
+    }
+    for number in 0..<62 { _ = try put(number) }
+    let delay = Duration.milliseconds(25) ... .milliseconds(25 + options.delay)
+    cluster.proxy?.setAll(LinkQuality(loss: Double(options.loss) / 100, delay: delay))
+    var (changes, catchUps) = ([Duration](), [Duration]())
+    try progress.rounds(options.rounds) {
+        changes += try (0..<5).map(put)
+        try cluster[follower].kill()
+        cluster.wipe(follower)
+        catchUps.append(
+            try Duration {
+                try cluster[follower].start()
+                try cluster.wait(for: "the follower to have everything", upTo: .seconds(150)) {
+                    guard let last = $0[leader]?.commitIndex else { return nil as Void? }
+                    return $0[follower]?.commitIndex == last ? () : nil
+                }
+            })
+    }
+    let (change, catchUp) = (Sample(changes), Sample(catchUps))
+    return Report(lines: [
+        "a round trip of 50 ms, \(options.loss) % loss, \(options.delay) ms jitter\(variant.title)",
+        "  a value of 64 KiB: \(change.summary)",
+        "  an emptied follower gets 4 MiB: \(catchUp.summary)",
+    ]) { json in
+        json.writeObject("change") { change.write(to: &$0) }
+        json.writeObject("catchUp") { catchUp.write(to: &$0) }
+    }
+}
