@@ -1,7 +1,5 @@
-import RaftClient
 import RaftPOSIX
 import RaftPeer
-import RaftWire
 import RaftTesting
 import Testing
 
@@ -45,20 +43,14 @@ struct ReplicationTests {
         try await Trio.running(timing: Trio.patient) { trio in
             let (id, leader) = try await trio.leader()
             try await leader.propose([5])
-            let client = try ClusterClient(trio.cluster.configuration)
-            func waitForMembers(_ ids: [NodeID]) async throws {
-                try await waitUntil("the members \(ids)") {
-                    try client.view(until: .now + .seconds(1)).report(of: id)?.members == ids
-                }
-            }
-            try await waitForMembers(trio.cluster.ids)
+            try await waitUntil("the members") { try trio.members(of: id) == trio.cluster.ids }
             try trio.cluster.directory.write("{", to: "cluster.json")
             #expect(throws: PeerError.self) { try leader.reload() }
             let entry = #"{"id":\#(id),"address":"\#(trio.cluster[id].address)"}"#
             try trio.cluster.directory.write(
                 #"{"cluster":"test","peers":[\#(entry)]}"#, to: "cluster.json")
             for peer in trio.peers.values { try peer.reload() }
-            try await waitForMembers([id])
+            try await waitUntil("one member") { try trio.members(of: id) == [id] }
             for other in trio.cluster.ids where other != id { try await trio.stop(other) }
             #expect(try await leader.propose([1]) == Array("6".utf8))
         }

@@ -133,6 +133,12 @@ func waitUntil(_ expected: String, _ isTrue: () async throws -> Bool) async thro
 }
 
 extension Trio {
+    /// The members, as a running peer reports them.
+    func members(of id: NodeID) throws -> [NodeID]? {
+        let client = try ClusterClient(cluster.configuration)
+        return try client.view(until: .now + .seconds(1)).report(of: id)?.members
+    }
+
     /// Whether a running peer has replaced a part of its log by a snapshot.
     func hasSnapshot(_ id: NodeID) throws -> Bool {
         let client = try ClusterClient(cluster.configuration)
