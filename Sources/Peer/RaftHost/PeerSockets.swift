@@ -269,7 +269,8 @@ package struct PeerSockets: ~Copyable {
             }
             ready.settle(connection.descriptor, isReadable: hasMore)
             connection.arrived = datagrams[...]
-            if !datagrams.isEmpty { noteHeard(connection) }
+            // A peer answers the question of a founder at any address, so that proves no address.
+            if !datagrams.allSatisfy({ DatagramCodec.isForClient($0.bytes) }) { noteHeard(connection) }
         }
         return connection.arrived.popFirst().map { connection.socket.input($0) }
     }

@@ -389,6 +389,10 @@ final class StoryTests {
             world.start(old)
             world.run(for: .seconds(1))
         }
+        // A peer that starts asks the others, and so remembers their terms.
+        world.crash(world[2])
+        world.start(world[2])
+        world.run(for: .seconds(1))
         for id in [1, 2, 3] { world.crash(world[id]) }
         world[1].directory = backup
         world.checker.allowLoss()

@@ -261,7 +261,7 @@ extension World {
             let record = members[0].record, record.phase == .settled,
             record.ids == file.keys.sorted().map(NodeID.init)
         else { return false }
-        return members.contains { $0.isLeader && $0.work != nil }
+        return members.contains { $0.isLeader && $0.work?.term == $0.directory.state.term }
             && members.allSatisfy { machine in
                 machine.server?.state(at: now).mayVote == true
                     && record[NodeID(machine.id)]?.address == "\(endpoint(machine.host))"

@@ -47,13 +47,20 @@ struct LocalMachineTests {
     static func wait(
         for input: ServiceInput, on machine: inout LocalMachine
     ) throws -> [ServiceInput] {
+        try wait(on: &machine) { $0 == input }
+    }
+
+    static func wait(
+        on machine: inout LocalMachine, for isAwaited: (ServiceInput) -> Bool
+    ) throws -> [ServiceInput] {
         let end = Instant.now + .seconds(20)
         var inputs: [ServiceInput] = []
-        while !inputs.contains(input), Instant.now < end {
+        while !inputs.contains(where: isAwaited), Instant.now < end {
             try machine.wait(until: end)
             inputs += try machine.takeFromElsewhere()
         }
-        #expect(inputs.contains(input))
+        let hasArrived = inputs.contains(where: isAwaited)
+        #expect(hasArrived)
         return inputs
     }
 
@@ -140,10 +147,11 @@ struct LocalMachineTests {
             if !inputs.contains(.hookEnded) { _ = try Self.wait(for: .hookEnded, on: &machine) }
 
             var lookup = ServiceActions()
-            (lookup.peer.lookups, lookup.peer.names) = ([NodeID(1)], [NodeID(1): "127.1:1"])
+            (lookup.peer.lookups, lookup.peer.names) = ([NodeID(1)], [NodeID(1): "localhost:1"])
             #expect(machine.perform(lookup) == [])
-            _ = try Self.wait(
-                for: .peer(.resolved(NodeID(1), [.loopback(.ipv4, port: 1)])), on: &machine)
+            _ = try Self.wait(on: &machine) {
+                if case .peer(.resolved(NodeID(1), _)) = $0 { true } else { false }
+            }
         }
     }
 

@@ -107,10 +107,21 @@ class Attacker:
     def message(self, sender, receiver, rpc, signature=b"", **fields):
         """A message in a peer's name, with a signature if one is given."""
         self.sequence += 1
+        fields = self.standing(sender) | fields
         text = json.dumps({"v": 1, "cluster": self.cluster, "from": sender, "to": receiver,
                            "seq": fields.pop("seq", self.sequence), "rpc": rpc, **fields},
                           separators=(",", ":")).encode()
         return text[:-1] + signature + b"}" if signature else text
+
+    def standing(self, sender):
+        """What a peer has said about itself; a datagram without that is an earlier version's."""
+        names = ("configuration", "layout", "disk", "history", "membersTerm", "membersNumber")
+        for heard in reversed(list(self.tape)):
+            if heard.source == self.addresses[sender] and b'"membersNumber"' in heard.bytes[:300]:
+                # Several datagrams may travel as one packet.
+                said = json.JSONDecoder().raw_decode(heard.bytes.decode())[0]
+                return {name: said[name] for name in names if name in said}
+        return {}
 
     def say(self, sender, receiver, *words, **fields):
         self.send(sender, receiver, self.message(sender, receiver, *words, **fields))

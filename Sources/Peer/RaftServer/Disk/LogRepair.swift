@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftWire
 
 /// The wait of a peer whose log is damaged, until the others can give it a new one.
 ///
@@ -109,7 +110,7 @@ extension RaftServer {
     /// The peers that this peer waits for before it may vote.
     var awaitedPeers: [NodeID] {
         if let repair { return repair.waits(of: node, memory.memory).keys.sorted() }
-        guard node.membership.vacancies.contains(node.id) else { return node.awaitedPeers }
+        guard !isMember, members.record?[node.id]?.votes == true else { return node.awaitedPeers }
         return node.others.filter { peers.lastContact(of: $0) == nil }
     }
 

@@ -47,7 +47,8 @@ struct MembersKeeper: Hashable, Sendable {
     var busyUntil: Instant
     var seenTerm = Term.zero
 
-    let started: Instant
+    /// Until when a peer that has started as the only member waits for the other peers of its file.
+    var unsureUntil = Instant.zero
 
     struct Mark: Hashable {
         let version: MembershipRecord.Version
@@ -67,7 +68,6 @@ struct MembersKeeper: Hashable, Sendable {
 
     init(disk: UInt64?, record: MembershipRecord?, at now: Instant) {
         (self.disk, self.record, saved, busyUntil) = (disk, record, record, now + .seconds(1))
-        started = now
     }
 
     var isSaved: Bool { saved?.history == record?.history && saved?.version == record?.version }

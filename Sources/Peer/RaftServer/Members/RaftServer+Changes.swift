@@ -195,7 +195,7 @@ extension RaftServer {
     ///
     /// The files vote: afterwards a majority has this file, so no later leader goes back by itself.
     private func obstacleToIDs(after record: MembershipRecord, at now: Instant) -> String? {
-        if let mistake = mistake(in: settings.file) { return mistake }
+        if let mistake = mistake(in: settings.file, after: record) { return mistake }
         let (wanted, old) = (settings.peers.map(\.id), record.ids)
         let new = wanted.filter { !old.contains($0) }
         if let lack = new.lazy.compactMap({ lack(of: $0, at: now) }).first { return lack }

@@ -73,7 +73,7 @@ extension RaftServer {
         guard settings.file.lists(node.id) else { return "its file omits it" }
         guard canSave, members.isSaved else { return "it cannot write its files" }
         guard !isSnapshotTooLarge else { return "its state is too large for a snapshot" }
-        if let mistake = mistake(in: settings.file) { return mistake }
+        if let mistake = mistake(in: settings.file, after: members.record) { return mistake }
         for peer in settings.peers.map(\.id) where peer != node.id {
             guard let contact = members.contacts[peer], let probed = contact.probed,
                 now < probed.at + patience

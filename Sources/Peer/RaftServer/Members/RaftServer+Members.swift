@@ -113,7 +113,7 @@ extension RaftServer {
     /// Whether this peer has just started as the only member, and the other peers of its file may have a
     /// newer record. A directory from a backup would otherwise lead at once, and undo their changes.
     func mayBeOutgrown(at now: Instant) -> Bool {
-        guard now < members.started + patience, let record = members.record,
+        guard now < members.unsureUntil, let record = members.record,
             record.ids == [node.id], record.phase == .settled
         else { return false }
         return node.learners.contains { peer in
@@ -162,9 +162,11 @@ extension RaftServer {
         turn.output.actions.logLevel = change.logLevel
         guard let file = change.file else { return turn.note(.configurationRead(change)) }
         members.nextFile = nil
+        // The record of a peer without a leader may be outdated.
+        let known = node.isLeaderless(at: turn.now) ? nil : members.record
         if file == settings.file {
             change.file = nil
-        } else if let mistake = mistake(in: file) {
+        } else if let mistake = mistake(in: file, after: known) {
             return turn.note(.configurationRefused(mistake))
         } else if members.record == nil, !node.durable.isEmpty || !file.lists(node.id),
             Set(file.peers.map(\.id)) != Set(settings.peers.map(\.id))
@@ -178,11 +180,11 @@ extension RaftServer {
     }
 
     /// Why a file can never become the membership; `nil` if it can.
-    func mistake(in file: ClusterFile) -> String? {
+    func mistake(in file: ClusterFile, after record: MembershipRecord?) -> String? {
         guard file.peers.contains(where: { $0.priority > 0 }) else {
             return "all peers of the file have priority 0, so none of them could lead"
         }
-        guard let record = members.record,
+        guard let record,
             !(record.ids + record.nextIDs).contains(where: file.lists)
         else { return nil }
         return "the file keeps none of the members; change them in two steps"

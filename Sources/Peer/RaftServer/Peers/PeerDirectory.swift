@@ -28,6 +28,8 @@ struct PeerDirectory: Hashable, Sendable {
         var spare: [SocketAddress] = []
         /// The address of the file, if the record says that the peer has moved away from there.
         var outdated: ServerSettings.Peer?
+        /// Its address in the record; behind routers, that differs from the file's.
+        var recorded: String?
         /// Whether it is only a former member, whose name is looked up once.
         var isFormer = false
         var heard: Instant?
@@ -93,7 +95,9 @@ struct PeerDirectory: Hashable, Sendable {
             return entry(of: peer, isTaken ? nil : member, at: now)
         }
         for member in unlisted.sorted(by: { $0.votes && !$1.votes }) {
-            let known = self[member.id].flatMap { $0.address == member.formerAddress ? nil : $0 }
+            let known = self[member.id].flatMap {
+                $0.address == member.formerAddress || $0.recorded ?? member.address != member.address ? nil : $0
+            }
             let peer = ServerSettings.Peer(id: member.id, address: member.address, endpoint: nil)
             var entry = known ?? entry(of: peer, nil, at: now)
             (entry.isFormer, entry.outdated) = (!member.votes, nil)
@@ -101,7 +105,10 @@ struct PeerDirectory: Hashable, Sendable {
             next.append(entry)
         }
         let taken = next.flatMap(\.endpoints)
-        for index in next.indices { next[index].spare.removeAll(where: taken.contains) }
+        for index in next.indices {
+            next[index].spare.removeAll(where: taken.contains)
+            next[index].recorded = record?[next[index].id]?.address
+        }
         entries = next.filter { $0.id != own }
     }
 

@@ -84,6 +84,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             _ = node.reconfigure(
                 .members(membership, learners: learners), at: now, using: &generator)
             health.isRemoved = settings.record?[settings.id]?.votes == false
+            if !learners.isEmpty, settings.record?.ids == [settings.id] { members.unsureUntil = now + patience }
             if mayBeOutgrown(at: now) {
                 _ = node.reconfigure(.barred(true), at: now, using: &generator)
             }

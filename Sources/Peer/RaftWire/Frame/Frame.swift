@@ -3,6 +3,17 @@ internal import Raft
 
 // The outermost JSON object of a datagram.
 extension DatagramCodec {
+    /// Whether a datagram that this codec has written names no receiver; it is not parsed for that.
+    package static func isForClient(_ bytes: [UInt8]) -> Bool {
+        // The fourth field follows "v", "cluster" and "from", whose values have no commas.
+        var commas = 0
+        let third = bytes.firstIndex { byte in
+            if byte == UInt8(ascii: ",") { commas += 1 }
+            return commas == 3
+        }
+        return third.map { bytes.dropFirst($0).starts(with: #","seq""#.utf8) } ?? false
+    }
+
     /// The only version of the protocol so far.
     private static let version: UInt64 = 1
 
