@@ -37,7 +37,8 @@ struct LinkTests {
         let network = Network(roundTrip: 50_000, jitter: 2_000, duplicatedPerMille: 100)
         var cluster = LinkedCluster(3, network)
         #expect(catchUp(bytes: 1 << 19, &cluster, over: network) < .seconds(2))
-        #expect(cluster.dataRequests <= (1 << 19) / 430 + 3)
+        // A heartbeat that overtakes a piece costs one more piece; a lost window would cost 176.
+        #expect(cluster.dataRequests <= (1 << 19) / 430 + 6)
     }
 
     @Test("reordered and duplicated entries are not sent again")

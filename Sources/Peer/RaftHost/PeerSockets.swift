@@ -270,7 +270,9 @@ package struct PeerSockets: ~Copyable {
             ready.settle(connection.descriptor, isReadable: hasMore)
             connection.arrived = datagrams[...]
             // A peer answers the question of a founder at any address, so that proves no address.
-            if !datagrams.allSatisfy({ DatagramCodec.isForClient($0.bytes) }) { noteHeard(connection) }
+            if !datagrams.allSatisfy({ DatagramCodec.isForClient($0.bytes) }) {
+                noteHeard(connection)
+            }
         }
         return connection.arrived.popFirst().map { connection.socket.input($0) }
     }

@@ -31,6 +31,8 @@ extension Flag {
     static let burst = Flag(
         "--burst", .required("N"),
         "in runs without a store, propose up to N commands at once, 1 to 1024")
+    static let members = Flag(
+        "--members", .none, "give the disks ids, so that the peers record their members")
     static let standby = Flag(
         "--standby", .none, "run a command with --standby, which asks, withdraws and freezes")
     static let jobs = Flag(
@@ -69,7 +71,7 @@ let syntax = ProgramSyntax(
     flags: [],
     withoutCommand: [
         .seed, .seeds, .shrink, .stories, .speed, .peers, .seconds, .pace, .clients, .burst, .jobs,
-        .standby, .with, .without, .trace, .details, .page, .picture, .worker, .noBytes,
+        .standby, .members, .with, .without, .trace, .details, .page, .picture, .worker, .noBytes,
     ],
     commands: [Explore.syntax, Distance.syntax],
     sections: [

@@ -16,7 +16,7 @@ struct Options {
     /// The most commands to propose at once; `nil` proposes one at a time.
     let burst: Int?
 
-    let hasStandbys: Bool
+    let hasStandbys, recordsMembers: Bool
     let showsTrace: Bool
     let showsDetails: Bool
     let page, picture: String?
@@ -30,6 +30,7 @@ struct Options {
         clients = try arguments.count(.clients, in: 0...64)
         burst = try arguments.count(.burst, in: 1...1_024)
         hasStandbys = arguments.has(.standby)
+        recordsMembers = arguments.has(.members)
         showsTrace = arguments.has(.trace)
         showsDetails = arguments.has(.details)
         page = arguments.value(.page)
@@ -98,6 +99,7 @@ extension Options {
         if let burst { simulation.settings.proposeInBursts(of: burst) }
         for kind in with { simulation.settings.require(kind) }
         if hasStandbys { simulation.settings.useStandbys() }
+        simulation.settings.recordsMembers = recordsMembers
         for kind in without { simulation.settings.mix[kind] = 0 }
         return simulation
     }
@@ -125,6 +127,6 @@ extension Options {
             .without: list(without),
         ]
         return values.flatMap { flag, value in value.map { [flag.name, $0] } ?? [] }
-            + (hasStandbys ? [Flag.standby.name] : [])
+            + (hasStandbys ? [Flag.standby.name] : []) + (recordsMembers ? [Flag.members.name] : [])
     }
 }

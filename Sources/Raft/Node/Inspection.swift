@@ -90,5 +90,5 @@ extension RaftNode {
     }
 
     /// Figure 2's matchIndex[], in the order of ``others``; empty, unless this peer leads.
-    package var matchIndices: [LogIndex] { role.leader?.followers.map(\.match) ?? [] }
+    package var matchIndices: [LogIndex] { others.compactMap { role.leader?[$0]?.match } }
 }

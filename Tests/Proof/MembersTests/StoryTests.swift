@@ -144,6 +144,84 @@ final class StoryTests {
         #expect(world.checker.starts == 1)
     }
 
+    // MARK: The joint consensus
+
+    @Test(
+        "the leader and the newcomers cannot go on without the old majority, nor the reverse (Figure 10)",
+        arguments: [[2, 3], [3, 4, 5]])
+    func twoMajorities(cutOff: Set<Int>) throws {
+        try begin(three)
+        world.drops = { [world] _, to, bytes in
+            if bytes.contains(text: "SetMembers"), bytes.contains(text: #""membersNumber":2"#) {
+                world.island = cutOff
+            }
+            return world.island.contains(to) && bytes.contains(text: "SetMembers")
+        }
+        change(to: five)
+        world.run(for: .seconds(4))
+        #expect(world[1].record?.phase == .joint && !world[1].isLeader)
+        (world.island, world.drops) = ([], { _, _, _ in false })
+        try settle(on: five)
+        expectWrites()
+    }
+
+    @Test("a peer with an old record gets no vote, even from a majority of its old members")
+    func oldRecord() throws {
+        try begin(three, isWriting: false)
+        world.drops = { _, to, bytes in to == 3 && bytes.contains(text: "SetMembers") }
+        change(to: five)
+        try #require(world.run { world[2].record?.ids.count == 5 })
+        world.island = [2, 3]
+        world.run(for: .seconds(3))
+        #expect(world.running.filter(\.isLeader).map(\.id) == [1])
+    }
+
+    enum Lack: CaseIterable { case record, entries, laterRound }
+
+    @Test(
+        "a joint consensus lasts while the new majority lacks something", arguments: Lack.allCases)
+    func carried(lack: Lack) throws {
+        try begin(three, isWriting: false)
+        let next = file([1, 4, 5])
+        world.propose()
+        change(to: next)
+        world.run(for: .milliseconds(1_990))
+        let newcomers = [world[4], world[5]]
+        for machine in newcomers { machine.isFull = lack == .record }
+        world.drops = { _, to, bytes in
+            guard to > 3, lack != .record, bytes.contains(text: "AppendEntries") else {
+                return false
+            }
+            return lack == .laterRound || bytes.contains(text: #""command""#)
+        }
+        if lack == .entries { world.propose() }
+        world.run(for: .milliseconds(200))
+        #expect(world[1].record?.phase == .joint, "\(world.story)")
+        for machine in newcomers { machine.isFull = false }
+        world.drops = { _, _, _ in false }
+        try settle(on: next)
+    }
+
+    @Test("a new leader writes its predecessor's joint record again before it ends it")
+    func restamp() throws {
+        try begin(three)
+        change(to: five)
+        world.onRecord = { [world] machine in
+            if machine.id == 1, machine.record?.phase == .settled { world.crash(machine) }
+        }
+        var versions: [MembershipRecord.Version] = []
+        try #require(world.run { world[1].loop == nil })
+        world.onRecord = { [world] machine in
+            if machine.isLeader,
+                let version = machine.server?.state(at: world.now).configuration?.standing?.version
+            {
+                versions.append(version)
+            }
+        }
+        try #require(world.run { world[2].record?.ids.count == 5 }, "\(world.story)")
+        #expect(versions == [.init(Term(2), 2), .init(Term(2), 3)])
+    }
+
     // MARK: Founding
 
     @Test(
@@ -246,7 +324,7 @@ final class StoryTests {
 
     @Test("a peer that missed the first record elects nobody with an emptied one")
     func missedFirstRecord() throws {
-        world.drops = { _, to, bytes in to == 3 && bytes.contains(Array("SetMembers".utf8)) }
+        world.drops = { _, to, bytes in to == 3 && bytes.contains(text: "SetMembers") }
         world.start(1...3, with: three)
         expectWrites()
         world.run(for: .seconds(1))
@@ -376,6 +454,22 @@ final class StoryTests {
         #expect(state(world.leader?.host ?? 1)?.otherHistory == [NodeID(4)])
     }
 
+    @Test("a replaced machine that returns does not take the place of its silent successor")
+    func twinOfSilentPeer() throws {
+        try begin(three)
+        let moved = three.merging([3: 13]) { $1 }
+        world.crash(world[3])
+        world.run(for: .seconds(1))
+        world.start(1...3, with: moved)
+        try settle(on: moved)
+        world.island = [13]
+        world.start(world[3])
+        world.run(for: .seconds(4))
+        #expect(world[1].record?[NodeID(3)]?.disk == world[13].directory.id)
+        world.island = []
+        try settle(on: moved)
+    }
+
     // MARK: A lost majority
 
     @Test("a peer whose disk went back recovers without the dead peer that it waits for")
@@ -432,6 +526,7 @@ final class StoryTests {
         world.run(for: .seconds(2))
         world.ask(world[1], .recover(gone: [3, 4, 5].map(NodeID.init)))
         try settle(on: file(1...2), upTo: .seconds(2))
+        #expect(world[1].directory.state.term > Term(1_000_000))
         expectWrites()
         #expect(world[1].directory.log.last.index > LogIndex(1_000_000_000))
         change(to: three)
@@ -457,4 +552,8 @@ final class StoryTests {
         #expect(state(1)?.otherHistory == [NodeID(2)] && state(2)?.otherHistory == [NodeID(1)])
         #expect(world[1].record?.ids == [NodeID(1)] && world[2].record?.ids == [NodeID(2)])
     }
+}
+
+extension [UInt8] {
+    fileprivate func contains(text: String) -> Bool { firstRange(of: Array(text.utf8)) != nil }
 }

@@ -34,7 +34,7 @@ final class World {
     init(seed: UInt64, hasKeys: Bool = false) {
         random = SplitMix64(seed: seed)
         keys = hasKeys ? KeyRing([Key(bytes: [UInt8](repeating: 7, count: Key.byteCount))]) : nil
-        propose()
+        keepProposing()
     }
 
     /// Frees the events, which refer to this world.
@@ -149,15 +149,19 @@ final class World {
         give(machine, .peer(.datagram(ArrivedDatagram(bytes, from: .loopback(.ipv4, port: 9)))))
     }
 
-    /// Proposes a command to every leader, now and then.
-    private func propose() {
-        for machine in machines where isWriting && machine.isLeader {
+    private func keepProposing() {
+        if isWriting { propose() }
+        after(.milliseconds(number(1...200))) { self.keepProposing() }
+    }
+
+    /// Proposes a command to every leader.
+    func propose() {
+        for machine in machines where machine.isLeader {
             ticket += 1
             let command =
                 Array("\(ticket)".utf8) + (oneIn(20) ? [UInt8](repeating: 1, count: 900) : [])
             give(machine, .command(command, ticket: ticket))
         }
-        after(.milliseconds(number(1...200))) { self.propose() }
     }
 
     // MARK: The shell of a peer

@@ -53,8 +53,7 @@ struct PageTablesTests {
 
     @Test("the page knows every peer datagram, and refused connections")
     func datagrams() throws {
-        // The peers of a recording are a fixed cluster.
-        let peers = RPC.all.filter { $0.queryBytes == 0 && $0.name != "SetMembers" }.map(\.name)
+        let peers = RPC.all.filter { $0.queryBytes == 0 }.map(\.name)
         #expect(try Script("recording.js").cases == Set(peers).union(["Challenge", "Put"]))
         #expect(script.keys(of: "DATAGRAMS").contains("refused"))
     }

@@ -14,7 +14,7 @@ import tempfile
 from browser import Browser, find_browser
 
 STORIES = ["what-is-raft", "commit", "first-election", "split-vote", "dead-leader", "partition", "pre-vote", "lease",
-           "fencing-token", "figure-8"]
+           "fencing-token", "figure-8", "figure-10"]
 
 # Words that the picture of a step must have, because its sentence speaks of them.
 WRITTEN = {

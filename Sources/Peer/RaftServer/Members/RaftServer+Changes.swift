@@ -168,7 +168,7 @@ extension RaftServer {
                 layouts.contains(where: isMajority) || old.formerAddress == listed.address
             if let lack = lack(of: old.id, at: now) {
                 reason = reason ?? lack
-            } else if hasMoved, !isAgreed, isDisputed {
+            } else if hasMoved && !isAgreed && isDisputed || peers.isAtSpareAddress(old.id) {
                 reason =
                     reason ?? "most files have another address for the new disk of peer \(old.id)"
             } else if node.membership.isQuorum(where: { answers($0, at: now) }) {

@@ -62,6 +62,12 @@ struct PeerDirectory: Hashable, Sendable {
     /// The peers that may be at either of two addresses.
     var moving: [NodeID] { entries.filter { !$0.spare.isEmpty }.map(\.id) }
 
+    /// Whether a peer was last heard at the address that it has moved away from.
+    func isAtSpareAddress(_ id: NodeID) -> Bool {
+        guard let entry = self[id], let detour = entry.detour else { return false }
+        return entry.spare.contains(detour)
+    }
+
     /// The present and the spare address of a peer, as far as the socket reaches them.
     func everyEndpoint(of id: NodeID) -> [SocketAddress] {
         [self[id]?.endpoints, self[id]?.spare].compactMap { $0?.first(where: reaches) }
@@ -96,7 +102,8 @@ struct PeerDirectory: Hashable, Sendable {
         }
         for member in unlisted.sorted(by: { $0.votes && !$1.votes }) {
             let known = self[member.id].flatMap {
-                $0.address == member.formerAddress || $0.recorded ?? member.address != member.address ? nil : $0
+                $0.address == member.formerAddress
+                    || $0.recorded ?? member.address != member.address ? nil : $0
             }
             let peer = ServerSettings.Peer(id: member.id, address: member.address, endpoint: nil)
             var entry = known ?? entry(of: peer, nil, at: now)

@@ -193,7 +193,9 @@ extension RaftServer {
         memory.noteSent(message, to: peer)
         switch message {
         case .probeReply(var reply):
-            reply.hasWholeLog = reply.hasWholeLog.map { $0 && disk.isWritable }
+            // During a recovery, a new disk is a member before it has the log.
+            let isWhole = disk.isWritable && members.record?.isUnanimous != true
+            reply.hasWholeLog = reply.hasWholeLog.map { $0 && isWhole }
             return .probeReply(memory.complete(reply, to: peer, at: now))
         case .appendEntriesReply(var reply) where now < unpreferredUntil || disk.isFull:
             // Otherwise, a leader might stop a working service for a machine on which the service

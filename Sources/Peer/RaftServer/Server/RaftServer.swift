@@ -84,7 +84,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             _ = node.reconfigure(
                 .members(membership, learners: learners), at: now, using: &generator)
             health.isRemoved = settings.record?[settings.id]?.votes == false
-            if !learners.isEmpty, settings.record?.ids == [settings.id] { members.unsureUntil = now + patience }
+            if !learners.isEmpty, settings.record?.ids == [settings.id] {
+                members.unsureUntil = now + patience
+            }
             if mayBeOutgrown(at: now) {
                 _ = node.reconfigure(.barred(true), at: now, using: &generator)
             }
@@ -203,7 +205,13 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
 
     mutating func step(_ change: Reconfiguration, _ turn: inout Turn) {
         deliverJoinedRequests(&turn)
-        carryOut(node.reconfigure(change, at: turn.now, using: &turn.generator), &turn)
+        let old = settings.keepsSteps ? node : nil
+        let output = node.reconfigure(change, at: turn.now, using: &turn.generator)
+        if let old {
+            turn.output.steps.append(
+                NodeStep(input: turn.input, event: nil, old: old, new: node, output: output))
+        }
+        carryOut(output, &turn)
     }
 
     private mutating func carryOut(_ output: Output, _ turn: inout Turn) {

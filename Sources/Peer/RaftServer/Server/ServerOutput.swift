@@ -39,7 +39,8 @@ package struct NodeStep: Hashable, Sendable {
     /// The position of the input that caused it; the number of inputs if it follows from them all.
     package let input: Int
 
-    package let event: Event
+    /// `nil` for a change of the members.
+    package let event: Event?
     package let old, new: RaftNode
     package let output: Output
 }

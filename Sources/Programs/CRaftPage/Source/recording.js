@@ -227,6 +227,7 @@ function kindOf(says) {
       return body.entries?.length ? "append" : "heartbeat";
     case "Probe": return isReply ? "probeReply" : "probe";
     case "TimeoutNow": return isReply ? "transferReply" : "transfer";
+    case "SetMembers": return "members";
     case "Challenge": return "challenge";
     case "Put": return isReply ? "putReply" : "put";
     default: return says.rpc;

@@ -44,6 +44,7 @@ const RULES = {
   lostAtOnce: "Algorithm: End a lost election at once",
   newCluster: "Algorithm: Start a new cluster in turn",
   contradicted: "Algorithm: Ignore what cannot be",
+  members: "Algorithm: Change the members",
   network: "Testing: Faults",
   processes: "Testing: Faults",
   failedWrite: "Safety: One leader in a term",
@@ -154,6 +155,7 @@ const WORLD_WORDS = {
   stopRequest: { mark: "pause", rule: "stopRequest", what: "Somebody wants the process to end. A leader hands over first." },
   move: { mark: "note", rule: "network", what: "Its host has another address now; the others have to look its name up." },
   configuration: { mark: "crash", rule: "staleFile", what: "Its process ends, and starts again with another cluster.json. Where that is not the one of the others, they believe nothing that it says." },
+  members: { mark: "note", rule: "members", what: "Only the members have a vote. During a change, every decision needs a majority of the old members and one of the new members." },
   healing: { mark: "start", rule: "healing", what: "From here on what is named works, and the cluster has to find a leader." },
   trial: { mark: "note", rule: "trial", what: "All is well. What comes now is done to see how long nobody leads." },
 };
@@ -173,6 +175,7 @@ const DATAGRAMS = {
   transferReply: { label: "", family: "transfer", rule: "transfer", what: "The reply to a TimeoutNow." },
   put: { label: "write", family: "append", rule: "command", what: "A service changes a key of the store. It sends the token that it was started with." },
   putReply: { label: "", family: "append", rule: "command", what: "The store says what has become of a write." },
+  members: { label: "members", family: "append", rule: "members", what: "SetMembers: a peer passes its record of the members on." },
   challenge: { label: "prove it", family: "probe", rule: "challenge", what: "Challenge: what you said is signed with the right key, but it may be old. Say it again for this life of mine." },
   refused: { label: "nobody here", family: "refused", rule: "refusal", what: "The host says that no process listens there (connection refused)." },
 };

@@ -27,7 +27,9 @@ struct BeliefChecker: Sendable {
             broken.append("it acts on a stranger's datagram")
         }
         for case .received(let message, let sender, let sequence) in events {
-            let said = Envelope(to: NodeID(at: index), sequence: sequence, message: message)
+            let said = Envelope(
+                to: NodeID(at: index), sequence: sequence,
+                message: message.unjoined(to: flight.envelope?.message))
             guard sender.index == flight.sender, said == flight.envelope else {
                 broken.append("it accepts a message that peer \(sender) did not send to it")
                 continue
@@ -65,5 +67,19 @@ struct BeliefChecker: Sendable {
     mutating func noteStart(of index: Int, in life: Int, isStale: Bool) {
         if isStale { staleLives[index, default: []].insert(life) }
         lives[index] = nil
+    }
+}
+
+extension Message {
+    /// The last of several requests that a follower has joined, if that began where `sent` begins.
+    fileprivate func unjoined(to sent: Message?) -> Message {
+        guard case .appendEntries(let joined) = self, case .appendEntries(let sent)? = sent,
+            let place = joined.entries.firstIndex(where: { $0.position == sent.previous })
+        else { return self }
+        return .appendEntries(
+            AppendEntries(
+                term: joined.term, leader: joined.leader, previous: sent.previous,
+                entries: Array(joined.entries[(place + 1)...]), commit: joined.commit,
+                cause: joined.cause, roundTrip: joined.roundTrip))
     }
 }

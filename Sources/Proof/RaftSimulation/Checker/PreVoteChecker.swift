@@ -11,6 +11,9 @@ struct PreVoteChecker: Sendable {
     /// The last pre-vote request that each peer received.
     private var asked: [NodeID: (candidate: NodeID, term: Term)] = [:]
 
+    /// Whether some peers are no members at first, so that only a peer knows its majority.
+    var hasNewcomers = false
+
     init(peers: Int) { quorum = peers / 2 + 1 }
 
     /// Records a pre-vote request, or checks that an election is allowed to start.
@@ -41,7 +44,7 @@ struct PreVoteChecker: Sendable {
         let voters = membership.members.count { voter in
             voter == candidate || (granted[candidate]?[voter]).map { $0 >= term } ?? false
         }
-        guard voters < quorum else { return [] }
+        guard voters < (hasNewcomers ? membership.quorum : quorum) else { return [] }
         return ["its election in term \(term) begins with \(voters) pre-votes, its own included"]
     }
 }

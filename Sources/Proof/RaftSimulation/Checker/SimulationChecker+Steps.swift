@@ -15,9 +15,11 @@ extension SimulationChecker {
         let (node, promises) = (step.new, step.output.release { _ in })
         var invariants = Invariants()
         invariants.check(node)
-        invariants.check(from: step.old, to: node, by: step.event, at: instant)
+        if let event = step.event {
+            invariants.check(from: step.old, to: node, by: event, at: instant)
+        }
         for request in step.output.requests { invariants.check(request, from: node) }
-        var broken = preVotes.note(step.event, from: step.old, to: node)
+        var broken = step.event.map { preVotes.note($0, from: step.old, to: node) } ?? []
         for reply in promises.replies {
             invariants.check(reply, from: node)
             if reply.message.grantsPreVote { preVotes.noteGrant(of: node.id, to: reply.to) }
@@ -50,6 +52,8 @@ extension SimulationChecker {
         let node = peers[index].node
         var broken: [String] = []
         let isRepaired = output.log.contains { $0.level == .warning && $0.event == "logReplaced" }
+        // The server keeps the readiness current without a step.
+        nodes[index]?.readiness = node.readiness
         if let old = nodes.updateValue(node, forKey: index), output.steps.isEmpty, old != node,
             !isRepaired
         {
@@ -129,7 +133,10 @@ extension SimulationChecker {
     mutating func noteStart(of peer: SimulatedPeer, at now: TrueTime) -> [String] {
         let index = peer.node.id.index
         entries.noteStart(of: index, after: peer.disk.readable.log.base.index)
-        beliefs.noteStart(of: index, in: peer.life, isStale: peer.staleConfiguration != nil)
+        // Peers with a record accept a file with other ids.
+        var isStale = peer.staleConfiguration != nil
+        if case .peers = peer.staleConfiguration, settings.recordsMembers { isStale = false }
+        beliefs.noteStart(of: index, in: peer.life, isStale: isStale)
         nodes[index] = peer.node
         leases.noteFollower(index, at: now)
         commands.noteLife(of: index)

@@ -31,6 +31,7 @@ struct SimulationChecker: Sendable {
         self.settings = settings
         let peers = settings.peers
         preVotes = PreVoteChecker(peers: peers)
+        preVotes.hasNewcomers = settings.newcomers > 0
         leases = LeaseChecker(peers: peers)
         commands = CommandChecker(hasCleanup: settings.command?.plan.hasCleanup == true)
         beliefs = BeliefChecker(hasKeys: settings.hasKeys)

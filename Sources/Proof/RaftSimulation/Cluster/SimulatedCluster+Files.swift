@@ -8,7 +8,9 @@ extension SimulatedCluster {
     ///
     /// All peers must have started before, and no other disk may be empty or still recovering.
     func mayReplaceDisk(of victim: Int) -> Bool {
-        guard checker.elections.leaderCount > 0, peers.count > 1 else { return false }
+        guard checker.elections.leaderCount > 0, peers.count > 1, hasSettledMembers else {
+            return false
+        }
         return peers.indices.allSatisfy { $0 == victim || peers[$0].disk.hasRecovered }
             && peers[victim].hasStarted
     }
@@ -16,6 +18,7 @@ extension SimulatedCluster {
     /// Gives a machine whose process is down an empty disk.
     mutating func replaceDisk(of index: Int) {
         peers[index].disk = SimulatedDisk()
+        peers[index].disk.id = newDiskID(at: index)
         checker.elections.noteWipe(of: peers[index].node.id)
         checker.entries.noteWipe(of: peers[index].node.id, upTo: highestTerm)
         record(.wiped, at: index)

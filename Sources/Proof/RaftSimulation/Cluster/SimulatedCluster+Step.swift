@@ -81,7 +81,7 @@ extension SimulatedCluster {
                 report(checker.noteReload(steps, output.log), by: index)
             }
             guard let flight else { continue }
-            let events = steps.filter { inputs.count == 1 || $0.input == place }.map(\.event)
+            let events = steps.filter { inputs.count == 1 || $0.input == place }.compactMap(\.event)
             let life = peers[index].life
             report(checker.beliefs.note(events, of: index, in: life, from: flight), by: index)
         }
@@ -103,6 +103,7 @@ extension SimulatedCluster {
     /// Executes the actions of a persisted step; the process can die partway through.
     private mutating func perform(_ actions: ServiceActions, at index: Int) {
         if let memory = actions.peer.memory { write(memory, at: index) }
+        if let record = actions.peer.record { write(record: record, at: index) }
         report(checker.noteSaved(index, peers, at: now), by: index)
         if settings.hasStateMachine || !clients.isEmpty {
             let machine = look(at: index) { $0.server.peer.machine }

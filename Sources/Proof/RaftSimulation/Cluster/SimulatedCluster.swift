@@ -87,11 +87,18 @@ package struct SimulatedCluster: Sendable {
 
     private mutating func addPeer(at index: Int) {
         let clock = newClock()
-        let server = newServer(at: index, clock, SimulatedDisk(), nil)
-        peers.append(SimulatedPeer(loop: EventLoop(server), clock: clock))
-        guard settings.startsLate else { return }
+        var disk = SimulatedDisk()
+        disk.id = newDiskID(at: index)
+        let first = Array(0..<settings.peers - settings.newcomers)
+        let file: StaleConfiguration? =
+            settings.newcomers > 0 && first.contains(index) ? .peers(first) : nil
+        peers.append(
+            SimulatedPeer(loop: EventLoop(newServer(at: index, clock, disk, file)), clock: clock))
+        (peers[index].disk, peers[index].staleConfiguration) = (disk, file)
+        guard settings.startsLate || !first.contains(index) else { return }
         peers[index].process = .down(isHostUp: true)
         peers[index].hasStarted = false
+        guard settings.startsLate else { return }
         guard chance.faults.oneIn(4) else { return planRestart(of: index) }
         planRestart(of: index, after: chance.faults.longTailed(from: 1_000_000, doublings: 5))
     }
@@ -111,6 +118,7 @@ package struct SimulatedCluster: Sendable {
             isPreempting: settings.mix[.priority] > 0 && settings.isPreempting,
             isDrained: disk.isDrained,
             keys: settings.hasKeys ? KeySettings(keyFiles.ring(of: index)) : nil)
+        (server.disk, server.record) = (disk.id, disk.record)
         server.memory = disk.memory
         server.promiseSpan = disk.promiseSpan
         server.logDamage = disk.isLogDamaged ? "a bit has flipped" : nil

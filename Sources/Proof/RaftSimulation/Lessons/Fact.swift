@@ -115,6 +115,21 @@ struct Fact: Sendable {
         }
     }
 
+    /// The newest record on a peer's disk has these members.
+    static func members(of peer: Int, _ ids: String) -> Fact {
+        let saving = "saves the members: "
+        return Fact(words: "peer \(peer) \(saving)\(ids)") { scene in
+            let last = scene.last(of: peer) { event in
+                if case .world(.told(.members, let words)) = event.cause {
+                    words.hasPrefix(saving)
+                } else {
+                    false
+                }
+            }
+            return last?.cause == .world(.told(.members, saving + ids)) ? last?.time : nil
+        }
+    }
+
     // MARK: The lease and the service
 
     static func lease(of peer: Int) -> Fact {

@@ -66,7 +66,7 @@ package struct Lesson: Sendable, CustomStringConvertible {
     package static let all: [Lesson] = {
         var lessons: [Lesson] = [
             .whatIsRaft, .commit, .firstElection, .splitVote, .deadLeader, .partition, .preVote,
-            .lease, .fencingToken, .figure8,
+            .lease, .fencingToken, .figure8, .figure10,
         ]
         for (place, next) in lessons.enumerated().dropFirst() {
             lessons[place - 1].next = (next.name, next.title)
@@ -131,9 +131,12 @@ package struct Lesson: Sendable, CustomStringConvertible {
 
 extension ScriptedCluster {
     /// A new cluster for a lesson, with the defaults of `raftd` and, usually, a service.
-    init(lessonOf peers: Int, hasService: Bool = true, isProbing: Bool = true, seed: UInt64? = nil)
-    {
+    init(
+        lessonOf peers: Int, newcomers: Int = 0, hasService: Bool = true, isProbing: Bool = true,
+        seed: UInt64? = nil
+    ) {
         self.init(peers: peers, seed: seed) { settings in
+            (settings.newcomers, settings.recordsMembers) = (newcomers, newcomers > 0)
             settings.timing = Timing(isProbing: isProbing)
             settings.hasStateMachine = hasService
             settings.hasGuards = hasService

@@ -65,7 +65,7 @@ extension Operator {
                 $0.node.mayVote && $0.node.durable.votingRights != nil
                     && !$0.node.keepsEarlierPromise
             }
-            return mayVote ? cluster.agreedLeader : nil
+            return mayVote && cluster.hasSettledMembers ? cluster.agreedLeader : nil
         }
         awaitCleanups()
     }
@@ -109,7 +109,9 @@ extension Operator {
     /// must hear from all others.
     private mutating func chooseHealed() -> ([Int], Outside) {
         let isNew = cluster.statistics[.elections] == 0
-        let able = peers.indices.filter { isNew || peers[$0].disk.canElect }
+        let able = peers.indices.filter {
+            isNew || peers[$0].disk.canElect && cluster.hasSettledMembers
+        }
         let core = cluster.network.core
         if settings.severedShare > 0, core.allSatisfy(able.contains) {
             let words = "is healed, but for links that are severed; \(list(core)) hear each other"
@@ -141,6 +143,7 @@ extension Operator {
         // flipping the bit back loses nothing.
         if peers[index].disk.isLogDamaged,
             peers.indices.contains(where: { $0 != index && !peers[$0].disk.hasRecovered })
+                || !cluster.hasSettledMembers
         {
             cluster.crash(index, .process)
             cluster.peers[index].disk.isLogDamaged = false

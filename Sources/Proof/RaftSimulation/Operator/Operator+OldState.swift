@@ -23,7 +23,9 @@ extension Operator {
     /// that file's peers restart with it.
     mutating func proveOldFiles(_ chance: inout SeededGenerator) {
         healEverybody()
-        guard isSound, settings.isTimingFit, peers.count > 4 else { return }
+        guard isSound, settings.isTimingFit, peers.count > 4, !settings.recordsMembers else {
+            return
+        }
         let old = Array(peers.indices.shuffled(using: &chance).dropLast(2))
         let returning = old.prefix(old.count / 2 + 1)
         for index in returning {

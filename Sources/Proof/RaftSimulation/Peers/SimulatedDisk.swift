@@ -1,5 +1,6 @@
 internal import RaftAuthentication
 internal import Raft
+internal import RaftWire
 
 /// The flushed contents of a peer's disk.
 struct SimulatedDisk: Hashable, Sendable {
@@ -18,6 +19,10 @@ struct SimulatedDisk: Hashable, Sendable {
 
     /// The peer's memory of the other peers; stored in a separate file that is not flushed.
     var memory = ClusterMemory()
+
+    /// The id that the first start has drawn, and the membership record; `nil` in a fixed cluster.
+    var id: UInt64?
+    var record: MembershipRecord?
 
     /// Whether the snapshot and the log cannot be read; they stay until the peer replaces them.
     var isLogDamaged = false

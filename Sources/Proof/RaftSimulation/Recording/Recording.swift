@@ -118,7 +118,7 @@ extension Recording.Cause {
         case linkFault, partition, linksCut, linksMended
         case forgedRefusal, willSent
         case write, written, fenced, applied
-        case command, guardFault, stopRequest, move, configuration, healing, trial
+        case command, guardFault, stopRequest, move, configuration, members, healing, trial
     }
 
     var kind: Kind {

@@ -90,6 +90,12 @@ package struct Settings: Hashable, Sendable {
     /// How many of the first peers run without `--standby`, although the command has it.
     var coldPeers = 0
 
+    /// Whether the disks have ids, so that the peers record their members; otherwise they stay fixed.
+    package var recordsMembers = false
+
+    /// How many of the last peers are in no file, and do not run, until a script adds them.
+    var newcomers = 0
+
     /// Whether the peers sign their datagrams and accept only signed ones.
     var hasKeys = false
 

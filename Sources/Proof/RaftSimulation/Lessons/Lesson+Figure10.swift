@@ -1,0 +1,66 @@
+internal import Raft
+
+extension Lesson {
+    static var figure10: Lesson {
+        var lesson = Lesson(
+            "figure-10", "Figure 10",
+            """
+            Three peers become five. Why the change needs a majority of the old members, and also \
+            one of the new members.
+            """)
+        let (old, joint, new) = ("1, 2, 3", "1, 2, 3 and also 1, 2, 3, 4, 5", "1, 2, 3, 4, 5")
+        lesson.play(cutWhileGrowing(), as: "The network breaks during the change")
+        lesson.say(
+            .once(.members(of: 3, old)), "Peers 1, 2 and 3 are the members, and peer 1 leads.",
+            [.is(1, .leader, in: 1), .members(of: 1, old), .members(of: 3, old)])
+        lesson.say(
+            .says(5, .following),
+            "Peers 4 and 5 start, and follow the leader. They have no vote yet.",
+            [.follows(4, 1), .follows(5, 1), .members(of: 1, old)],
+            "Every machine has the new file. A newcomer must answer for 2 s before it gets a vote.")
+        lesson.say(
+            .world(.linksCut),
+            "The network breaks: peers 1, 4 and 5 no longer reach peers 2 and 3.",
+            [.done(.linksCut), .members(of: 2, old), .members(of: 3, old)],
+            """
+            Peers 1, 4 and 5 are a majority of the new five. Peers 2 and 3 are a majority of the \
+            old three. If peer 1 switched to the new members at once, each side would have a leader.
+            """)
+        lesson.say(
+            .once(.members(of: 5, joint)),
+            "Peer 1 begins a joint consensus: it now needs a majority of the three, and one of the five.",
+            [.members(of: 1, joint), .members(of: 5, joint), .members(of: 2, old)],
+            "Peers 2 and 3 never hear of that.")
+        lesson.say(
+            .says(2, .leadershipWon),
+            "Peers 2 and 3 are a majority of the old members: peer 2 leads term 2.",
+            [.is(2, .leader, in: 2), .members(of: 2, old), .members(of: 3, old)])
+        lesson.say(
+            .world(.command, to: 1),
+            "Peer 1 has three of five, but only one of the old three, so it ends its service.",
+            [.serviceEnded(on: 1), .members(of: 1, joint), .follows(4, 1), .follows(5, 1)],
+            "Any majority of the old members includes peer 2 or peer 3, so only one side can go on."
+        )
+        lesson.say(
+            .world(.command, to: 2), "Only then does the service start beside peer 2.",
+            [.leaseEnded(of: 1), .service(on: 2, token: 2)])
+        lesson.say(
+            .once(.all((1...5).map { .members(of: $0, new) })),
+            "The network is whole again, and peer 2 completes the change with both majorities.",
+            [.done(.linksMended), .service(on: 2, token: 2)] + (1...5).map { .members(of: $0, new) }
+        )
+        return lesson
+    }
+
+    private static func cutWhileGrowing() -> ScriptedCluster {
+        var cluster = ScriptedCluster(lessonOf: 5, newcomers: 2)
+        cluster.run(for: .milliseconds(136))
+        cluster.cluster.addNewcomers()
+        cluster.run(for: .milliseconds(1_990))
+        cluster.connectOnly([(1, 4), (1, 5), (4, 5), (2, 3)])
+        cluster.run(for: .milliseconds(500))
+        cluster.heal()
+        cluster.run(for: .milliseconds(2_400))
+        return cluster
+    }
+}
