@@ -110,6 +110,26 @@ struct ReadinessTests {
         #expect(leader.node.leaseFreeFrom == leader.now + .milliseconds(wait))
     }
 
+    @Test("a later will also counts if it arrives during the election")
+    func laterWillToCandidate() {
+        var peer = Scenario.following(1)
+        peer.become(.ready)
+        for lease in [nil, Duration.zero] {
+            let order = TimeoutNow(term: 5, leader: 1, lease: lease, isLeaderDead: true)
+            peer.receive(.timeoutNow(order), from: 1)
+        }
+        peer.receive(.voted(true, 6), from: 2)
+        #expect(peer.node.leaseFreeFrom == peer.now)
+    }
+
+    @Test("a higher priority without a standby does not take over from a ready leader")
+    func coldPreemption() {
+        var leader = Scenario.leading(priorities: [1: 3])
+        leader.become(.ready)
+        lead(&leader, rounds: 310, [.cold, .ready])
+        #expect(leader.node.preferredSuccession(at: leader.now, isPreempting: true) == nil)
+    }
+
     @Test(
         "a follower has caught up only if its leader's log is empty, or has a committed entry of its term"
     )

@@ -85,6 +85,15 @@ extension Cluster {
         }
     }
 
+    /// Waits until every running peer has a record of the members on its disk.
+    package func waitUntilMembersAreSaved() throws {
+        try wait(for: "all peers to save the members", upTo: .seconds(20)) { reports in
+            let standings = running.map { reports[$0]?.configuration?.standing }
+            return standings.allSatisfy { $0?.history != nil && $0?.isUnsaved == false }
+                ? true : nil
+        }
+    }
+
     /// Passes the peers' reports to a function for a while, whenever a peer has answered.
     package func watch(for span: Duration, _ look: (Reports) throws -> Void) throws {
         _ = try poll(for: span) { reports -> Never? in

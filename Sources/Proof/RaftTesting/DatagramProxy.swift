@@ -29,6 +29,7 @@ package final class DatagramProxy {
         init(on route: Route, at address: SocketAddress) throws {
             self.route = route
             socket = try UDPSocket(boundTo: address)
+            socket.enlargeBuffers()
         }
     }
 

@@ -48,6 +48,9 @@ private struct Contender {
     /// How many clients there are when throughput is measured.
     private static let clientCount = 32
 
+    /// The value that is read; etcd would send a long one in chunks.
+    private static let shortValue = String(repeating: "x", count: 100)
+
     private let name: String
     private let processes: [ProcessID]
     private let clients: [HTTPClient]
@@ -76,7 +79,8 @@ private struct Contender {
         clients = try (0..<Self.clientCount).map { _ in try HTTPClient(at: path) }
         let value = String(repeating: "x", count: bytes)
         changes = clients.indices.map { HTTPClient.request(.put, "/store/k\($0)", value) }
-        reads = clients.indices.map { HTTPClient.request(.get, "/store/k\($0)") }
+        _ = try clients[0].ask(HTTPClient.request(.put, "/store/read", Self.shortValue))
+        reads = clients.map { _ in HTTPClient.request(.get, "/store/read") }
     }
 
     init(_ etcd: Etcd, bytes: Int) throws {
@@ -89,7 +93,10 @@ private struct Contender {
         changes = keys.map {
             HTTPClient.request(.post, "/v3/kv/put", #"{"key":"\#($0)","value":"\#(value)"}"#)
         }
-        reads = keys.map { HTTPClient.request(.post, "/v3/kv/range", #"{"key":"\#($0)"}"#) }
+        let short = Base64.text(of: Array(Self.shortValue.utf8))
+        _ = try clients[0].ask(
+            HTTPClient.request(.post, "/v3/kv/put", #"{"key":"read","value":"\#(short)"}"#))
+        reads = keys.map { _ in HTTPClient.request(.post, "/v3/kv/range", #"{"key":"read"}"#) }
     }
 
     mutating func perform() throws {

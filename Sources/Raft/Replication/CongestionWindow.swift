@@ -99,9 +99,11 @@ package struct CongestionWindow: Hashable, Sendable {
     }
 
     /// A third of the time by which a heartbeat may be late, but 4 to 30 ms; in microseconds.
+    ///
+    /// A long way may add its own round trip, because its jitter grows with it, and is no queue.
     private static func toleratedQueue(beyond base: Int64, _ timing: Timing) -> Int64 {
         let slack = timing.leaseDuration - timing.leaseNotice - timing.heartbeatPeriod
-        return min(max((slack.microseconds - base) / 3, 4_000), 30_000)
+        return min(max((slack.microseconds - base) / 3, 4_000), max(base, 30_000))
     }
 
     /// Notes a lost datagram; this shrinks the window only if few have arrived since the last loss.

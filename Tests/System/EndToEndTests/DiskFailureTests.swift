@@ -20,7 +20,7 @@ extension RealProcesses {
                 command: Self.script)
             let cluster = stage.cluster
             let run = try stage.waitForRun(after: 0)
-            try cluster.waitUntilAllMayVote()
+            try cluster.waitUntilMembersAreSaved()
             let daemon = try #require(cluster[run.id].processID)
             let started = daemon.descendants()
             #expect(started.count >= 2)
@@ -44,7 +44,7 @@ extension RealProcesses {
                 timing: Timing(electionTimeout: .seconds(2) ... .seconds(3)))
             let cluster = stage.cluster
             let run = try stage.waitForRun(after: 0)
-            try cluster.waitUntilAllMayVote()
+            try cluster.waitUntilMembersAreSaved()
             let daemon = try #require(cluster[run.id].processID)
             let started = daemon.descendants()
             try #require(started.first).send(.stop)

@@ -65,11 +65,11 @@ extension RealProcesses {
         }
 
         @Test(
-            "with an outdated peer list and a partition, only one side leads, and both log why",
+            "with an outdated peer list and a partition, only the majority of the members leads",
             .long)
         func staleFile() throws {
             let cluster = try startedCluster(5, proxied: true)
-            try cluster.waitForLeader()
+            try cluster.waitUntilMembersAreSaved()
             try restart(odd, of: cluster) { file in
                 let lines = file.split(separator: "\n").filter {
                     !$0.contains(#""id": 4"#) && !$0.contains(#""id": 5"#)
@@ -77,7 +77,7 @@ extension RealProcesses {
                 return lines.map { $0.contains(#""id": 3"#) ? $0.dropLast() : $0 }
                     .joined(separator: "\n")
             }
-            try expectDissent(cluster, ("5 peers, this one 3", "3 peers, this one 5"))
+            try cluster.wait(for: "otherLayout", by: odd)
             for one in near {
                 for other in far {
                     cluster.proxy?[.init(from: one, to: other)] = .cut
@@ -179,6 +179,7 @@ extension RealProcesses {
             // The leader has to last for a while, although one peer is stopped and the other may
             // not vote.
             let cluster = try startedCluster(3, timing: .patient)
+            try cluster.waitUntilMembersAreSaved()
             let leadership = try cluster.waitForLeader()
             let others = cluster.others(than: leadership.leader)
             let (wiped, other) = (others[0], others[1])

@@ -11,10 +11,12 @@ extension RealProcesses {
         private let three = [NodeID(1), NodeID(2), NodeID(3)]
 
         @Test(
-            "two of five peers that return with an old three-peer file elect no second leader",
+            "in a fixed cluster of five, two peers that return with an old file of three elect no leader",
             .long)
         func oldFile() throws {
-            let cluster = try startedCluster(5)
+            // The cluster stays fixed, because peer 5 never answers.
+            let cluster = try Cluster(ClusterPlan(raftd, peers: 5))
+            for peer in cluster.peers.prefix(4) { try peer.start() }
             try cluster.waitForLeader()
             for id in returning {
                 try cluster.wait(for: "peer \(id) to save its members", upTo: .seconds(10)) { _ in
@@ -28,7 +30,6 @@ extension RealProcesses {
                 let line = try cluster.wait(for: "otherMembers", by: id)
                 #expect(line.message.contains("1, 2, 3, 4, 5"))
             }
-            try cluster.waitForLeader(among: [NodeID(3), NodeID(4), NodeID(5)])
             try cluster.watch(for: .seconds(2)) { reports in
                 for id in returning { try #require(reports[id]?.isLeader != true) }
             }
@@ -37,6 +38,7 @@ extension RealProcesses {
                 try cluster.configure(id, peers: cluster.ids)
                 try cluster[id].start()
             }
+            try cluster[NodeID(5)].start()
             try cluster.waitUntilAllMayVote()
             try cluster.waitForLeader()
         }

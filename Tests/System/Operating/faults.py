@@ -10,6 +10,7 @@ import itertools
 import json
 import os
 import random
+import shutil
 import signal
 import sys
 import time
@@ -114,8 +115,20 @@ def drain(stage, id, *_):
     return lambda: stage.control("undrain", str(id), on=id)
 
 
+def empty_a_follower(stage, id, *_):
+    """The standby of a peer with a new disk starts once, and runs on while the peer gets its vote."""
+    other = id % 3 + 1
+    stage.kill(other)
+    shutil.rmtree(stage.path(f"data-{other}"))
+    starts = stage.log(other).count("as a standby")
+    stage.start_peer(other)
+    wait(stage.is_warm, "the new disk has its vote", pause=0.05)
+    check(stage.log(other).count("as a standby") == starts + 1, "the standby is started once")
+    transfer(stage, id)
+
+
 FAULTS = [kill_raftd, stop_raftd, freeze_raftd, kill_guard, kill_command, cut, freeze_command_and_cut,
-          freeze_standby_and_kill_raftd, transfer, drain]
+          freeze_standby_and_kill_raftd, transfer, drain, empty_a_follower]
 
 
 def inside(raftd, raftctl, count=None):

@@ -2,7 +2,7 @@ internal import RaftAuthentication
 internal import Raft
 internal import RaftWire
 
-/// The questions of a fixed peer to the peers that it has never heard: do they have a history?
+/// The questions of a fixed peer to the peers that it has never heard, about their history.
 ///
 /// Such a peer may have an older file, and then ignores this one as a stranger. But every version
 /// answers the GetState of a client, so the question is a client's.

@@ -43,7 +43,7 @@ struct MembersKeeper: Hashable, Sendable {
     /// When to ask the other peers next; `nil` if there is nothing to ask.
     var nextRound: Instant?
 
-    /// Until when each turn looks at the members. A settled cluster does not pay for them.
+    /// Until when each turn looks at the members; a settled cluster does not pay for them.
     var busyUntil: Instant
     var seenTerm = Term.zero
 

@@ -110,8 +110,9 @@ extension RaftServer {
         if isBarred != node.isBarred { step(.barred(isBarred), &turn) }
     }
 
-    /// Whether this peer has just started as the only member, and the other peers of its file may have a
-    /// newer record. A directory from a backup would otherwise lead at once, and undo their changes.
+    /// Whether this peer has just started as the only member, and others may have a newer record.
+    ///
+    /// A directory from a backup would otherwise lead at once, and undo their changes.
     func mayBeOutgrown(at now: Instant) -> Bool {
         guard now < members.unsureUntil, let record = members.record,
             record.ids == [node.id], record.phase == .settled

@@ -20,7 +20,7 @@ extension RPC {
         "Recover", Reply.recover, changesSomething: true
     ) { fields throws(WireError) in .recover(gone: try fields.numbers("gone")) }
 
-    /// A peer passes its record on. There is no reply: every later datagram shows the outcome.
+    /// A peer passes its record on; there is no reply, because every later datagram shows the outcome.
     static let setMembers = RPC(
         name: "SetMembers",
         request: { fields throws(WireError) in .record(try MembershipRecord.piece(fields)) },

@@ -113,7 +113,7 @@ extension MembershipRecord: WireObject {
         return fields.finish()
     }
 
-    /// `nil` if the bytes are not a record. Never traps, whatever the input.
+    /// Reads a record; `nil` if the bytes are none, whatever they are.
     package init?(bytes: [UInt8]) {
         guard let document = try? JSONParser.document(of: bytes),
             let record = try? MembershipRecord(FieldReader(document))

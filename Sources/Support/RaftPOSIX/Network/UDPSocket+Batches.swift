@@ -34,13 +34,18 @@ package final class ReceiveBuffer {
 
 // Many datagrams in one system call.
 extension UDPSocket {
+    /// Makes room for a whole window of datagrams in each direction.
+    package borrowing func enlargeBuffers() {
+        // The system grants at most its limit, which by default is twice the usual size.
+        try? setOption(SOL_SOCKET, SO_RCVBUF, "SO_RCVBUF", to: 1 << 18, of: descriptor)
+        try? setOption(SOL_SOCKET, SO_SNDBUF, "SO_SNDBUF", to: 1 << 18, of: descriptor)
+    }
+
     /// Prepares the socket for batches, and returns whether the system can send segments.
     ///
     /// The system may then join datagrams, so receive only with a ``ReceiveBuffer``.
     package borrowing func prepareForBatches() -> Bool {
-        // The system grants at most its limit, which by default is twice the usual size.
-        try? setOption(SOL_SOCKET, SO_RCVBUF, "SO_RCVBUF", to: 1 << 18, of: descriptor)
-        try? setOption(SOL_SOCKET, SO_SNDBUF, "SO_SNDBUF", to: 1 << 18, of: descriptor)
+        enlargeBuffers()
         _ = csystem_join_datagrams(descriptor)
         return csystem_has_segments(descriptor)
     }
