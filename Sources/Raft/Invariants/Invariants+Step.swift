@@ -69,7 +69,13 @@ extension Invariants {
             after.timer.deadline > before.timer.deadline
         else { return }
         // The follower stood for election and lost, all within this step.
-        let hasStood = !isSameTerm && new.durable.vote == new.id
+        var hasStood = !isSameTerm && new.durable.vote == new.id
+        // A ready peer answers one that is not ready by asking for pre-votes itself.
+        if case .received(.requestVote(let request), _, _) = event, request.isPreVote,
+            !request.isReady
+        {
+            hasStood = hasStood || new.readiness == .ready && after.preVote != nil
+        }
         expect(
             hasStood || event.mayResetTimer(of: new),
             """

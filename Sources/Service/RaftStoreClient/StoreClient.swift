@@ -40,6 +40,8 @@ package struct StoreClient {
     /// - Throws: ``StoreExchange/Failure``, or `SystemError` if a socket can no longer be used.
     package mutating func reach(_ goal: StoreExchange.Goal) throws -> StoreAnswer {
         var exchange = begin(goal)
+        // An election is over by then, so a peer that still knows no leader may have been removed.
+        var search: Instant? = .now + .milliseconds(400)
         if !window.isStale(at: .now) { exchange.window = window }
         defer { (leader, window) = (exchange.leader, exchange.window) }
         while true {
@@ -47,7 +49,8 @@ package struct StoreClient {
             if let end = exchange.end { return try end.get() }
             let events = try client.transport.receive(until: exchange.deadline)
             for event in events { exchange.handle(event, at: .now) }
-            if exchange.hasChangedNothing, events.contains(where: findsNewMembers) {
+            guard exchange.hasChangedNothing else { continue }
+            if events.contains(where: { findsNewMembers($0, searching: &search) }) {
                 exchange = begin(goal)
             }
         }
@@ -60,11 +63,20 @@ package struct StoreClient {
     }
 
     /// Adds the members that the file omits, if a peer names one of them as its leader.
-    private func findsNewMembers(_ event: PeerQuery.Event) -> Bool {
-        guard case .reply(.store(.notLeader(let leader?)), let index, _) = event,
-            client.index(of: leader) == nil
-        else { return false }
+    ///
+    /// From `search` on, it also asks one peer that knows no leader.
+    private func findsNewMembers(_ event: PeerQuery.Event, searching search: inout Instant?) -> Bool
+    {
+        guard case .reply(.store(.notLeader(let leader)), let index, _) = event else {
+            return false
+        }
+        if let leader {
+            guard client.index(of: leader) == nil else { return false }
+        } else {
+            guard let due = search, .now >= due else { return false }
+            search = nil
+        }
         return client.followMembers(
-            of: client.configuration.peers[index].id, until: .now + min(patience, .seconds(1)))
+            of: client.configuration.peers[index].id, until: .now + min(patience / 4, .seconds(1)))
     }
 }

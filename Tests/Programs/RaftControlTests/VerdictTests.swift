@@ -224,7 +224,7 @@ struct VerdictTests {
         #expect(old.agreement.leadership != nil, "that is for the peers to say, not for this file")
         #expect(
             old.verdict.hasSuffix(
-                words + " in ids or timing: copy theirs, or restart them if this one is new"))
+                words + " in ids or timing: copy theirs, or reload them if this one is new"))
         let moved = try seen(by: Self.digest(1...3, ["moved"]))
         #expect(moved.isHealthy)
         #expect(moved.verdict.hasSuffix(words + ", but not in ids or timing"))

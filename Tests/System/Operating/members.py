@@ -147,6 +147,10 @@ def grow_and_shrink(programs, network):
         check(len(stage.notes("start")) == starts + 1, "a leader that leaves hands over once")
         stage.stop(leader)
         stage.start_peer(leader)
+        wait(lambda: stage.log(leader).count("this peer was removed") == 2, "it says so after a restart")
+        stage.configure([leader])
+        stage.control("get", "count", on=leader)
+        stage.control("undrain", str(stage.ids[0]), on=stage.ids[0])
         stage.check_history()
     return {"three peers become five": span, "the longest wait of a change meanwhile": longest / 1e6}
 
@@ -157,7 +161,9 @@ def empty_a_disk(programs, network):
         id = json.loads(stage.control("wait", "--json"))["id"] % 3 + 1
         stage.wipe(id)
         began = time.monotonic()
-        stage.start_peer(id)
+        Cluster.start_peer(stage, id)
+        stage.settle()
+        check(any("with a new disk" in stage.log(one) for one in stage.ids), "members waits for a peer that starts")
         wait(lambda: json.loads(stage.attempt(id, "state", "--json")[1])[id - 1].get("mayVote"), "it votes again")
         return {"an emptied peer votes again": time.monotonic() - began}
 
@@ -205,6 +211,10 @@ def follow_a_link(programs, network):
             stage.ids = ids
             stage.settle()
             wait(lambda: served() == stage.ids, "raftctl serve follows the file", pause=0.1)
+        for count, text in enumerate(["{", "[1"], 1):
+            stage.write("1/next", text)
+            os.replace(stage.path("1/next"), stage.path("1/cluster.json"))
+            wait(lambda count=count: stage.log(1).count("configuration refused") == count, "each mistake is logged")
     return {}
 
 

@@ -52,8 +52,9 @@ extension RaftServer {
         if let peer = gone?.first(where: { record[$0] == nil }) {
             return "peer \(peer) is no member"
         }
-        if let gone, let peer = missing.first(where: { !gone.contains($0) }) {
-            return "peer \(peer) is a member, but neither in its file nor in --gone"
+        if let gone, !missing.allSatisfy(gone.contains) {
+            return
+                "--gone must name all members that its file lacks: \(missing.prefix(9).map(\.self).listed)"
         }
         if let obstacle = obstacleToRecovery(at: now) { return obstacle }
         if let peer = missing.first(where: { wasHeard($0, at: now) }) {

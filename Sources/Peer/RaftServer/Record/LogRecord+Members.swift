@@ -27,7 +27,7 @@ extension LogRecord {
                 + (replaced.isEmpty ? "" : ", with a new disk for \(replaced.asPeers)"))
     }
 
-    private static func removed(from record: MembershipRecord) -> LogRecord {
+    static func removed(from record: MembershipRecord) -> LogRecord {
         let ids = record.nextIDs.listed
         return LogRecord(
             .warning, "removed", [.text("members", ids)],

@@ -53,6 +53,7 @@ extension RaftServer {
         turn.note(startup.warnings.map { .misconfigured($0) })
         turn.note(node.membership.evenNumberAdvice.map { .evenNumber($0) })
         turn.note(trust.announcement)
+        if health.isRemoved, let record = members.record { turn.note(.removed(from: record)) }
         if node.isDoubtingMembers, let doubt = settings.memory.doubt(about: node.membership) {
             turn.note(.otherMembers(settings.memory.members, node, doubt))
         }

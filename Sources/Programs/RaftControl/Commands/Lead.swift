@@ -14,7 +14,7 @@ extension Command {
 
                 Exits with 77 if raftd refuses or closes its socket, and with 64 outside a guarded command.
                 """,
-            excluding: [.configuration, .keyFile, .timeout],
+            excluding: [.timeout],
             examples: ["term=$(raftctl lead) || exit"])
     ) { context in
         guard let path = Environment.inherited["RAFT_SOCKET"], !path.isEmpty else {

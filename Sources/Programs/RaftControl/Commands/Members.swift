@@ -20,7 +20,7 @@ extension Command {
 
                 This shows who is a member, which peer has the same ids in its file as this machine,
                 and what a change waits for. Exits with 0 if the committed members are the peers of
-                the file, each with its present disk.
+                the file, each with its present disk. A member that does not answer counts as having it.
 
                 A cluster is fixed until all of its peers have answered with this version or a later
                 one. Until then, a change of the members needs restarts.
@@ -33,7 +33,11 @@ extension Command {
         let client = try context.connect()
         let round = isWaiting ? min(context.timeout, .seconds(1)) : context.timeout
         var status = try client.membersStatus(within: round)
-        while isWaiting, !status.waitingFor.isEmpty, .now < context.deadline {
+        // A member that is just starting may have an empty disk.
+        let grace = Instant.now + .seconds(1)
+        while isWaiting, !status.waitingFor.isEmpty || status.hasSilentPeer && .now < grace,
+            .now < context.deadline
+        {
             Poll.pause(for: .milliseconds(20))
             status = try client.membersStatus(within: round)
         }

@@ -74,7 +74,7 @@ extension CommandContext {
     fileprivate func recover(
         _ remaining: [NodeID], without gone: [NodeID], _ client: ClusterClient
     ) throws -> String? {
-        let view = try client.view(until: min(deadline, .now + .milliseconds(400)))
+        let view = try client.view(until: .now + .milliseconds(400))
         if let leadership = view.agreement.leadership { return "\(leadership)" }
         if let id = gone.first(where: { view.report(of: $0) != nil }) {
             return "peer \(id) answers"

@@ -66,6 +66,10 @@ struct CommandContext {
         guard let number = UInt64(word), number <= Term.last.number else {
             throw arguments.mistake("the id of a peer is a whole number, not \(word.printable)")
         }
+        // Asking the peers adds the members that the file omits.
+        if client.index(of: NodeID(number)) == nil {
+            _ = try? client.view(until: min(deadline, .now + .milliseconds(500)))
+        }
         let ids = client.configuration.peers.map(\.id)
         guard ids.contains(NodeID(number)) else {
             throw arguments.mistake(

@@ -22,7 +22,7 @@ extension ClusterView {
     private var differentHere: String? {
         let outcome = "this machine's cluster.json differs from the peers'"
         return switch differenceHere {
-        case .safety: "\(outcome) in ids or timing: copy theirs, or restart them if this one is new"
+        case .safety: "\(outcome) in ids or timing: copy theirs, or reload them if this one is new"
         case .layout: "\(outcome), but not in ids or timing"
         case nil: nil
         }

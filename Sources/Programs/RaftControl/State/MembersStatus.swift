@@ -25,6 +25,8 @@ struct MembersStatus {
 
     private var isFixed: Bool { record == nil && !reports.isEmpty }
 
+    var hasSilentPeer: Bool { wanted.contains { report(of: $0) == nil } }
+
     private func report(of id: NodeID) -> MembersReport? { reports.first { $0.id == id } }
 
     private func hasSameIDs(_ report: MembersReport) -> Bool {
@@ -69,7 +71,12 @@ struct MembersStatus {
     }
 
     private var otherFiles: [String] {
-        reports.filter { !hasSameIDs($0) }.map {
+        guard reports.contains(where: hasSameIDs) else {
+            return [
+                "no peer has the ids of this machine's file; copy theirs, or give them this one and reload"
+            ]
+        }
+        return reports.filter { !hasSameIDs($0) }.map {
             "peer \($0.id) has other ids in its file than this machine; copy the right file, and reload"
         }
     }
@@ -98,8 +105,9 @@ struct MembersStatus {
             columns: [("ID", true), ("ADDRESS", false), ("PART", false), ("FILE", false)],
             rows: rows)
         let waits = waitingFor.map { paint("waiting: \($0.printable)", .doubtful) }
+        let present = record == nil ? [] : ["the members are \(members.listed)"]
         let done = paint("the members are \(members.listed), as in this file", .good)
-        return table.lines(paint) + [""] + (waits.isEmpty ? [done] : waits)
+        return table.lines(paint) + [""] + (waits.isEmpty ? [done] : present + waits)
     }
 
     var json: String {

@@ -28,7 +28,7 @@ final class DatagramStore: StoreAccess {
         guard !isReadOnly else {
             throw StoreProblem(
                 .standby,
-                "nothing was changed: without RAFT_SOCKET, a standby needs --term with the term of "
+                "nothing was changed: if it bypasses RAFT_SOCKET, a standby needs --term with the term of "
                     + "raftctl lead, or --unfenced")
         }
         let request = StoreTransaction(term: term, conditions: conditions, changes: changes)

@@ -15,7 +15,7 @@ extension Lesson {
             [.is(1, .leader, in: 1), .members(of: 1, old), .members(of: 3, old)])
         lesson.say(
             .says(5, .following),
-            "Peers 4 and 5 start, and follow the leader. They have no vote yet.",
+            "Peers 4 and 5 start and follow the leader, but have no vote yet.",
             [.follows(4, 1), .follows(5, 1), .members(of: 1, old)],
             "Every machine has the new file. A newcomer must answer for 2 s before it gets a vote.")
         lesson.say(
@@ -28,16 +28,16 @@ extension Lesson {
             """)
         lesson.say(
             .once(.members(of: 5, joint)),
-            "Peer 1 begins a joint consensus: it now needs a majority of the three, and one of the five.",
+            "Peer 1 begins a joint consensus: it needs majorities of the three and of the five.",
             [.members(of: 1, joint), .members(of: 5, joint), .members(of: 2, old)],
             "Peers 2 and 3 never hear of that.")
         lesson.say(
             .says(2, .leadershipWon),
-            "Peers 2 and 3 are a majority of the old members: peer 2 leads term 2.",
+            "Peers 2 and 3 are a majority of the old members, and elect peer 2.",
             [.is(2, .leader, in: 2), .members(of: 2, old), .members(of: 3, old)])
         lesson.say(
             .world(.command, to: 1),
-            "Peer 1 has three of five, but only one of the old three, so it ends its service.",
+            "Peer 1 has three of five but only one of three, so it ends its service.",
             [.serviceEnded(on: 1), .members(of: 1, joint), .follows(4, 1), .follows(5, 1)],
             "Any majority of the old members includes peer 2 or peer 3, so only one side can go on."
         )

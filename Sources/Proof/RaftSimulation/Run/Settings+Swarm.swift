@@ -142,7 +142,14 @@ extension Settings {
     var longestRoundTrip: Int64 { 2 * (latency.upperBound + flush) }
 
     /// Whether a leader can be heard in time at this distance, and keep a lease.
+    ///
+    /// A standby that keeps losing its lease is warming again, so its leader keeps handing over.
     var isTimingFit: Bool {
+        if let command, command.isStandby {
+            var timing = timing
+            timing.leaseNotice = command.plan.noticeBeforeEnd
+            guard timing.fits(roundTrip: .microseconds(longestRoundTrip)) else { return false }
+        }
         let heard = longestRoundTrip + timing.heartbeatInterval.microseconds * 103 / 100
         return heard * 21 / 20 < timing.electionTimeout.lowerBound.microseconds * 98 / 100
     }

@@ -7,20 +7,26 @@ internal import RaftHost
 /// It reads the file by its path, because Kubernetes replaces a symbolic link above the file, which
 /// no watch of the file would see. It reads on a thread, because a file system may hang.
 struct ConfigurationWatch {
-    /// Reads the file; the result is empty if it cannot be used.
-    private var reader = Jobs<String, [ClusterConfiguration]> { path in
-        (try? ClusterConfiguration.load(path)).map { [$0] } ?? []
+    private enum Content: Equatable {
+        case usable(ClusterConfiguration)
+        case mistake(String)
+    }
+
+    private var reader = Jobs<String, Content> { path in
+        do { return .usable(try ClusterConfiguration.load(path)) } catch {
+            return .mistake("\(error)")
+        }
     }
 
     private let path: String
-    private var last: [ClusterConfiguration]
+    private var last: Content
     private var isReading = false
     private(set) var deadline = Instant.zero
 
     private static let pause = Duration.milliseconds(250)
 
     init(_ path: String, from configuration: ClusterConfiguration) {
-        (self.path, last) = (path, [configuration.asListed])
+        (self.path, last) = (path, .usable(configuration.asListed))
     }
 
     /// Whether the file has changed since the last call that said so.

@@ -85,7 +85,7 @@ struct LocalMachine: DaemonHost, ~Copyable {
         let results = try doors.takeResults().map(ServiceInput.peer)
         var inputs = doors.isReady(signals.descriptor) ? takeSignals() : []
         let now = now
-        if watch?.hasChanged(at: now) == true { inputs.append(.signal(.hangUp)) }
+        if watch?.hasChanged(at: now) == true { inputs += readFiles() }
         let isDue = now >= due
         if isDue || doors.isReady(guardDoor.descriptor) {
             inputs += guardDoor.advance(sparing: hook.process)
@@ -99,6 +99,13 @@ struct LocalMachine: DaemonHost, ~Copyable {
         }
         if doors.isReady(lister.descriptor), let result = lister.next() { inputs.append(result) }
         return inputs
+    }
+
+    private mutating func readFiles() -> [ServiceInput] {
+        let read = files.read(at: log.level)
+        // Log the change of the level at the more verbose of the two levels.
+        log.level = max(log.level, read.compactMap(\.logLevel).max() ?? log.level)
+        return read.map(ServiceInput.peer)
     }
 
     private mutating func takeSignals() -> [ServiceInput] {
@@ -140,12 +147,7 @@ struct LocalMachine: DaemonHost, ~Copyable {
             case .kill: hook.kill()
             }
         }
-        if actions.readsFiles {
-            let read = files.read(at: log.level)
-            // Log the change of the level at the more verbose of the two levels.
-            log.level = max(log.level, read.compactMap(\.logLevel).max() ?? log.level)
-            inputs += read.map(ServiceInput.peer)
-        }
+        if actions.readsFiles { inputs += readFiles() }
         if let level = actions.peer.logLevel { log.level = level }
         if !actions.notifications.isEmpty {
             ServiceManager.notify(actions.notifications.map(\.text).joined(separator: "\n"))
