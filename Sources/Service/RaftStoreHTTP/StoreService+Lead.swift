@@ -50,8 +50,8 @@ extension StoreService {
         switch answer {
         case .notYet: return
         case .granted(let granted) where granted == term ?? granted:
-            if term == nil { bind(to: granted, at: now) }
             guard requests.values.contains(where: \.isLead) else { return }
+            if term == nil { bind(to: granted, at: now) }
             response = Response(.ok, .json, "{\"term\":\(granted)}\n")
         case .granted, .fenced: response = Response(.askedToEnd)
         }

@@ -78,6 +78,16 @@ struct StandbyTests {
         #expect(rig.messages(of: "standbyReady").count == 1)
     }
 
+    @Test("a standby that withdraws its question just before the answer is ended")
+    func lateWithdrawal() {
+        var rig = warming()
+        rig.askToLead()
+        rig.lead()
+        rig.askToLead(false)
+        rig.take(.guardReport(.started(Term(5), process: 812)))
+        #expect(rig.answer == .fenced)
+    }
+
     @Test("a follower tells its leader whether it is ready")
     func tells() {
         var rig = warming()

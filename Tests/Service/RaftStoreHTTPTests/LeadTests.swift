@@ -13,6 +13,11 @@ struct LeadTests {
 
     init() { desk.service = StoreService(standby: 9) }
 
+    private mutating func grant() {
+        _ = desk.send("POST /lead")
+        desk.service.answerQuestions(with: .granted(Term(3)), at: desk.now)
+    }
+
     private func isStale(_ number: Int) -> Bool {
         String(decoding: desk.service.server.output(of: number), as: UTF8.self)
             .contains("\r\nRaft-Stale: true\r\n")
@@ -53,7 +58,7 @@ struct LeadTests {
 
     @Test("a socket never gives a second term", arguments: [LeadAnswer.fenced, .granted(Term(4))])
     mutating func fenced(answer: LeadAnswer) {
-        desk.service.answerQuestions(with: .granted(Term(3)), at: desk.now)
+        grant()
         let number = desk.send("POST /lead")
         desk.service.answerQuestions(with: answer, at: desk.now)
         let response = desk.response(number)
@@ -77,6 +82,8 @@ struct LeadTests {
         desk.answer()
         #expect(reads.map(isStale) == [true, true])
         desk.service.answerQuestions(with: .granted(Term(3)), at: desk.now)
+        #expect(desk.ask("PUT /store/a", content: "1")?.status == 409, "nobody has asked")
+        grant()
         #expect(desk.ask("PUT /store/a", content: "1")?.status == 204)
         let read = desk.send("GET /store/a")
         desk.answer()
@@ -96,10 +103,10 @@ struct LeadTests {
     @Test("a read that waits at the time of the answer asks the leader")
     mutating func asksAgain() {
         let number = desk.send("GET /store/a")
-        desk.service.answerQuestions(with: .granted(Term(3)), at: desk.now)
+        grant()
         _ = desk.service.take(
             [ClientAnswer(ticket: 10, outcome: .readable)], from: desk.store, at: desk.now)
         #expect(desk.response(number) == nil)
-        #expect(desk.service.takeRequests(at: desk.now) == [.read(ticket: 11)])
+        #expect(desk.service.takeRequests(at: desk.now) == [.read(ticket: 12)])
     }
 }

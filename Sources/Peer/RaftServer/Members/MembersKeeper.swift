@@ -47,6 +47,9 @@ struct MembersKeeper: Hashable, Sendable {
     var busyUntil: Instant
     var seenTerm = Term.zero
 
+    /// For how long a peer looks at the members after news: several heartbeats.
+    private let attention: Duration
+
     /// Until when a peer that has started as the only member waits for the other peers of its file.
     var unsureUntil = Instant.zero
 
@@ -66,8 +69,9 @@ struct MembersKeeper: Hashable, Sendable {
         var reportAt: Instant?
     }
 
-    init(disk: UInt64?, record: MembershipRecord?, at now: Instant) {
-        (self.disk, self.record, saved, busyUntil) = (disk, record, record, now + .seconds(1))
+    init(disk: UInt64?, record: MembershipRecord?, _ timing: Timing, at now: Instant) {
+        attention = max(.seconds(1), timing.heartbeatInterval * 5)
+        (self.disk, self.record, saved, busyUntil) = (disk, record, record, now + attention)
     }
 
     var isSaved: Bool { saved?.history == record?.history && saved?.version == record?.version }
@@ -80,7 +84,7 @@ struct MembersKeeper: Hashable, Sendable {
     }
 
     /// Notes that something has happened that may call for a change.
-    mutating func stir(at now: Instant) { busyUntil = now + .seconds(1) }
+    mutating func stir(at now: Instant) { busyUntil = now + attention }
 
     /// The peers that have recently shown another history.
     func foreigners(at now: Instant) -> [NodeID] {

@@ -173,6 +173,9 @@ extension RaftServer {
                     reason ?? "most files have another address for the new disk of peer \(old.id)"
             } else if node.membership.isQuorum(where: { answers($0, at: now) }) {
                 (record.members[index].disk, record.members[index].part) = (new.disk, .replacing)
+            } else {
+                reason =
+                    reason ?? "too few members answer to give the new disk of peer \(old.id) a vote"
             }
         }
         return reason

@@ -73,7 +73,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         if let record = settings.record {
             peers.update(listed: settings.peers, record, without: settings.id, at: now)
         }
-        members = MembersKeeper(disk: settings.disk, record: settings.record, at: now)
+        members = MembersKeeper(
+            disk: settings.disk, record: settings.record, settings.timing, at: now)
         trust = PeerTrust(settings, others: peers.ids, at: now, using: &generator)
         strangers = StrangerBudget(at: now)
         repair = settings.logDamage.map { _ in LogRepair(at: now) }

@@ -49,7 +49,10 @@ extension Operator {
 
     /// Whether a leader has yet to yield to a peer of higher priority, and could at any moment.
     func mayGiveWay(_ leader: Int) -> Bool {
-        let highest = peers.indices.map(settings.priority).max() ?? 0
+        // A standby does not yield to a command that would start cold.
+        let isWarm = settings.command(of: leader)?.isStandby == true
+        let rivals = peers.indices.filter { !isWarm || settings.command(of: $0)?.isStandby == true }
+        let highest = rivals.map(settings.priority).max() ?? 0
         return settings.isPreempting && settings.priority(of: leader) < highest
     }
 

@@ -70,7 +70,12 @@ extension LeaderCommand {
 
     /// Notes whether a question of this run waits.
     mutating func note(isAsking: Bool, run number: UInt64, _ turn: inout ServiceTurn) {
-        guard let run, run.number == number, run.isStandby else { return }
+        guard let run, run.number == number else { return }
+        guard run.isStandby else {
+            // The guard has the lease already, and the command would hold it without ever working.
+            if !isAsking, !run.isStopping { stop(&turn) }
+            return
+        }
         self.run?.isAsking = isAsking
         enter(run.stage, at: turn.now)
         // A standby may ask and withdraw without a pause, so only its first question is logged.
