@@ -207,7 +207,7 @@ struct CommandTests {
         }
     }
 
-    @Test("A command that names an unknown peer sends no request")
+    @Test("A command that names an unknown peer only asks for the members")
     func unknownPeer() throws {
         try with { peers in
             for line in ["transfer --to 9", "drain 9", "wait --not 9", "leader --here 9"] {
@@ -215,7 +215,7 @@ struct CommandTests {
                 #expect(outcome.error.hasPrefix("there is no peer 9 in"), "\(line)")
             }
             #expect(peers.run("drain two").error == "the id of a peer is a whole number, not two")
-            #expect(peers.change { $0.asked.isEmpty })
+            #expect(peers.change { $0.asked.allSatisfy { $0.1 == .state } })
         }
     }
 }

@@ -149,7 +149,7 @@ def grow_and_shrink(programs, network):
         stage.start_peer(leader)
         wait(lambda: stage.log(leader).count("this peer was removed") == 2, "it says so after a restart")
         stage.configure([leader])
-        stage.control("get", "count", on=leader)
+        stage.control("get", "count", on=stage.ids[0])
         stage.control("undrain", str(stage.ids[0]), on=stage.ids[0])
         stage.check_history()
     return {"three peers become five": span, "the longest wait of a change meanwhile": longest / 1e6}
