@@ -9,6 +9,10 @@ extension Lesson {
             one of the new members.
             """)
         let (old, joint, new) = ("1, 2, 3", "1, 2, 3 and also 1, 2, 3, 4, 5", "1, 2, 3, 4, 5")
+        let sides: KeyValuePairs<Int, Note> = [
+            1: "old and new", 2: "old members", 3: "old members", 4: "old and new",
+            5: "old and new",
+        ]
         lesson.play(cutWhileGrowing(), as: "The network breaks during the change")
         lesson.say(
             .once(.members(of: 3, old)), "Peers 1, 2 and 3 are the members, and peer 1 leads.",
@@ -17,7 +21,8 @@ extension Lesson {
             .says(5, .following),
             "Peers 4 and 5 start and follow the leader, but have no vote yet.",
             [.follows(4, 1), .follows(5, 1), .members(of: 1, old)],
-            "Every machine has the new file. A newcomer must answer for 2 s before it gets a vote.")
+            "Every machine has the new file. A newcomer must answer for 2 s before it gets a vote.",
+            notes: [4: "no vote", 5: "no vote"])
         lesson.say(
             .world(.linksCut),
             "The network breaks: peers 1, 4 and 5 no longer reach peers 2 and 3.",
@@ -30,7 +35,7 @@ extension Lesson {
             .once(.members(of: 5, joint)),
             "Peer 1 begins a joint consensus: it needs majorities of the three and of the five.",
             [.members(of: 1, joint), .members(of: 5, joint), .members(of: 2, old)],
-            "Peers 2 and 3 never hear of that.")
+            "Peers 2 and 3 never hear of that.", notes: sides)
         lesson.say(
             .says(2, .leadershipWon),
             "Peers 2 and 3 are a majority of the old members, and elect peer 2.",
@@ -39,7 +44,8 @@ extension Lesson {
             .world(.command, to: 1),
             "Peer 1 has three of five but only one of three, so it ends its service.",
             [.serviceEnded(on: 1), .members(of: 1, joint), .follows(4, 1), .follows(5, 1)],
-            "Any majority of the old members includes peer 2 or peer 3, so only one side can go on."
+            "Any majority of the old members includes peer 2 or peer 3, so only one side can go on.",
+            notes: sides
         )
         lesson.say(
             .world(.command, to: 2), "Only then does the service start beside peer 2.",
