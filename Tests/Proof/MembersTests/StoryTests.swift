@@ -57,6 +57,19 @@ final class StoryTests {
         #expect(world.checker.starts == 1)
     }
 
+    @Test("a follower that first answers its leader after seconds ends the fixed mode then")
+    func lateAnswer() throws {
+        world.drops = { from, to, bytes in
+            to == (from == 3 ? 2 : 3)
+                && String(decoding: bytes, as: UTF8.self).contains(#""AppendEntries","args""#)
+        }
+        world.start(1...3, with: three)
+        world.run(for: .seconds(5))
+        try #require(world.leader != nil && world.machines.allSatisfy { $0.record == nil })
+        world.drops = { _, _, _ in false }
+        try settle(on: three)
+    }
+
     @Test("a cluster that only elects changes its members without writing an entry")
     func noEntries() throws {
         try begin(three, isWriting: false)

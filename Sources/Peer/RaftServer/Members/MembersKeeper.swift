@@ -44,7 +44,7 @@ struct MembersKeeper: Hashable, Sendable {
     var nextRound: Instant?
 
     /// Until when each turn looks at the members; a settled cluster does not pay for them.
-    var busyUntil: Instant
+    private var busyUntil: Instant
     var seenTerm = Term.zero
 
     /// For how long a peer looks at the members after news: several heartbeats.
@@ -85,6 +85,14 @@ struct MembersKeeper: Hashable, Sendable {
 
     /// Notes that something has happened that may call for a change.
     mutating func stir(at now: Instant) { busyUntil = now + attention }
+
+    /// Whether this turn looks at the members.
+    ///
+    /// One does now and then without news, because a change may also wait for the log or for time.
+    mutating func isDue(at now: Instant) -> Bool {
+        if now > busyUntil + attention { busyUntil = now }
+        return now <= busyUntil || nextRound != nil
+    }
 
     /// The peers that have recently shown another history.
     func foreigners(at now: Instant) -> [NodeID] {

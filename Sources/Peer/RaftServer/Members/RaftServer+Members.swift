@@ -26,7 +26,7 @@ extension RaftServer {
         guard members.disk != nil else { return }
         let isLeaderless = node.isLeaderless(at: turn.now)
         if isLeaderless || members.seenTerm != node.durable.term { members.stir(at: turn.now) }
-        guard turn.now <= members.busyUntil || members.nextRound != nil else { return }
+        guard members.isDue(at: turn.now) else { return }
         members.seenTerm = node.durable.term
         members.leaderlessSince = isLeaderless ? members.leaderlessSince ?? turn.now : nil
         enterTermOfRecord(&turn)
