@@ -483,6 +483,22 @@ final class StoryTests {
         try settle(on: moved)
     }
 
+    @Test("an emptied machine at the address that its peer has left gets no vote")
+    func emptiedAtOldAddress() throws {
+        try begin(three)
+        let (moved, disk) = (three.merging([3: 13]) { $1 }, world[3].directory.id)
+        world.wipe(world[3])
+        world.run(for: .seconds(1))
+        world.start(1...2, with: moved)
+        world.run(for: .seconds(1))
+        world.start(world[3])
+        world.run(for: .seconds(4))
+        #expect(world[1].record?[NodeID(3)]?.disk == disk)
+        world.start([3], with: moved)
+        world.crash(world[3])
+        try settle(on: moved)
+    }
+
     // MARK: A lost majority
 
     @Test("a peer whose disk went back recovers without the dead peer that it waits for")
