@@ -215,6 +215,14 @@ final class StoryTests {
         try settle(on: next)
     }
 
+    @Test("members that answer carry the entries that they have, and no later one")
+    func carriedEntries() throws {
+        try begin(three)
+        let node = try #require(world.leader?.server?.node)
+        #expect(node.membersCarry(node.commitIndex, since: .zero, at: world.now))
+        #expect(!node.membersCarry(node.log.last.index.next, since: .zero, at: world.now))
+    }
+
     @Test("a new leader writes its predecessor's joint record again before it ends it")
     func restamp() throws {
         try begin(three)
@@ -561,6 +569,17 @@ final class StoryTests {
         change(to: three)
         try settle(on: three)
         expectWrites()
+    }
+
+    @Test(
+        "during a recovery, only all members together are a quorum",
+        arguments: [MembershipRecord.Phase.regrouping, .recovering])
+    func unanimous(phase: MembershipRecord.Phase) throws {
+        try begin(three)
+        var record = try #require(world[1].record)
+        record.phase = phase
+        #expect(record.membership().isQuorum { _ in true })
+        #expect(!record.membership().isQuorum { $0 != NodeID(3) })
     }
 
     @Test("two survivors that each recover alone never exchange entries")
