@@ -135,4 +135,10 @@ extension LogRecord {
             [.number("count", count), .text("sources", parts.joined(separator: ", "))],
             "refused \(count) datagrams within a minute: \(parts.joined(separator: ", "))")
     }
+
+    static func warmingHandOver(to successor: NodeID) -> LogRecord {
+        LogRecord(
+            .info, "warmingHandOver", [.other(successor)],
+            "hands over to peer \(successor): that peer's standby is ready, and this one's is not")
+    }
 }

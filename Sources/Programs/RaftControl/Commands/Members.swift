@@ -18,7 +18,7 @@ extension Command {
                 To change the members, put the new cluster.json on every machine that runs or comes,
                 reload the peers, and start the new ones, in any order.
 
-                This shows who is a member, which peer has the same ids in its file as this machine,
+                This shows the members, whether each peer's file lists the same ids as the local one,
                 and what a change waits for. Exits with 0 if the committed members are the peers of
                 the file, each with its present disk. A member that does not answer counts as having it.
 

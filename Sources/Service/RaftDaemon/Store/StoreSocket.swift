@@ -7,7 +7,7 @@ internal import RaftService
 internal import RaftStore
 internal import RaftStoreHTTP
 
-/// The socket of one leadership or of one standby, for the guarded command.
+/// The socket through which the guarded command uses the store, as the leader or as a standby.
 final class StoreSocket {
     /// The leadership; `nil` until a standby has its answer.
     var term: Term? { service.term }
