@@ -57,7 +57,7 @@ struct FlowTests {
         let outcomes = (1...100).map { _ in sent(leader.step(.proposed(command: command))) }
         #expect(outcomes[0] == [[1]])
         #expect(outcomes[1] == [])
-        #expect(outcomes[2] == [[2]])
+        #expect(outcomes[2] == [[2], [3]], "the rest of a burst leaves with it")
         #expect(outcomes.joined().count == 8)
         #expect(sent(acknowledge(4, to: &leader)).count == 8)
         #expect(sent(leader.waitForDeadline()) == [[5]], "time brings no more")

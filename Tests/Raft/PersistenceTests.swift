@@ -172,8 +172,11 @@ struct PersistenceTests {
         for id in cluster.membership.members where cluster[id].node == nil { cluster.start(id) }
         let leader = try cluster.elect(within: .seconds(20)).leader
         let before = cluster.applied.count
-        cluster.handle(.proposed(command: [0xFF]), at: leader)
-        cluster.run(for: .seconds(3))
+        // With such disks, a new leader may lose its term before it has committed anything.
+        for _ in 1...3 {
+            cluster.handle(.proposed(command: [0xFF]), at: cluster.leader ?? leader)
+            cluster.run(for: .seconds(1))
+        }
         #expect(cluster.elections > 1)
         #expect(cluster.applied.count > before)
     }

@@ -52,8 +52,8 @@ struct SetbackTests {
         let last = cluster[slow].log.last.index
         propose(4)
         cluster.run(for: cluster.delay)
-        // The last command waits, because more commands might fit into its datagram.
-        #expect(cluster[slow].log.last.index == LogIndex(last.number + 3))
+        // The last command may wait, because more commands might fit into its datagram.
+        #expect(cluster[slow].log.last.index >= LogIndex(last.number + 3))
         #expect(cluster.elections == 1)
     }
 

@@ -105,7 +105,10 @@ private final class StorageKeeper: @unchecked Sendable {
     func run(_ job: Disk.Job) -> Disk.Report {
         switch job {
         case .save(let change):
-            return Disk.Report(answer: save(change), news: takeNews(), isInspection: false)
+            let (size, answer) = (storage.logCapacity, save(change))
+            // Only a log that grows, or another program, can make the room short.
+            let news = takeNews(measuringRoom: room != nil || storage.logCapacity != size)
+            return Disk.Report(answer: answer, news: news, isInspection: false)
         case .remember(let memory):
             return Disk.Report(answer: save(memory), news: [], isInspection: false)
         case .record(let record):
@@ -142,7 +145,7 @@ private final class StorageKeeper: @unchecked Sendable {
         return .recorded(nil)
     }
 
-    private func takeNews() -> [DiskNews] {
+    private func takeNews(measuringRoom: Bool = true) -> [DiskNews] {
         var news: [DiskNews] = storage.rewritten.isEmpty ? [] : [.rewritten(storage.rewritten)]
         storage.rewritten = []
         if storage.obstacle != obstacle {
@@ -150,6 +153,7 @@ private final class StorageKeeper: @unchecked Sendable {
             news.append(
                 obstacle.map { .unwritable($0.problem, isReadOnly: $0.isReadOnly) } ?? .writable)
         }
+        guard measuringRoom || storage.isFull else { return news }
         let present = storage.room.map { DiskRoom(free: $0.free, log: $0.log) }
         if present != room { news.append(.room(present)) }
         room = present

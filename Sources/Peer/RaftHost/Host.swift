@@ -1,20 +1,22 @@
-package import Raft
-package import RaftServer
+public import Raft
+public import RaftServer
 
 /// The process and the machine around a server, as its event loop needs them.
+@usableFromInline
 package protocol Host: ~Copyable {
     associatedtype Composition: Server
+    associatedtype Failure: Error
 
     var now: Instant { get }
 
     /// Waits for an input, or for the deadline.
-    mutating func wait(until deadline: Instant) throws(HostFailure)
+    mutating func wait(until deadline: Instant) throws(Failure)
 
     /// Takes the oldest input from the network; `nil` if there is none.
-    mutating func nextFromNetwork() throws(HostFailure) -> ServerInput?
+    mutating func nextFromNetwork() throws(Failure) -> ServerInput?
 
     /// Takes all other inputs, such as signals, local clients and resolved names.
-    mutating func takeFromElsewhere(for server: Composition) throws(HostFailure)
+    mutating func takeFromElsewhere(for server: Composition) throws(Failure)
         -> [Composition.Input]
 
     /// Sends datagrams, and returns the failures.
@@ -23,10 +25,10 @@ package protocol Host: ~Copyable {
     /// Starts to save a change.
     ///
     /// - Precondition: the change before it is saved.
-    mutating func save(_ change: DurableChange) throws(HostFailure)
+    mutating func save(_ change: DurableChange) throws(Failure)
 
     /// The outcome of the present save; `nil` if it is not done.
-    mutating func takeSaved() throws(HostFailure) -> WriteOutcome?
+    mutating func takeSaved() throws(Failure) -> WriteOutcome?
 
     /// Performs actions that do not have to wait for the disk any longer.
     ///
@@ -47,9 +49,10 @@ extension Host where Self: ~Copyable {
     /// must be impossible to guess.
     ///
     /// - Throws: if the disk or a system call failed for good.
+    @inlinable
     package mutating func turn(
         _ loop: inout EventLoop<Composition>, using generator: inout some RandomNumberGenerator
-    ) throws(HostFailure) -> Composition.Actions {
+    ) throws(Failure) -> Composition.Actions {
         while true {
             if let last = try carryOut(&loop, using: &generator) { return last }
             try wait(until: loop.deadline)
@@ -57,7 +60,8 @@ extension Host where Self: ~Copyable {
         }
     }
 
-    private mutating func gather(into loop: inout EventLoop<Composition>) throws(HostFailure) {
+    @inlinable
+    mutating func gather(into loop: inout EventLoop<Composition>) throws(Failure) {
         if let outcome = try takeSaved() { loop.endWrite(outcome, at: now) }
         for _ in 0..<ServerInput.datagramsPerTurn {
             guard let input = try nextFromNetwork() else { break }
@@ -68,9 +72,10 @@ extension Host where Self: ~Copyable {
     }
 
     /// Carries out the effects of a turn, and returns the last actions if it was the last turn.
-    private mutating func carryOut(
+    @inlinable
+    mutating func carryOut(
         _ loop: inout EventLoop<Composition>, using generator: inout some RandomNumberGenerator
-    ) throws(HostFailure) -> Composition.Actions? {
+    ) throws(Failure) -> Composition.Actions? {
         while let effect = loop.next(at: now, using: &generator) {
             switch effect {
             case .step(_, let output):

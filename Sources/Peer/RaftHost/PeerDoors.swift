@@ -11,7 +11,7 @@ package struct PeerDoors: ~Copyable {
     private var disk: Disk
     private var lookups = NameLookups()
     private var addresses: AddressWatch?
-    private var snapshots = Jobs<Applier, ServerInput> { .event(.snapshotTaken($0.snapshot())) }
+    private var snapshots = Jobs<SnapshotJob, ServerInput> { $0.run() }
     private var isMemoryUnsaved = false
     private var records: [LogRecord] = []
     private var recordSaved: ServerInput?
@@ -95,9 +95,7 @@ package struct PeerDoors: ~Copyable {
     /// Performs the peer's actions, and returns the inputs that result at once.
     package mutating func perform(_ actions: ServerActions) -> [ServerInput] {
         var inputs = send(actions.datagrams)
-        if let source = actions.snapshotSource, let result = snapshots.start(source) {
-            inputs.append(result)
-        }
+        inputs += actions.snapshotJobs.compactMap { snapshots.start($0) }
         inputs += actions.lookups.compactMap { lookups.start($0, at: actions.names[$0] ?? "") }
         do throws(SystemError) {
             if let record = actions.record { try disk.save(record: record) }

@@ -130,7 +130,7 @@ package struct PeerSockets: ~Copyable {
             {
                 batch = batch.dropFirst(
                     connection.socket.send(
-                        batch.map(\.bytes), to: first.destination,
+                        batch.map { $0.bytes }, to: first.destination,
                         hasSegments: connection.hasSegments))
             }
             for datagram in batch {

@@ -39,7 +39,15 @@ extension DataDirectory {
     }
 
     /// Makes sure that the next start finds everything that was saved, or sets ``obstacle``.
-    mutating func restoreFiles() {
+    ///
+    /// After a save that has only appended entries, a log in its place is enough, at a third of the
+    /// cost. The loss of another file counts as one that has come just after the save.
+    mutating func restoreFiles(afterAppending: Bool = false) {
+        if afterAppending, let logFile,
+            (try? isInPlace(.log, logFile.handle, logFile.capacity)) == true
+        {
+            return
+        }
         do throws(StorageError) {
             let lost = try asking { () throws(SystemError) in try lostFiles() }
             if !lost.isEmpty { try reclaimDirectory() }

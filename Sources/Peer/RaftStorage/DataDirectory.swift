@@ -18,6 +18,9 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// The size of the entries after the snapshot, in bytes, including replaced entries.
     package var logBytes: Int { logFile?.recordBytes ?? 0 }
 
+    /// The size of the file `log` with its spare room, in bytes.
+    package var logCapacity: Int { logFile?.capacity ?? 0 }
+
     package var log: Log { logFile?.log ?? Log() }
 
     /// The problems that were found and repaired when the directory was opened.
@@ -109,13 +112,14 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         isFull = false
         if obstacle != nil { inspect() }
         if let obstacle { throw obstacle }
+        let recorded = stateFile.newest
         let lackOfRoom: SystemError?
         do throws(SystemError) {
             lackOfRoom = try write(durableChange)
         } catch {
             throw note(error)
         }
-        restoreFiles()
+        restoreFiles(afterAppending: stale.isEmpty && stateFile.newest == recorded)
         if let obstacle { throw obstacle }
         isFull = lackOfRoom != nil
         if let lackOfRoom { throw .failed(lackOfRoom) }

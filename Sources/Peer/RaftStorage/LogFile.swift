@@ -68,6 +68,9 @@ struct LogFile<Handle: File> {
         max(min(size / 4, 1 << 20, freeBytes / 16), 1 << 12)
     }
 
+    /// From this size on, a record gains less from written room than the writing costs, in bytes.
+    private static var largeRecord: Int { 1 << 15 }
+
     /// Whether this change needs a new file: a file of version 1 has no room for entries, and no
     /// file has room for a second snapshot.
     func isOutgrown(by change: DurableChange) -> Bool {
@@ -83,11 +86,16 @@ struct LogFile<Handle: File> {
         guard !(change.entries.isEmpty && change.start > log.last.index) else { return nil }
         var bytes = LogRecord.encode(change, at: size, layout)
         let end = size + bytes.count
+        var extent = end
         if layout.hasRoom, end > capacity {
             // A short log of large records would otherwise grow with each of them.
             let room = Self.room(
                 behind: max(end, 64 * bytes.count), (directory.freeBytes ?? .max) - bytes.count)
-            bytes.pad(to: bytes.count + room)
+            extent += room
+            // Zeros would double what a stream of large records writes.
+            if bytes.count < Self.largeRecord || !handle.reserve(upTo: extent) {
+                bytes.pad(to: bytes.count + room)
+            }
         }
         do throws(SystemError) {
             try handle.write(bytes, at: size)
@@ -98,7 +106,7 @@ struct LogFile<Handle: File> {
         }
         try handle.flush()
         log.make(change)
-        capacity = max(capacity, size + bytes.count)
+        capacity = max(capacity, extent)
         size = end
         return nil
     }

@@ -70,6 +70,11 @@ extension ConfigurationDigest {
     /// The number of peers in the configuration.
     package var peerCount: Int { Int(safety.prefix(2), radix: 16) ?? 0 }
 
+    /// Whether both files say the same, whatever the standings are.
+    package func isSameFile(as other: ConfigurationDigest) -> Bool {
+        safety == other.safety && layout == other.layout
+    }
+
     /// Whether both files have the same ids.
     package func hasSameIDs(as other: ConfigurationDigest) -> Bool {
         safety == other.safety || safety.utf8.prefix(8).elementsEqual(other.safety.utf8.prefix(8))

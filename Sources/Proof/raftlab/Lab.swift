@@ -152,6 +152,7 @@ struct Lab: ~Copyable {
         case .step(_, let output): send(output.requests)
         case .perform(let actions):
             send(actions.peer.datagrams)
+            for job in actions.peer.snapshotJobs { loop.add(job.run()) }
             news.append(actions.peer)
         case .save(let change):
             let start = Instant.now

@@ -54,29 +54,30 @@ extension RaftNode {
     }
 
     private func successors(of leader: Leader, _ now: Instant) -> [NodeID] {
-        let willing = liveFollowers(of: leader, leader.present(at: now)).filter { follower in
-            follower.isWilling && membership.priority(of: follower.peer) > 0
-        }
+        let present = leader.present(at: now)
         // A follower that did not answer one of the last two rounds may have died.
-        let recent = leader.present(at: now) - timing.lastTwoRounds
-        let ranks = willing.map { follower in
+        let recent = present - timing.lastTwoRounds
+        var ranks: [(UInt64, Int, Int, Readiness, Int, peer: NodeID)] = []
+        ranks.reserveCapacity(leader.followers.count)
+        for follower in leader.followers
+        where follower.isWilling && follower.isLive(at: present, timing) {
+            let priority = membership.priority(of: follower.peer)
+            guard priority > 0 else { continue }
             let isRecent = follower.answered ?? .zero >= recent
-            let keepsUp = follower.keepsUp(at: leader.present(at: now), timing)
-            return (
-                keepsUp ? 0 : log.last.index.number - follower.match.number,
-                follower.isUpToDate(with: log) ? 0 : 1, isRecent ? 0 : 1, follower.readiness,
-                -membership.priority(of: follower.peer), peer: follower.peer
-            )
+            let keepsUp = follower.keepsUp(at: present, timing)
+            ranks.append(
+                (
+                    keepsUp ? 0 : log.last.index.number - follower.match.number,
+                    follower.isUpToDate(with: log) ? 0 : 1, isRecent ? 0 : 1, follower.readiness,
+                    -priority, follower.peer
+                ))
         }
-        return ranks.sorted { $0 < $1 }.map(\.peer)
+        ranks.sort { $0 < $1 }
+        return ranks.map { $0.peer }
     }
 
-    /// The followers that had answered within the minimum election timeout before `now`.
     func liveFollowers(of leader: Leader, _ now: Instant) -> [Progress] {
-        leader.followers.filter { follower in
-            guard let answered = follower.answered else { return false }
-            return now < answered + timing.electionTimeout.lowerBound
-        }
+        leader.followers.filter { $0.isLive(at: now, timing) }
     }
 
     /// The named follower if it can take over; the best one if none is named.

@@ -135,7 +135,7 @@ extension RaftNode {
 extension RaftNode {
     /// Whether a follower has answered this leader within the minimum election timeout.
     package func hears(_ peer: NodeID, at now: Instant) -> Bool {
-        role.leader?[peer]?.answered.map { now < $0 + timing.electionTimeout.lowerBound } ?? false
+        role.leader?[peer]?.isLive(at: now, timing) ?? false
     }
 
     /// Whether a follower answers, and has the committed log or lacks only entries in flight.

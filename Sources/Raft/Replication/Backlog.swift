@@ -47,6 +47,7 @@ extension Progress {
     func keepsUp(at now: Instant, _ timing: Timing) -> Bool {
         guard let lag = backlog?.lag(at: now) else { return true }
         if case .snapshot = flow { return false }
-        return lag < timing.transferLimit && (lag - (roundTrip ?? .zero)) * 2 < timing.transferLimit
+        let limit = timing.transferLimit
+        return lag < limit && (lag - (roundTrip ?? .zero)).microseconds * 2 < limit.microseconds
     }
 }

@@ -4,8 +4,8 @@
 /// they are idle. So the window follows the delay, as in LEDBAT (RFC 6817), and only dense losses
 /// shrink it.
 package struct CongestionWindow: Hashable, Sendable {
-    /// The largest window: with Linux's default limit, a peer's socket holds about 180 datagrams.
-    package static let largest = 176
+    /// The largest window: with Linux's default limit, a socket holds 450 datagrams in segments.
+    package static let largest = 448
 
     /// The size for a link of unknown speed.
     private let initial: Double

@@ -74,6 +74,11 @@ struct Progress: Hashable, Sendable {
         window = CongestionWindow(oneOf: followers)
     }
 
+    /// Whether the follower had answered within the minimum election timeout before `now`.
+    func isLive(at now: Instant, _ timing: Timing) -> Bool {
+        answered.map { now < $0 + timing.electionTimeout.lowerBound } ?? false
+    }
+
     /// How many requests count against the window.
     var inFlight: Int {
         switch flow {
@@ -90,9 +95,11 @@ extension Progress {
     /// nothing.
     ///
     /// Entries leave at once if no request is under way. Otherwise, they leave with the next reply,
-    /// or when they fill a datagram, so they gather while a disk or the network is busy.
+    /// or when they fill a datagram, so they gather while a disk or the network is busy. The rest
+    /// of a burst leaves with it: the end of a long command would otherwise need a second flush.
     mutating func nextRequest(
-        from log: Log, within limits: ReplicationLimits, asHeartbeat: Bool, at now: Instant
+        from log: Log, within limits: ReplicationLimits, asHeartbeat: Bool, isInBurst: Bool = false,
+        at now: Instant
     ) -> Request? {
         let previous = max(next.previous, log.base.index)
         func request(_ entries: ArraySlice<LogEntry>) -> Request {
@@ -112,7 +119,9 @@ extension Progress {
             let hasRoom = window.hasRoom(inFlight: ends.count, at: now)
             let entries = hasRoom ? limits.fitting(log.suffix(after: previous)) : []
             let isFull = entries.last.map { $0.index < log.last.index } ?? false
-            guard asHeartbeat || isFull || ends.isEmpty && !entries.isEmpty else { return nil }
+            guard asHeartbeat || isFull || (ends.isEmpty || isInBurst) && !entries.isEmpty else {
+                return nil
+            }
             let request = request(entries)
             // Without the second reference, `ends` grows in place.
             flow = .probe(nil)

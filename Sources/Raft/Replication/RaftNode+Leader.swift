@@ -34,44 +34,40 @@ extension RaftNode {
     /// "If last log index ≥ nextIndex for a follower: send AppendEntries RPC with log entries
     /// starting at nextIndex" (Figure 2, Leaders).
     mutating func replicate(to peer: NodeID, asHeartbeat: Bool = false, _ step: inout Step) {
-        guard var follower = role.leader?[peer] else { return }
-        let earlierRequests = step.output.requests.count
+        guard var follower = role.leader?[peer], let cause else { return }
+        let (earlierRequests, roundTrip) = (step.output.requests.count, follower.roundTrip)
+        let (term, id, commit) = (durable.term, id, commitIndex)
+        // Every AppendEntries is also a heartbeat, whatever it carries.
+        func send(after previous: LogPosition, _ entries: [LogEntry], _ piece: SnapshotPiece?) {
+            let message = AppendEntries(
+                term: term, leader: id, previous: previous, entries: entries, commit: commit,
+                cause: cause, roundTrip: roundTrip, snapshot: piece)
+            step.send(.appendEntries(message), to: peer)
+        }
         if let snapshot = neededSnapshot(of: follower) {
             let pieces = follower.nextPieces(
                 of: snapshot, bytes: limits.commandBytes, asHeartbeat: asHeartbeat, at: step.now)
             // A follower that already has the snapshot's last entry says so. For a follower of an
             // earlier version, the message is a heartbeat.
-            for piece in pieces { send(after: snapshot.last, piece: piece, to: follower, &step) }
+            for piece in pieces { send(after: snapshot.last, [], piece) }
         } else {
-            var isHeartbeat = asHeartbeat
+            var isInBurst = false
             while let request = follower.nextRequest(
-                from: log, within: limits, asHeartbeat: isHeartbeat, at: step.now)
+                from: log, within: limits, asHeartbeat: asHeartbeat && !isInBurst,
+                isInBurst: isInBurst, at: step.now)
             {
                 let previous = LogPosition(
                     term: log.term(at: request.previous) ?? .zero, index: request.previous)
                 let entries = log.suffix(after: request.previous).prefix {
                     $0.index <= request.last
                 }
-                send(after: previous, Array(entries), to: follower, &step)
-                isHeartbeat = false
+                send(after: previous, Array(entries), nil)
+                isInBurst = true
             }
         }
         if step.output.requests.count > earlierRequests { follower.lastSent = step.now }
         follower.noteBacklog(upTo: log.last.index, at: step.now, timing)
         role.leader?[peer] = follower
-    }
-
-    /// Sends an AppendEntries, which is also a heartbeat, whatever it carries.
-    private func send(
-        after previous: LogPosition, _ entries: [LogEntry] = [], piece: SnapshotPiece? = nil,
-        to follower: Progress, _ step: inout Step
-    ) {
-        guard let leader = role.leader else { return }
-        let message = AppendEntries(
-            term: durable.term, leader: id, previous: previous, entries: entries,
-            commit: commitIndex, cause: leader.cause, roundTrip: follower.roundTrip,
-            snapshot: piece)
-        step.send(.appendEntries(message), to: follower.peer)
     }
 
     /// Learns from a reply how far a follower is (Figure 2, Leaders), and sends the next entries.

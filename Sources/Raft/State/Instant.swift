@@ -41,6 +41,8 @@ public struct Instant: Hashable, Comparable, Sendable, CustomStringConvertible {
 extension Duration {
     /// The duration in whole microseconds; fractions are cut off.
     public var microseconds: Int64 {
+        // Up to 9 s, this needs no division of 128 bits.
+        if let short = Int64(exactly: self.attoseconds) { return short / 1_000_000_000_000 }
         let (seconds, attoseconds) = components
         return seconds * 1_000_000 + attoseconds / 1_000_000_000_000
     }

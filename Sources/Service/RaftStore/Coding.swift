@@ -7,6 +7,9 @@ internal import Raft
 struct ByteWriter {
     private(set) var bytes: [UInt8] = []
 
+    /// By default, most commands and outcomes need a single allocation.
+    init(capacity: Int = 216) { bytes.reserveCapacity(capacity) }
+
     mutating func add(_ number: UInt64) {
         unsafe withUnsafeBytes(of: number.littleEndian) { unsafe bytes += $0 }
     }

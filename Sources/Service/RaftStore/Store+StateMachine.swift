@@ -10,7 +10,7 @@ extension Store: StateMachine {
 
     /// The whole store as bytes, which are the same on all peers.
     package func snapshot() -> [UInt8] {
-        var writer = ByteWriter()
+        var writer = ByteWriter(capacity: size + 64 * outcomes.requests.count)
         writer.add(revision.number)
         writer.add(position.number)
         writer.add(outcomes.lastForgotten.number)

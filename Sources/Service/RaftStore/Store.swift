@@ -83,11 +83,16 @@ package struct Store: Hashable, Sendable {
     }
 
     private mutating func make(_ change: StoreChange, at index: LogIndex) {
-        size += growth(by: [change])
+        let old: Entry?
         switch change {
-        case .put(let key, let value): entries[key] = Entry(value: value, revision: index)
-        case .delete(let key): guard entries.removeValue(forKey: key) != nil else { return }
+        case .put(let key, let value):
+            old = entries.updateValue(Entry(value: value, revision: index), forKey: key)
+            size += StoreLimits.cost(of: key, value)
+        case .delete(let key):
+            old = entries.removeValue(forKey: key)
+            guard old != nil else { return }
         }
+        if let old { size -= StoreLimits.cost(of: change.key, old.value) }
         revision = index
     }
 }

@@ -9,8 +9,9 @@ package struct StoreKey: Hashable, Comparable, Sendable, CustomStringConvertible
     /// Makes a key of these bytes; `nil` if they are no valid key.
     package init?(_ bytes: [UInt8]) {
         guard (1...StoreLimits.keyBytes).contains(bytes.count),
-            String(validating: bytes, as: UTF8.self) != nil,
-            !String(decoding: bytes, as: UTF8.self).unicodeScalars.contains(where: \.isControl)
+            bytes.allSatisfy({ 0x20..<0x7F ~= $0 })
+                || String(validating: bytes, as: UTF8.self)?.unicodeScalars
+                    .contains(where: \.isControl) == false
         else { return nil }
         self.bytes = bytes
     }

@@ -6,7 +6,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-enum feature { has_been_asked = 1, has_sse42 = 2, has_sha = 4 };
+enum feature { has_been_asked = 1, has_sse42 = 2, has_sha = 4, has_avx2 = 8 };
 
 /// Asks the processor only once, because a virtual machine takes many microseconds to answer.
 static inline bool processor(enum feature feature) {
@@ -17,7 +17,12 @@ static inline bool processor(enum feature feature) {
         features = has_been_asked;
         if (__get_cpuid(1, &a, &b, &c, &d) && (c & needed) == needed) {
             features |= has_sse42;
-            if (__get_cpuid_count(7, 0, &a, &b, &c, &d) && (b & bit_SHA)) features |= has_sha;
+            // The system must save the wide registers too.
+            unsigned saved = 0;
+            if (c & bit_OSXSAVE) __asm__("xgetbv" : "=a"(saved), "=d"(d) : "c"(0));
+            if (!__get_cpuid_count(7, 0, &a, &b, &c, &d)) b = 0;
+            if (b & bit_SHA) features |= has_sha;
+            if ((b & bit_AVX2) && (saved & 6) == 6) features |= has_avx2;
         }
         atomic_store_explicit(&known, features, memory_order_relaxed);
     }

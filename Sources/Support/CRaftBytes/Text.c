@@ -61,14 +61,86 @@ USES_VECTORS static size_t skip(const uint8_t *text, size_t count) {
     return done;
 }
 
+#if defined(__x86_64__)
+#include <immintrin.h>
+
+// Twice as wide, and with tables for half-bytes (Muła and Lemire, "Faster Base64 Encoding and
+// Decoding Using AVX2 Instructions", 2018).
+#define TABLE(...) _mm256_setr_epi8(__VA_ARGS__, __VA_ARGS__)
+
+__attribute__((target("avx2"))) static size_t encode_wide(
+    const uint8_t *bytes, size_t count, uint8_t *text) {
+    size_t done = 0;
+    for (; done + 28 <= count; done += 24, text += 32) {
+        __m256i in = _mm256_loadu2_m128i(
+            (const __m128i_u *)(bytes + done + 12), (const __m128i_u *)(bytes + done));
+        in = _mm256_shuffle_epi8(in, TABLE(1, 0, 2, 1, 4, 3, 5, 4, 7, 6, 8, 7, 10, 9, 11, 10));
+        const __m256i values =
+            _mm256_mulhi_epu16(in & _mm256_set1_epi32(0x0FC0FC00), _mm256_set1_epi32(0x04000040)) |
+            _mm256_mullo_epi16(in & _mm256_set1_epi32(0x003F03F0), _mm256_set1_epi32(0x01000010));
+        // 0 for a capital, 1 for a small letter, and from 2 on for the rest.
+        const __m256i range = _mm256_sub_epi8(
+            _mm256_subs_epu8(values, _mm256_set1_epi8(51)),
+            _mm256_cmpgt_epi8(values, _mm256_set1_epi8(25)));
+        const __m256i shifts = _mm256_shuffle_epi8(
+            TABLE('A', 'a' - 26, -4, -4, -4, -4, -4, -4, -4, -4, -4, -4, '+' - 62, '/' - 63, 0, 0),
+            range);
+        _mm256_storeu_si256((__m256i_u *)text, _mm256_add_epi8(values, shifts));
+    }
+    return done;
+}
+
+__attribute__((target("avx2"))) static size_t decode_wide(
+    const uint8_t *text, size_t count, uint8_t *bytes) {
+    size_t done = 0;
+    for (; done + 32 <= count; done += 32, bytes += 24) {
+        const __m256i in = _mm256_loadu_si256((const __m256i_u *)(text + done));
+        const __m256i high = _mm256_srli_epi32(in, 4) & _mm256_set1_epi8(15);
+        // Each high half has a bit, and each low half the bits of those that it must not follow.
+        const __m256i row =
+            _mm256_shuffle_epi8(TABLE(16, 16, 1, 2, 4, 8, 4, 8, 16, 16, 16, 16, 16, 16, 16, 16), high);
+        const __m256i barred = _mm256_shuffle_epi8(
+            TABLE(21, 17, 17, 17, 17, 17, 17, 17, 17, 17, 19, 26, 27, 27, 27, 26),
+            in & _mm256_set1_epi8(15));
+        if (!_mm256_testz_si256(row, barred)) break;
+        const __m256i shifts = _mm256_shuffle_epi8(
+            TABLE(0, 63 - '/', 62 - '+', 52 - '0', -'A', -'A', 26 - 'a', 26 - 'a', 0, 0, 0, 0, 0, 0, 0, 0),
+            _mm256_add_epi8(high, _mm256_cmpeq_epi8(in, _mm256_set1_epi8('/'))));
+        __m256i out = _mm256_maddubs_epi16(_mm256_add_epi8(in, shifts), _mm256_set1_epi16(0x0140));
+        out = _mm256_madd_epi16(out, _mm256_set1_epi32(0x00011000));
+        out = _mm256_shuffle_epi8(out, TABLE(2, 1, 0, 6, 5, 4, 10, 9, 8, 14, 13, 12, 0, 0, 0, 0));
+        out = _mm256_permutevar8x32_epi32(out, _mm256_setr_epi32(0, 1, 2, 4, 5, 6, 0, 0));
+        memcpy(bytes, &out, 24);
+    }
+    return done;
+}
+
+#define WIDE(call) (processor(has_avx2) ? call : 0)
+#else
+#define WIDE(call) 0
+#endif
+
 size_t cbytes_encode_base64(const uint8_t *bytes, size_t count, uint8_t *text) {
-    return HAS_VECTORS ? encode(bytes, count, text) : 0;
+    if (!HAS_VECTORS || count == 0) return 0;
+    const size_t done = WIDE(encode_wide(bytes, count, text));
+    return done + encode(bytes + done, count - done, text + done / 3 * 4);
 }
 
 size_t cbytes_decode_base64(const uint8_t *text, size_t count, uint8_t *bytes) {
-    return HAS_VECTORS ? decode(text, count, bytes) : 0;
+    if (!HAS_VECTORS || count == 0) return 0;
+    const size_t done = WIDE(decode_wide(text, count, bytes));
+    return done + decode(text + done, count - done, bytes + done / 4 * 3);
 }
 
 size_t cbytes_skip_plain_text(const uint8_t *text, size_t count) {
     return HAS_VECTORS ? skip(text, count) : 0;
+}
+
+size_t cbytes_skip_to_quote(const uint8_t *text, size_t count) {
+    const uint8_t *quote = count > 0 ? memchr(text, '"', count) : NULL;
+    return quote ? (size_t)(quote - text) : count;
+}
+
+bool cbytes_are_equal(const uint8_t *one, const uint8_t *other, size_t count) {
+    return memcmp(one, other, count) == 0;
 }

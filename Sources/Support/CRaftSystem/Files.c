@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <unistd.h>
 
 int csystem_look_at_file(int descriptor, const char *path, struct csystem_file *found) {
     int base = path ? AT_FDCWD : descriptor, flags = path ? 0 : AT_EMPTY_PATH;
@@ -21,4 +22,9 @@ int csystem_look_at_file(int descriptor, const char *path, struct csystem_file *
     if (fstatat(base, path ? path : "", &whole, flags) == -1) return -1;
     *found = (struct csystem_file){whole.st_dev, whole.st_ino, whole.st_size, whole.st_nlink};
     return 0;
+}
+
+bool csystem_reserve(int descriptor, long size) {
+    const off_t end = lseek(descriptor, 0, SEEK_END);
+    return end >= 0 && (end >= size || fallocate(descriptor, 0, end, size - end) == 0);
 }

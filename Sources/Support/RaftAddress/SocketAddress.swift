@@ -2,6 +2,7 @@
 ///
 /// A socket that serves both versions reports an IPv4 address as `::ffff:127.0.0.1`. It is stored
 /// as the IPv4 address. So equal addresses compare as equal, whatever socket they came from.
+@usableFromInline
 package struct SocketAddress: Hashable, Sendable {
     /// The two versions of the internet protocol.
     package enum Family: Hashable, Sendable {
@@ -106,7 +107,7 @@ package struct SocketAddress: Hashable, Sendable {
 
 extension SocketAddress: CustomStringConvertible {
     /// `HOST:PORT`; an IPv6 address is in brackets and as short as RFC 5952 demands.
-    package var description: String {
+    @usableFromInline package var description: String {
         switch host {
         case .ipv4: "\(hostText):\(port)"
         case .ipv6: "[\(hostText)]:\(port)"

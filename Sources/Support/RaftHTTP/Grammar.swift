@@ -28,9 +28,11 @@ extension ArraySlice<UInt8> {
     /// The bytes with the letters of ASCII in lower case.
     var lowercased: ArraySlice<UInt8> { map(\.lowercased)[...] }
 
-    /// The text, if it is a token.
-    var token: String? {
-        isEmpty || !allSatisfy(\.isTokenByte) ? nil : String(decoding: self, as: UTF8.self)
+    var isToken: Bool { !isEmpty && allSatisfy { $0.isTokenByte } }
+
+    /// Whether the bytes are this word of lower-case ASCII, in any case.
+    func spells(_ word: String) -> Bool {
+        count == word.utf8.count && elementsEqual(word.utf8) { $0.lowercased == $1 }
     }
 
     /// The bytes without white space around them.

@@ -45,11 +45,13 @@ private struct RequestLine {
     private let method: String
 
     init(_ line: ArraySlice<UInt8>) throws(Status) {
-        let parts = line.split(separator: .space, omittingEmptySubsequences: false)
-        guard parts.count == 3, let method = parts[0].token else { throw .badRequest }
-        isHTTP11 = try Self.isHTTP11(parts[2])
-        self.method = method
-        (host, path, query) = try Self.parts(of: parts[1], isAboutServer: method == "OPTIONS")
+        guard let first = line.firstIndex(of: .space), line[..<first].isToken,
+            let second = line[(first + 1)...].firstIndex(of: .space)
+        else { throw .badRequest }
+        isHTTP11 = try Self.isHTTP11(line[(second + 1)...])
+        method = line[..<first].text
+        (host, path, query) = try Self.parts(
+            of: line[(first + 1)..<second], isAboutServer: method == "OPTIONS")
     }
 
     /// The method, if it is one of these.
@@ -85,7 +87,7 @@ private struct RequestLine {
         guard target.allSatisfy({ (0x21...0x7E).contains($0) && $0 != UInt8(ascii: "#") })
         else { throw .badRequest }
         var (rest, host) = (target, String?.none)
-        let scheme = Array("http://".utf8)
+        let scheme = "http://".utf8
         if target.starts(with: scheme) {
             let authority = target.dropFirst(scheme.count).prefix { $0 != UInt8(ascii: "/") }
             host = try authority.host()
@@ -96,10 +98,7 @@ private struct RequestLine {
         guard rest.first == UInt8(ascii: "/") else { throw .badRequest }
         let path = rest.prefix { $0 != UInt8(ascii: "?") }
         let query = rest.dropFirst(path.count)
-        return (
-            host, String(decoding: path, as: UTF8.self),
-            query.isEmpty ? nil : String(decoding: query.dropFirst(), as: UTF8.self)
-        )
+        return (host, path.text, query.isEmpty ? nil : query.dropFirst().text)
     }
 }
 
@@ -123,15 +122,21 @@ private struct Fields {
     /// "field-name ":" OWS field-value OWS" (RFC 9112, §5); a line that continues the previous
     /// value is rejected, and so is a space before the colon.
     mutating func take(_ line: ArraySlice<UInt8>) throws(Status) {
-        guard let colon = line.firstIndex(of: .colon),
-            let name = line[..<colon].lowercased.token
-        else { throw .badRequest }
+        guard let colon = line.firstIndex(of: .colon), line[..<colon].isToken else {
+            throw .badRequest
+        }
         let value = line[(colon + 1)...].trimmed
         guard value.allSatisfy({ $0 == .tab || $0 >= .space && $0 != 0x7F }) else {
             throw .badRequest
         }
-        try take(name, String(decoding: value, as: UTF8.self))
+        guard let name = Self.names.first(where: line[..<colon].spells) else { return }
+        try take(name, value.text)
     }
+
+    private static let names = [
+        "host", "content-length", "connection", "transfer-encoding", "if-match", "if-none-match",
+        "content-range", "content-encoding", "expect",
+    ]
 
     private mutating func take(_ name: String, _ value: String) throws(Status) {
         switch name {

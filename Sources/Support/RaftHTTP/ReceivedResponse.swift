@@ -26,7 +26,7 @@ package struct ReceivedResponse: Hashable, Sendable {
 }
 
 extension ArraySlice<UInt8> {
-    fileprivate var text: String { String(decoding: self, as: UTF8.self) }
+    var text: String { String(decoding: self, as: UTF8.self) }
 
     /// Takes the first line, without its end; `nil` if it is not complete.
     fileprivate mutating func popLine() -> ArraySlice<UInt8>? {

@@ -121,7 +121,8 @@ package struct RequestParser: Sendable {
     private mutating func takeHead() throws(Status) {
         let head = try Head(lines.dropLast().map { buffer[$0] }, limits)
         buffer.removeFirst(searched)
-        (searched, lineStart, lines) = (0, 0, [])
+        (searched, lineStart) = (0, 0)
+        lines.removeAll(keepingCapacity: true)
         awaitsConsent = head.awaitsConsent && buffer.isEmpty && head.framing != .length(0)
         pending = (head.request, ContentParser(head.framing, atMost: limits.contentBytes))
     }

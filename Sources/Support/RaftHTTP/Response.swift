@@ -45,7 +45,7 @@ package struct Response: Hashable, Sendable {
     }
 
     package init(_ status: Status) {
-        self.init(status, .text, "\(status.rawValue) \(status.reason)\n")
+        self.init(status, .text, status.hasContent ? status.text + "\n" : "")
     }
 
     /// The head of the response to a request with this method, where `methods` are allowed.
@@ -64,31 +64,44 @@ package struct Response: Hashable, Sendable {
 
     /// The status line, the common fields and these, and the empty line.
     func head(_ date: String?, keepsAlive: Bool, _ fields: [String]) -> [UInt8] {
-        var head = ""
+        var head: [UInt8] = []
         head.reserveCapacity(512)
-        func line(_ name: String, _ value: String = "") {
-            head += name
-            head += value
-            head += "\r\n"
+        head.addLine("HTTP/1.1 ", status.text)
+        if let date { head.addLine("Date: ", date) }
+        if status.hasContent { head.addLine("Content-Type: ", type.rawValue) }
+        if let tag { head.addLine("ETag: ", "\"\(tag)\"") }
+        for field in fields { head.addLine("", field) }
+        head.addLine("Connection: ", keepsAlive ? "keep-alive" : "close")
+        head.addLine("Cache-Control: no-store")
+        // These fields protect content from other pages.
+        if status.hasContent {
+            head.addLine("Content-Security-Policy: ", policy)
+            head.addLine("X-Content-Type-Options: nosniff")
+            head.addLine("Referrer-Policy: no-referrer")
+            head.addLine("Cross-Origin-Resource-Policy: same-origin")
         }
-        line("HTTP/1.1 \(status.rawValue) ", status.reason)
-        if let date { line("Date: ", date) }
-        if status.hasContent { line("Content-Type: ", type.rawValue) }
-        if let tag { line("ETag: ", "\"\(tag)\"") }
-        for field in fields { line(field) }
-        line("Connection: ", keepsAlive ? "keep-alive" : "close")
-        line("Cache-Control: no-store")
-        line("Content-Security-Policy: ", policy)
-        line("X-Content-Type-Options: nosniff")
-        line("Referrer-Policy: no-referrer")
-        line("Cross-Origin-Resource-Policy: same-origin")
         // Otherwise nginx would buffer the events.
-        if type == .events { line("X-Accel-Buffering: no") }
-        if status == .serviceUnavailable { line("Retry-After: 1") }
-        if status == .unsupportedMediaType { line("Accept-Encoding: identity") }
-        line("")
-        return Array(head.utf8)
+        if type == .events { head.addLine("X-Accel-Buffering: no") }
+        if status == .serviceUnavailable { head.addLine("Retry-After: 1") }
+        if status == .unsupportedMediaType { head.addLine("Accept-Encoding: identity") }
+        head.addLine("")
+        return head
     }
+}
+
+extension [UInt8] {
+    fileprivate mutating func addLine(_ name: StaticString, _ value: String = "") {
+        var value = value
+        name.withUTF8Buffer { unsafe append(contentsOf: $0) }
+        value.withUTF8 { unsafe append(contentsOf: $0) }
+        append(.carriageReturn)
+        append(.lineFeed)
+    }
+}
+
+extension Status {
+    /// The number and the reason, such as `200 OK`.
+    fileprivate var text: String { String(rawValue) + " " + reason }
 }
 
 /// An event for a browser's `EventSource` (HTML Living Standard, §9.2).

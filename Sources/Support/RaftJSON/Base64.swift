@@ -21,26 +21,33 @@ package enum Base64 {
         return bytes(of: characters.span)
     }
 
+    /// Decodes the rest of a JSON string, and moves `place` to its closing quotation mark.
+    package static func bytes(in text: Span<UInt8>, at place: inout Int) -> [UInt8]? {
+        let start = place
+        place = unsafe text.extracting(start...).withUnsafeBufferPointer {
+            unsafe start + cbytes_skip_to_quote($0.baseAddress, $0.count)
+        }
+        return bytes(of: text.extracting(start..<place))
+    }
+
     static func text(of bytes: [UInt8], isPortable: Bool) -> String {
         var text = [UInt8](repeating: 0, count: length(of: bytes))
-        var characters = text.mutableSpan
-        write(bytes, into: &characters, at: 0, isPortable: isPortable)
+        unsafe text.withUnsafeMutableBufferPointer {
+            unsafe write(bytes, into: $0, isPortable: isPortable)
+        }
         return String(decoding: text, as: UTF8.self)
     }
 
     /// The number of characters for these bytes.
     static func length(of bytes: [UInt8]) -> Int { (bytes.count + 2) / 3 * 4 }
 
-    /// Overwrites characters from this offset on; `isPortable` does without vector instructions.
+    /// Fills a text of ``length(of:)`` characters; `isPortable` does without vector instructions.
     static func write(
-        _ bytes: [UInt8], into text: inout MutableSpan<UInt8>, at offset: Int,
-        isPortable: Bool = false
+        _ bytes: [UInt8], into text: UnsafeMutableBufferPointer<UInt8>, isPortable: Bool = false
     ) {
-        precondition(offset >= 0 && offset + length(of: bytes) <= text.count, "the text has room")
-        let done = unsafe text.withUnsafeMutableBufferPointer { text in
-            guard !isPortable, let start = text.baseAddress else { return 0 }
-            return unsafe cbytes_encode_base64(bytes, bytes.count, start + offset)
-        }
+        precondition(length(of: bytes) == text.count, "the text has room")
+        let done =
+            isPortable ? 0 : unsafe cbytes_encode_base64(bytes, bytes.count, text.baseAddress)
         let alphabet = Self.alphabet
         for start in stride(from: done, to: bytes.count, by: 3) {
             let count = min(3, bytes.count - start)
@@ -49,7 +56,7 @@ package enum Base64 {
                 bits = bits << 8 | (index < count ? Int(bytes[start + index]) : 0)
             }
             for index in 0..<4 {
-                text[offset + start / 3 * 4 + index] =
+                unsafe text[start / 3 * 4 + index] =
                     index <= count ? alphabet[bits &>> (18 - 6 * index) & 63] : UInt8(ascii: "=")
             }
         }
@@ -60,8 +67,10 @@ package enum Base64 {
         guard text.count.isMultiple(of: 4) else { return nil }
         var end = text.count
         while end > max(0, text.count - 2), text[end - 1] == UInt8(ascii: "=") { end -= 1 }
-        var bytes: [UInt8] = []
-        bytes += repeatElement(0, count: end * 3 / 4)
+        // The vectors and the loop below write every byte.
+        var bytes = unsafe [UInt8](unsafeUninitializedCapacity: end * 3 / 4) { _, count in
+            count = end * 3 / 4
+        }
         let done = unsafe text.withUnsafeBufferPointer { text in
             isPortable ? 0 : unsafe cbytes_decode_base64(text.baseAddress, end, &bytes)
         }

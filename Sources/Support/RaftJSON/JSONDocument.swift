@@ -24,6 +24,8 @@ package struct JSONDocument: Sendable {
         /// Its bytes, with brackets or quotation marks.
         var range: Range<Int> { Int(start)..<Int(end) }
 
+        var length: Int { Int(end &- start) }
+
         /// The bytes between its quotation marks.
         var content: Range<Int> { (Int(start) + 1)..<(Int(end) - 1) }
 
@@ -51,24 +53,21 @@ package struct JSONDocument: Sendable {
         guard isObject(object) else { return nil }
         var letters = name
         return letters.withUTF8 { letters in
+            let (tokens, text) = (tokens.span, bytes.span)
             var key = object.index + 1
             let end = tokens[object.index].next
             while key < end {
                 let token = tokens[key]
                 let isMatch =
                     token.kind == .plainString
-                    ? unsafe has(letters, in: token.content) : spells(name, token)
+                    ? unsafe token.length == letters.count &+ 2
+                        && text.has(letters, at: token.content.lowerBound)
+                    : spells(name, token)
                 if isMatch { return Place(index: key + 1) }
-                key = tokens[key + 1].next
+                key = tokens[key &+ 1].next
             }
             return nil
         }
-    }
-
-    @inline(__always)
-    private func has(_ letters: UnsafeBufferPointer<UInt8>, in range: Range<Int>) -> Bool {
-        range.count == letters.count
-            && letters.indices.allSatisfy { unsafe letters[$0] == bytes[range.lowerBound + $0] }
     }
 
     @inline(never)

@@ -1,18 +1,11 @@
 /// Writes a JSON object, field by field in the given order, without spaces.
 package struct JSONWriter: Sendable {
-    /// The text so far, without the closing brackets, and then spare room.
-    private var buffer: [UInt8] = []
-    private var count = 1
+    /// The text so far, without the closing brackets.
+    private var text = RawText()
 
     private var isFirst = true
 
-    /// Room for most datagrams, and small enough for the allocator's quickest path.
-    private static let usualBytes = 984
-
-    package init() {
-        buffer += repeatElement(0, count: Self.usualBytes)
-        buffer[0] = UInt8(ascii: "{")
-    }
+    package init() { text.add(byte: UInt8(ascii: "{")) }
 
     /// The finished object.
     package var object: [UInt8] { (copy self).finish() }
@@ -20,8 +13,7 @@ package struct JSONWriter: Sendable {
     /// Returns the finished object without copying it.
     package consuming func finish() -> [UInt8] {
         close("}")
-        buffer.removeSubrange(count...)
-        return buffer
+        return text.finish()
     }
 
     package mutating func write(_ flag: Bool, _ key: String) {
@@ -32,32 +24,23 @@ package struct JSONWriter: Sendable {
 
     /// Adds a whole number, or a null if there is none.
     package mutating func write(_ number: UInt64?, _ key: String) {
-        guard var number else { return writeNull(key) }
-        var (digits, rest) = (1, number)
-        while rest >= 10 { (digits, rest) = (digits + 1, rest / 10) }
-        write(digits, key) { text, start in
-            for place in (start..<(start + digits)).reversed() {
-                text[place] = UInt8(ascii: "0") + UInt8(number % 10)
-                number /= 10
-            }
-        }
+        guard let number else { return writeNull(key) }
+        begin(key)
+        text.add(number)
     }
 
     /// Adds a text, or a null if there is none.
-    package mutating func write(_ text: String?, _ key: String) {
-        guard let text else { return writeNull(key) }
-        guard text.standsForItself else { return write(json: text.quoted, key) }
-        write(text.utf8.count + 2, key) { $0.put(quoted: text, at: $1) }
+    package mutating func write(_ value: String?, _ key: String) {
+        guard let value else { return writeNull(key) }
+        guard value.standsForItself else { return write(json: value.quoted, key) }
+        begin(key)
+        quote { $0.add(text: value) }
     }
 
     /// Adds bytes as a text in Base64.
     package mutating func write(base64 bytes: [UInt8], _ key: String) {
-        let length = Base64.length(of: bytes)
-        write(length + 2, key) { text, start in
-            text[start] = UInt8(ascii: "\"")
-            Base64.write(bytes, into: &text, at: start + 1)
-            text[start + length + 1] = UInt8(ascii: "\"")
-        }
+        begin(key)
+        quote { $0.add(base64: bytes) }
     }
 
     /// Adds a list of whole numbers.
@@ -95,44 +78,36 @@ package struct JSONWriter: Sendable {
 
     /// Begins an object or a list; an element of a list has no key.
     package mutating func open(_ bracket: Unicode.Scalar, _ key: String? = nil) {
-        write(1, key) { $0[$1] = UInt8(ascii: bracket) }
+        begin(key)
+        text.add(byte: UInt8(ascii: bracket))
         isFirst = true
     }
 
     /// Ends the innermost object or list.
     package mutating func close(_ bracket: Unicode.Scalar) {
-        buffer[extend(by: 1)] = UInt8(ascii: bracket)
+        text.add(byte: UInt8(ascii: bracket))
         isFirst = false
     }
 
     private mutating func write(json: String, _ key: String) {
-        write(json.utf8.count, key) { $0.put(json, at: $1) }
+        begin(key)
+        text.add(text: json)
     }
 
-    /// Adds a value of this length, which `fill` writes at an offset of the text.
-    ///
-    /// Keys are our own words and need no escapes.
-    @inline(__always)
-    private mutating func write(
-        _ length: Int, _ key: String?, fill: (inout MutableSpan<UInt8>, Int) -> Void
-    ) {
-        let (comma, label) = (isFirst ? 0 : 1, key.map { $0.utf8.count + 3 } ?? 0)
+    /// Adds what stands before a value; keys are our own words and need no escapes.
+    private mutating func begin(_ key: String?) {
+        if !isFirst { text.add(byte: UInt8(ascii: ",")) }
         isFirst = false
-        let start = extend(by: comma + label + length) + comma
-        var text = buffer.mutableSpan
-        if comma > 0 { text[start - 1] = UInt8(ascii: ",") }
-        if let key {
-            text.put(quoted: key, at: start)
-            text[start + label - 1] = UInt8(ascii: ":")
-        }
-        fill(&text, start + label)
+        guard let key else { return }
+        quote { $0.add(text: key) }
+        text.add(byte: UInt8(ascii: ":"))
     }
 
-    /// Makes the text longer, and returns where its new bytes begin.
-    private mutating func extend(by length: Int) -> Int {
-        count += length
-        if count > buffer.count { buffer += repeatElement(0, count: count) }
-        return count - length
+    @inline(__always)
+    private mutating func quote(_ body: (inout RawText) -> Void) {
+        text.add(byte: UInt8(ascii: "\""))
+        body(&text)
+        text.add(byte: UInt8(ascii: "\""))
     }
 }
 
@@ -155,27 +130,5 @@ extension JSONWriter {
         var writer = JSONWriter()
         body(&writer)
         return String(decoding: writer.finish(), as: UTF8.self)
-    }
-}
-
-extension MutableSpan<UInt8> {
-    /// Overwrites bytes with those of a text.
-    @inline(__always)
-    fileprivate mutating func put(_ text: String, at start: Int) {
-        var text = text
-        text.withUTF8 { letters in
-            precondition(start >= 0 && start + letters.count <= count, "the text has room")
-            unsafe withUnsafeMutableBytes {
-                unsafe UnsafeMutableRawBufferPointer(rebasing: $0[start...])
-                    .copyMemory(from: UnsafeRawBufferPointer(letters))
-            }
-        }
-    }
-
-    @inline(__always)
-    fileprivate mutating func put(quoted text: String, at start: Int) {
-        self[start] = UInt8(ascii: "\"")
-        put(text, at: start + 1)
-        self[start + 1 + text.utf8.count] = UInt8(ascii: "\"")
     }
 }

@@ -1,3 +1,5 @@
+import CRaftSystem
+
 /// The system's source of randomness.
 ///
 /// The standard library's generator is an empty value, which has no address as a local variable. The
@@ -8,7 +10,7 @@ package struct SystemGenerator: RandomNumberGenerator, Sendable {
     package init() {}
 
     package mutating func next() -> UInt64 {
-        last = UInt64.random(in: .min ... .max)
+        if unsafe !csystem_random(&last) { last = UInt64.random(in: .min ... .max) }
         return last
     }
 }

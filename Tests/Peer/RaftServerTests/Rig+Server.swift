@@ -13,8 +13,9 @@ struct RigMachine: StoreKeeper {
     init(_ base: any StateMachine) { self.base = base }
 
     init?(snapshot: [UInt8]) {
-        guard let store = Store(snapshot: snapshot) else { return nil }
-        base = store
+        guard let machine: any StateMachine = Store(snapshot: snapshot) ?? Tape(snapshot: snapshot)
+        else { return nil }
+        base = machine
     }
 
     mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
@@ -28,6 +29,25 @@ struct RigMachine: StoreKeeper {
     }
 
     func hash(into hasher: inout Hasher) { hasher.combine(AnyHashable(base)) }
+}
+
+/// A state machine that keeps all bytes of its commands; a snapshot begins with 1 or 9.
+struct Tape: StateMachine {
+    var bytes: [UInt8] = []
+
+    init() {}
+
+    init?(snapshot: [UInt8]) {
+        guard snapshot.first == 1 || snapshot.first == 9 else { return nil }
+        bytes = snapshot
+    }
+
+    mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
+        bytes += command
+        return []
+    }
+
+    func snapshot() -> [UInt8] { bytes }
 }
 
 // Short names for the actions of the peer.

@@ -85,9 +85,7 @@ struct Rig {
         for order in actions.guardOrders {
             if case .will(let will) = order { wills.append(will) } else { orders.append(order) }
         }
-        if let source = actions.peer.snapshotSource {
-            jobs.append(.peer(.event(.snapshotTaken(source.snapshot()))))
-        }
+        jobs += actions.peer.snapshotJobs.map { .peer($0.run()) }
         if let job = actions.listingJob { jobs.append(job.run()) }
         for case .run(let notice) in actions.hook { notices.append(notice) }
         return confirming(output.durableChange, after: actions)

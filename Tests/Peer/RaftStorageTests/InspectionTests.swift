@@ -39,16 +39,30 @@ final class InspectionTests {
     }
 
     @Test(
-        "removed files are written anew before a save ends, and by an inspection",
+        "removed files are written anew by an inspection, and with the log before entries count",
         arguments: [["identity"], ["state"], ["log"], ["identity", "state", "log"]], [false, true])
     func removed(names: [String], isIdle: Bool) throws {
         let disk = SimulatedDisk()
         var storage = try running(on: disk)
         for name in names { disk.image.remove(name, from: path) }
-        if isIdle { storage.inspect() } else { try storage.save(Self.change) }
+        if !isIdle { try storage.save(Self.change) }
+        if isIdle || !names.contains("log") { storage.inspect() }
         let rewritten = storage.rewritten
         #expect(rewritten == names)
         #expect(try readBack(disk) == (isIdle ? Self.before : Self.after))
+    }
+
+    @Test(
+        "any removed file is written anew before a vote counts",
+        arguments: ["identity", "state", "log"])
+    func removedBeforeVote(name: String) throws {
+        let disk = SimulatedDisk()
+        var storage = try running(on: disk)
+        disk.image.remove(name, from: path)
+        let state = DurableState(term: Term(99), vote: NodeID(2), votingRights: .unlimited)
+        let vote = DurableChange(state: state, log: nil)
+        try storage.save(vote)
+        #expect(try readBack(disk) == Self.before.steps(of: vote)[1])
     }
 
     @Test("a log that was emptied in place is written anew")

@@ -31,6 +31,29 @@ final class RealDiskTests {
         #expect(storage.repairs == [])
     }
 
+    @Test("the room after large records is reserved, and holds the records that follow")
+    func largeRecords() throws {
+        let entries = (1...200).map { (index: UInt64) in
+            LogEntry(
+                term: Term(1), index: LogIndex(index), command: Array(repeating: 7, count: 430))
+        }
+        var capacities: Set<Int> = []
+        for part in [entries[..<1], entries[1..<99], entries[99..<100], entries[100...]] {
+            var storage = try openStorage(directory)
+            let found = storage.log.entries
+            #expect(found == Array(entries[..<part.startIndex]))
+            let change = LogChange(start: entries[part.startIndex].index, entries: Array(part))
+            try storage.save(DurableChange(state: nil, log: change))
+            let size = try LocalFiles().status(of: "\(directory)/log")?.size
+            let (capacity, repairs) = (storage.logCapacity, storage.repairs)
+            #expect(size == capacity)
+            #expect(repairs == [] || part.startIndex == 0)
+            capacities.insert(capacity)
+        }
+        #expect(capacities.count == 2, "the file grows once")
+        #expect(try openStorage(directory).log.entries == entries)
+    }
+
     @Test("a parent directory that cannot be flushed does not prevent a start")
     func unflushable() throws {
         #expect(try openStorage("/proc/self/root\(directory)").state == .empty)

@@ -138,7 +138,7 @@ struct LocalMachineTests {
 
             var actions = ServiceActions()
             let source = try #require(Applier(Store()))
-            actions.peer.snapshotSource = source
+            actions.peer.snapshotJobs = [.take(source)]
             let notice = ChangeNotice(term: Term(7), leader: nil, address: nil, reason: "silent")
             actions.hook = [.run(notice)]
             #expect(machine.perform(actions) == [])
@@ -216,7 +216,7 @@ struct LocalMachineTests {
             var machine = try Self.machine(in: directory, guardedBy: "exec sleep 1000")
             var actions = ServiceActions()
             let source = try StoreDoorTests.applier(1)
-            actions.peer.snapshotSource = source
+            actions.peer.snapshotJobs = [.take(source)]
             (actions.peer.lookups, actions.peer.names) = ([NodeID(1)], [NodeID(1): "db1:1"])
             let inputs = withoutDescriptors { machine.perform(actions) }
             #expect(inputs.first == .peer(.event(.snapshotTaken(source.snapshot()))))

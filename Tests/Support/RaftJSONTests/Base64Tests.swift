@@ -30,7 +30,7 @@ struct Base64Tests {
 
     @Test("both refuse the same characters, at every place")
     func characters() {
-        let valid = Array(Base64.text(of: bytes(27)).utf8)
+        let valid = Array(Base64.text(of: bytes(39)).utf8)
         for place in valid.indices {
             let differing = (UInt8.min ... .max).filter { character in
                 var text = valid

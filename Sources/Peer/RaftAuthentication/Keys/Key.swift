@@ -131,6 +131,7 @@ struct Direction: Hashable, Sendable {
 ///
 /// So you can replace a key without a gap. Add the new key on every machine, then put it first on
 /// every machine, then remove the old key from every machine.
+@usableFromInline
 package struct KeyRing: Hashable, Sendable {
     static let counts = 1...4
 
@@ -153,5 +154,7 @@ package struct KeyRing: Hashable, Sendable {
 }
 
 extension KeyRing: CustomStringConvertible {
-    package var description: String { "signs with key \(signing.id), verifies with \(names)" }
+    @usableFromInline package var description: String {
+        "signs with key \(signing.id), verifies with \(names)"
+    }
 }

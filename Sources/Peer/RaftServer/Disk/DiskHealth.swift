@@ -2,6 +2,7 @@ internal import Raft
 internal import RaftWire
 
 /// What a shell has found out about the data directory.
+@usableFromInline
 package enum DiskNews: Hashable, Sendable {
     /// The disk is short of room; `nil` if it no longer is.
     case room(DiskRoom?)

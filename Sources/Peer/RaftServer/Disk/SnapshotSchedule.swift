@@ -2,6 +2,7 @@ internal import Raft
 internal import RaftWire
 
 /// The room on a disk that is short of it, in bytes.
+@usableFromInline
 package struct DiskRoom: Hashable, Sendable {
     package let free: Int
 
@@ -103,7 +104,7 @@ extension RaftServer {
                 &cursor, after: node.snapshot, leastBytes: settings.leastLogBytes, at: turn.now)
         else { return }
         replica?.cursor = cursor
-        turn.output.actions.snapshotSource = machine.map { Applier($0, at: cursor) }
+        turn.output.actions.snapshotJobs.append(.take(Applier(machines[0], at: cursor)))
     }
 
     /// Replaces the log by a snapshot that was taken, unless it was a trial that failed, or a

@@ -150,6 +150,29 @@ struct Contact: Hashable, Sendable {
 
     var standing: Standing? { file?.standing }
 
+    /// Notes a datagram that has no news, as nearly all have; false if this one may have some.
+    mutating func hearsAgain(
+        _ other: ConfigurationDigest?, at source: SocketAddress, _ now: Instant,
+        _ patience: Duration
+    ) -> Bool {
+        guard source == self.source, now < heard + patience, var told = other?.standing,
+            let known = standing, let other, file?.isSameFile(as: other) == true
+        else { return false }
+        if told.version == nil { (told.version, told.isUnsaved) = (known.version, known.isUnsaved) }
+        guard told == known else { return false }
+        heard = now
+        return true
+    }
+
+    /// Notes a message of this peer's own history.
+    mutating func note(_ message: Message, _ standing: Standing, at now: Instant) {
+        foreignUntil = .zero
+        if case .probeReply(let reply) = message { probed = .init(reply: reply, at: now) }
+        if let version = standing.version, !standing.isUnsaved, message.term <= version.term {
+            confirmed = max(version, confirmed ?? version)
+        }
+    }
+
     func isForeign(at now: Instant) -> Bool { now < foreignUntil }
 }
 

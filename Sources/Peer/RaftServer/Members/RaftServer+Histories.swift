@@ -11,6 +11,12 @@ extension RaftServer {
         _ turn: inout Turn
     ) throws(DropReason) {
         guard members.disk != nil else { return }
+        let patience = patience
+        if members.record != nil,
+            members.contacts[peer]?.hearsAgain(file, at: source, turn.now, patience) == true
+        {
+            return
+        }
         let (known, now) = (members.contacts[peer], turn.now)
         let isOtherDisk = known == nil || known?.standing?.disk != file?.standing?.disk
         if isOtherDisk, let known, known.source != source, now < known.heard + patience,
@@ -68,7 +74,7 @@ extension RaftServer {
         if lacksFirstRecord || standing.version.map({ $0 < record.version }) == true {
             offerRecord(to: peer, &turn)
         }
-        note(message, from: peer, standing, at: turn.now)
+        members.contacts[peer]?.note(message, standing, at: turn.now)
         if standing.version.map({ $0 > record.version }) == true { askForRecord(of: peer, &turn) }
         // A vote counts only between equal records. The candidate repeats its request in a moment.
         if case .requestVote = message { return standing.version == record.version }
@@ -84,18 +90,6 @@ extension RaftServer {
             throw .otherConfiguration
         }
         return true
-    }
-
-    private mutating func note(
-        _ message: Message, from peer: NodeID, _ standing: Standing, at now: Instant
-    ) {
-        guard var contact = members.contacts[peer] else { return }
-        contact.foreignUntil = .zero
-        if case .probeReply(let reply) = message { contact.probed = .init(reply: reply, at: now) }
-        if let version = standing.version, !standing.isUnsaved, message.term <= version.term {
-            contact.confirmed = max(version, contact.confirmed ?? version)
-        }
-        members.contacts[peer] = contact
     }
 
     /// Sends a peer this one's record, or without one a probe that makes the peer send its own.

@@ -145,6 +145,7 @@ extension RaftServer {
     /// Replaces this leader's log by a snapshot far ahead, which replaces any log of a lost peer.
     mutating func skipAhead(_ turn: inout Turn) {
         step(.wholeLogCommitted, &turn)
+        restoreNow(&turn)
         while replica?.backlog.isEmpty == false {
             turn.appliedBytes = 0
             applyBacklog(&turn)

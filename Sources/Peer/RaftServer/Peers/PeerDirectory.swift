@@ -144,28 +144,29 @@ struct PeerDirectory: Hashable, Sendable {
     }
 
     private subscript(id: NodeID) -> Entry? {
-        get { entries.first { $0.id == id } }
-        set {
-            guard let newValue, let index = entries.firstIndex(where: { $0.id == id }) else {
-                return
-            }
-            entries[index] = newValue
-        }
+        get { index(of: id).map { entries[$0] } }
+        set { if let newValue, let index = index(of: id) { entries[index] = newValue } }
     }
+
+    private func index(of id: NodeID) -> Int? { entries.indices.first { entries[$0].id == id } }
 
     /// Where to send datagrams for this peer; an IPv6 socket reaches both versions.
     func endpoint(of id: NodeID, at now: Instant) -> SocketAddress? {
-        guard let entry = self[id] else { return nil }
-        if let detour = entry.detour, let heard = entry.heard, now - heard < Self.memory {
+        guard let index = index(of: id) else { return nil }
+        if let detour = entries[index].detour, let heard = entries[index].heard,
+            now - heard < Self.memory
+        {
             return detour
         }
-        return entry.endpoints.first(where: reaches)
+        return entries[index].endpoints.first(where: reaches)
     }
 
     /// The peer with exactly this address and port.
     func peer(at address: SocketAddress) -> NodeID? {
-        entries.first { $0.endpoints.contains(address) || $0.detour == address }?.id
-            ?? entries.first { $0.spare.contains(address) }?.id
+        let index = entries.indices.first {
+            entries[$0].endpoints.contains(address) || entries[$0].detour == address
+        }
+        return index.map { entries[$0].id } ?? entries.first { $0.spare.contains(address) }?.id
     }
 
     /// Whether this is a peer's own address, and not a port that a router has given it.
@@ -206,7 +207,7 @@ struct PeerDirectory: Hashable, Sendable {
     }
 
     /// When a peer was last heard; `nil` if never.
-    func lastContact(of id: NodeID) -> Instant? { self[id]?.heard }
+    func lastContact(of id: NodeID) -> Instant? { index(of: id).flatMap { entries[$0].heard } }
 
     /// The peers that were heard since this instant.
     func heard(since instant: Instant) -> [NodeID] {
@@ -215,14 +216,7 @@ struct PeerDirectory: Hashable, Sendable {
 
     /// Notes that a peer was heard, from its address or from another port of its host.
     mutating func hear(_ id: NodeID, from source: SocketAddress, at now: Instant) {
-        guard var entry = self[id] else { return }
-        (entry.heard, entry.refused) = (now, nil)
-        entry.detour = entry.endpoints.contains(source) ? nil : source
-        if entry.detour == nil, entry.outdated == nil { entry.spare = [] }
-        if entry.pausedAt != nil, !entry.endpoints.isEmpty {
-            (entry.pausedAt, entry.pause) = (now, Self.patience)
-        }
-        self[id] = entry
+        if let index = index(of: id) { entries[index].hear(from: source, at: now) }
     }
 
     /// When the next look-up is due.
@@ -271,7 +265,7 @@ struct PeerDirectory: Hashable, Sendable {
 
     /// Ends a look-up; each pause before the next one is twice as long as the last.
     private mutating func endLookup(of id: NodeID, at now: Instant) -> Int? {
-        guard let index = entries.firstIndex(where: { $0.id == id }) else { return nil }
+        guard let index = index(of: id) else { return nil }
         if entries[index].pausedAt == nil {
             let pause = min(max(entries[index].pause * 2, Self.patience), Self.longestPause)
             (entries[index].pausedAt, entries[index].pause) = (now, pause)
@@ -281,6 +275,13 @@ struct PeerDirectory: Hashable, Sendable {
 }
 
 extension PeerDirectory.Entry {
+    fileprivate mutating func hear(from source: SocketAddress, at now: Instant) {
+        (heard, refused) = (now, nil)
+        detour = endpoints.contains(source) ? nil : source
+        if detour == nil, outdated == nil { spare = [] }
+        if pausedAt != nil, !endpoints.isEmpty { (pausedAt, pause) = (now, PeerDirectory.patience) }
+    }
+
     /// Whether its addresses are configured, or it was just heard.
     fileprivate func keepsAddresses(at now: Instant) -> Bool {
         !isName || heard.map { now < $0 + PeerDirectory.patience } ?? false

@@ -57,6 +57,7 @@ package enum DropReason: String, Error, Hashable, Sendable, CaseIterable {
 }
 
 /// Why a datagram was not sent, or came back; the raw values are the labels of a metric.
+@usableFromInline
 package enum SendFailure: String, Hashable, Sendable, CaseIterable {
     /// The name of its receiver has no address yet, or none that this socket can reach.
     case unknownAddress = "unknown_address"

@@ -4,6 +4,7 @@ internal import RaftWire
 /// A line of the log: a name and fields for programs, and a sentence for people.
 ///
 /// Each kind of event has one static function or property, with everything about it.
+@usableFromInline
 package struct LogRecord: Hashable, Sendable {
     package let level: LogLevel
 

@@ -1,6 +1,7 @@
-package import Raft
+public import Raft
 
 /// A peer, and the values beside it that follow its lease.
+@usableFromInline
 package protocol Server: Sendable {
     associatedtype Machine: StateMachine
     associatedtype Input: Sendable
@@ -21,6 +22,7 @@ package protocol Server: Sendable {
 }
 
 /// How a write has ended.
+@usableFromInline
 package enum WriteOutcome: Hashable, Sendable {
     /// The change is on the disk after this time.
     case saved(Duration)
@@ -33,10 +35,15 @@ package enum WriteOutcome: Hashable, Sendable {
 /// In each turn, the shell adds the end of a write and all inputs that have come. Then it carries
 /// out one effect after the other, and adds the inputs that result at once. When there is no effect
 /// left, it waits for an input or for the ``deadline``.
+///
+/// The loop is inlinable, so that each program gets its own copy. Generic code would spend an eighth
+/// of a change on looking up types.
+@usableFromInline
 package struct EventLoop<Composition: Server>: Sendable {
-    package typealias Input = Composition.Input
-    package typealias Actions = Composition.Actions
+    @usableFromInline package typealias Input = Composition.Input
+    @usableFromInline package typealias Actions = Composition.Actions
 
+    @usableFromInline
     package enum Effect: Sendable {
         /// The server took a step with these inputs: send its requests, and write its log.
         case step([Input], ServerOutput<Actions>)
@@ -46,24 +53,26 @@ package struct EventLoop<Composition: Server>: Sendable {
         case save(DurableChange)
     }
 
-    package private(set) var server: Composition
-    private var commit = GroupCommit<Actions>()
-    private var inputs: [Input] = []
-    private var released: [Actions] = []
-    private var hasTicked = false
+    @usableFromInline package internal(set) var server: Composition
+    @usableFromInline var commit = GroupCommit<Actions>()
+    @usableFromInline var inputs: [Input] = []
+    @usableFromInline var released: [Actions] = []
+    @usableFromInline var hasTicked = false
 
     /// When to try again to save the log, because the disk was full.
-    private var nextAttempt: Instant?
+    @usableFromInline var nextAttempt: Instant?
 
     package init(_ server: Composition) { self.server = server }
 
-    package var deadline: Instant { server.deadline.orEarlier(nextAttempt) }
+    @inlinable package var deadline: Instant { server.deadline.orEarlier(nextAttempt) }
 
-    @inline(never)
+    @inlinable
     package mutating func add(_ input: ServerInput) { inputs.append(Composition.input(input)) }
 
+    @inlinable
     package mutating func add(_ more: [Input]) { if !more.isEmpty { inputs += more } }
 
+    @inlinable
     package mutating func endWrite(_ outcome: WriteOutcome, at now: Instant) {
         let wasFull = server.peer.endWrite(outcome)
         let end: (actions: [Actions], persisted: DurableChange)
@@ -84,52 +93,39 @@ package struct EventLoop<Composition: Server>: Sendable {
     ///
     /// The inputs come before the clock: a peer that was suspended hears its leader before it acts
     /// on its election timer.
+    @inlinable
     package mutating func next(
         at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> Effect? {
-        // This generic code looks up all types of a function on each call, so each effect has its own.
-        if !released.isEmpty { return release() }
+        if !released.isEmpty { return .perform(released.remove(at: 0)) }
         if inputs.isEmpty {
             if let change = commit.beginWrite(isRetrying: now >= nextAttempt ?? now) {
-                return save(change, at: now)
+                nextAttempt = nil
+                server.peer.beginWrite(at: now)
+                return .save(change)
             }
             hasTicked = !hasTicked && now >= server.deadline
             guard hasTicked else { return nil }
             add(.tick)
         }
-        return step(at: now, using: &generator)
-    }
-
-    @inline(never)
-    private mutating func release() -> Effect? { .perform(released.remove(at: 0)) }
-
-    @inline(never)
-    private mutating func save(_ change: DurableChange, at now: Instant) -> Effect? {
-        (nextAttempt, server.peer.disk.writingSince) = (nil, now)
-        return .save(change)
-    }
-
-    @inline(never)
-    private mutating func step(
-        at now: Instant, using generator: inout some RandomNumberGenerator
-    ) -> Effect? {
         defer { inputs = [] }
         let output = server.handle(inputs, at: now, using: &generator)
         if let actions = commit.take(output) { released.append(actions) }
-        if let exit = output.actions.exit { releaseIfUnwritable(exit) }
+        // The exit must not wait for a save that may never end.
+        if let exit = output.actions.exit, !server.peer.isDiskWritable { released.append(exit) }
         return .step(inputs, output)
-    }
-
-    /// The exit must not wait for a save that may never end.
-    @inline(never)
-    private mutating func releaseIfUnwritable(_ exit: Actions) {
-        if !server.peer.disk.isWritable { released.append(exit) }
     }
 }
 
 extension RaftServer {
+    @usableFromInline var isDiskWritable: Bool { disk.isWritable }
+
+    @usableFromInline
+    mutating func beginWrite(at now: Instant) { disk.writingSince = now }
+
     /// Counts a write that has ended, and returns whether the disk was full before.
-    fileprivate mutating func endWrite(_ outcome: WriteOutcome) -> Bool {
+    @usableFromInline
+    mutating func endWrite(_ outcome: WriteOutcome) -> Bool {
         disk.writingSince = nil
         if case .saved(let time) = outcome {
             counters.flushes += 1

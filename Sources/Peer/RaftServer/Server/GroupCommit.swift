@@ -1,4 +1,4 @@
-internal import Raft
+public import Raft
 
 /// Writes to the disk one change at a time, and holds back the actions that depend on a write.
 ///
@@ -10,34 +10,39 @@ internal import Raft
 /// heartbeat.
 ///
 /// Urgent actions depend on a lease, and on nothing that is saved, so they never wait.
+@usableFromInline
 struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
     /// The changes for the next write, and those that are being written.
-    private var gathered: DurableChange?
-    private var written: DurableChange?
+    @usableFromInline var gathered: DurableChange?
+    @usableFromInline var written: DurableChange?
 
     /// The changes of the log for which the disk had no room.
-    private var postponed: DurableChange?
+    @usableFromInline var postponed: DurableChange?
 
     /// The steps whose actions wait, in order.
-    private var waiting: [ServerOutput<Actions>] = []
+    @usableFromInline var waiting: [ServerOutput<Actions>] = []
 
     /// How many of them wait for the current write, and not for the next one.
-    private var covered = 0
+    @usableFromInline var covered = 0
 
     /// Further steps lose their replies, as on a network, because a disk may hang for days.
     private static var mostWaiting: Int { 1_024 }
 
     /// Adds the output of a step, and returns the actions to do at once, if any.
+    @inlinable
     mutating func take(_ output: ServerOutput<Actions>) -> Actions? {
-        if let change = output.durableChange {
-            gathered = gathered.take()?.followed(by: change) ?? change
-        }
+        if let change = output.durableChange { gather(change) }
         return waiting.isEmpty && !output.holdsActions ? output.actions : hold(output)
     }
 
+    @usableFromInline
+    mutating func gather(_ change: DurableChange) {
+        gathered = gathered.take()?.followed(by: change) ?? change
+    }
+
     /// Holds the actions of a step back, and returns the urgent ones.
-    @inline(never)
-    private mutating func hold(_ output: ServerOutput<Actions>) -> Actions? {
+    @usableFromInline
+    mutating func hold(_ output: ServerOutput<Actions>) -> Actions? {
         var output = output
         let urgent = output.actions.takeUrgent()
         if waiting.count >= Self.mostWaiting { output.actions.peer.datagrams = [] }
@@ -49,8 +54,14 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
     ///
     /// After a write that found the disk full, only a term or a vote is worth the next one, unless
     /// `isRetrying`.
+    @inlinable
     mutating func beginWrite(isRetrying: Bool = true) -> DurableChange? {
-        guard written == nil, isRetrying || postponed == nil || gathered?.holdsActions == true,
+        written == nil && (gathered != nil || postponed != nil) ? takeChange(isRetrying) : nil
+    }
+
+    @usableFromInline
+    mutating func takeChange(_ isRetrying: Bool) -> DurableChange? {
+        guard isRetrying || postponed == nil || gathered?.holdsActions == true,
             let change = gathered.map({ postponed?.followed(by: $0) ?? $0 }) ?? postponed
         else { return nil }
         (written, gathered, postponed, covered) = (change, nil, nil, waiting.count)
@@ -58,6 +69,7 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
     }
 
     /// Ends a write, and returns the actions to do before `Event.persisted(_:)`, in order.
+    @inlinable
     mutating func endWrite() -> (actions: [Actions], persisted: DurableChange) {
         guard let change = written else { preconditionFailure("a write is under way") }
         defer { (written, covered) = (nil, 0) }
@@ -65,8 +77,8 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
     }
 
     /// Takes the actions that wait for no later write.
-    @inline(never)
-    private mutating func release() -> [Actions] {
+    @usableFromInline
+    mutating func release() -> [Actions] {
         let next = waiting.dropFirst(covered).firstIndex { $0.holdsActions }
         let released = waiting[..<(next ?? waiting.endIndex)]
         waiting.removeFirst(released.count)
@@ -76,6 +88,7 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
     /// Ends a write like ``endWrite()``, although the disk had no room for the log.
     ///
     /// The next write includes the log again.
+    @usableFromInline
     mutating func endWriteWithoutLog() -> (actions: [Actions], persisted: DurableChange) {
         let (actions, change) = endWrite()
         postponed = change.logOnly
@@ -85,9 +98,9 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
 
 extension ServerOutput {
     /// Whether its actions depend on the change that it saves.
-    fileprivate var holdsActions: Bool { durableChange?.holdsActions == true }
+    @inlinable var holdsActions: Bool { durableChange?.holdsActions == true }
 }
 
 extension DurableChange {
-    fileprivate var holdsActions: Bool { changesStateRecord }
+    @usableFromInline var holdsActions: Bool { changesStateRecord }
 }

@@ -1,4 +1,6 @@
+internal import RaftAuthentication
 internal import Raft
+internal import RaftWire
 
 /// Requests of the leader that arrive in one turn, and whose entries continue each other.
 ///
@@ -13,6 +15,10 @@ struct JoinedRequests {
     private(set) var sequence: UInt64
     private(set) var input: Int
 
+    /// The datagram of the last request that the codec has read, and its frame once that is needed.
+    private var origin: (datagram: ArrivedDatagram, proof: Proof)?
+    private var frame: BurstFrame?
+
     init(_ request: AppendEntries, sequence: UInt64, input: Int) {
         (previous, entries) = (request.previous, request.entries)
         (last, self.sequence, self.input) = (request, sequence, input)
@@ -23,6 +29,28 @@ struct JoinedRequests {
         guard request.previous == entries.last?.position else { return false }
         entries += request.entries
         (last, self.sequence, self.input) = (request, sequence, input)
+        return true
+    }
+
+    mutating func noteOrigin(_ datagram: ArrivedDatagram, _ proof: Proof) {
+        (origin, frame) = ((datagram, proof), nil)
+    }
+
+    /// Adds a datagram that differs from the last one only in its entries, which continue the others.
+    ///
+    /// Everything else that it says has just been checked.
+    mutating func add(_ datagram: ArrivedDatagram, _ proof: Proof, input: Int) -> Bool {
+        guard origin?.datagram.source == datagram.source, origin?.proof == proof else {
+            return false
+        }
+        if frame == nil, let first = origin?.datagram.bytes {
+            frame = BurstFrame(
+                of: first, signatureBytes: proof == .signed ? Authenticator.signatureBytes + 1 : 0)
+        }
+        guard frame?.read(datagram.bytes, into: &entries, in: last.term) == true else {
+            return false
+        }
+        self.input = input
         return true
     }
 
@@ -41,7 +69,8 @@ extension RaftServer {
     ///
     /// Only entries of the known leader wait, so neither a term nor a role changes late.
     mutating func deliver(
-        _ message: Message, from peer: NodeID, sequence: UInt64, _ turn: inout Turn
+        _ message: Message, from peer: NodeID, sequence: UInt64, in datagram: ArrivedDatagram,
+        _ proof: Proof, _ turn: inout Turn
     ) {
         guard case .appendEntries(let request) = message, !request.entries.isEmpty,
             request.snapshot == nil, request.term == node.durable.term, node.leader == peer
@@ -50,6 +79,7 @@ extension RaftServer {
             return
         }
         let input = turn.input
+        defer { turn.joined?.noteOrigin(datagram, proof) }
         guard turn.joined?.add(request, sequence: sequence, input: input) != true else { return }
         deliverJoinedRequests(&turn)
         turn.joined = JoinedRequests(request, sequence: sequence, input: input)

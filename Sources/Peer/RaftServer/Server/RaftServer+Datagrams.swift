@@ -1,5 +1,5 @@
 internal import RaftAuthentication
-package import Raft
+internal import Raft
 internal import RaftWire
 
 extension RaftServer {
@@ -33,6 +33,13 @@ extension RaftServer {
         if let speaker, takeFoundingReply(datagram.bytes, from: speaker, &turn) { return nil }
         speaker = speaker ?? speakerBehindRouter(datagram, &turn)
         guard let proof = try prove(datagram, from: speaker, &turn) else { return nil }
+        let input = turn.input
+        if let speaker, datagram.bytes.count <= settings.datagramBytes,
+            turn.joined?.add(datagram, proof, input: input) == true
+        {
+            trust.note(proof, of: speaker)
+            return nil
+        }
         switch try decode(datagram.bytes) {
         case .peer(let from, let to, let sequence, let message, let configuration):
             try hear(from, to: to, configuration, in: datagram, of: speaker, proof, &turn)
@@ -47,7 +54,7 @@ extension RaftServer {
             if case .appendEntries = message, disk.isHung || !disk.isWritable {
                 step(.electionCooldown(for: node.timing.heartbeatInterval), &turn)
             }
-            deliver(message, from: from, sequence: sequence, &turn)
+            deliver(message, from: from, sequence: sequence, in: datagram, proof, &turn)
             requestMemory(by: from, &turn)
             noteCatchUp(after: message)
             return nil
@@ -126,7 +133,7 @@ extension RaftServer {
     private mutating func compare(
         _ other: ConfigurationDigest?, of peer: NodeID, _ turn: inout Turn
     ) throws(DropReason) {
-        guard let other, other != digest || !mismatches.isEmpty else { return }
+        guard let other, !other.isSameFile(as: digest) || !mismatches.isEmpty else { return }
         if let difference = digest.difference(of: other),
             !digest.hasSameTiming(as: other) || areFixed(other, &turn)
         {
@@ -159,97 +166,6 @@ extension RaftServer {
         // Anybody can write such a datagram, so no other name gets into the log.
         let isSameWord = name.lowercased() == settings.cluster.lowercased()
         turn.note(.otherCluster(peer, isSameWord ? name : nil, than: settings.cluster))
-    }
-
-    /// The size limit of a message to a peer before it is signed, in bytes.
-    var messageBytes: Int {
-        settings.datagramBytes - (trust.hasKeys ? Authenticator.signatureBytes : 0)
-    }
-
-    mutating func send(_ envelope: Envelope, to endpoint: SocketAddress? = nil, _ turn: inout Turn)
-    {
-        let envelope = Envelope(
-            to: envelope.to, sequence: envelope.sequence,
-            message: complete(envelope.message, to: envelope.to, at: turn.now))
-        guard let endpoint = endpoint ?? peers.endpoint(of: envelope.to, at: turn.now) else {
-            return counters.unsent[.unknownAddress, default: 0] += 1
-        }
-        do throws(WireError) {
-            let bytes = try codec.encode(
-                envelope, from: node.id, introduction, maximumBytes: messageBytes)
-            counters.noteSent(envelope.message)
-            let signed = trust.sign(bytes, to: envelope.to, at: turn.now)
-            post(signed, to: endpoint, carrying: envelope, &turn)
-        } catch {
-            counters.unsent[.unencodable, default: 0] += 1
-            turn.note(.unencodable(envelope.to, "\(error)"))
-        }
-    }
-
-    /// Adds to a message what the algorithm does not know.
-    private mutating func complete(
-        _ message: Message, to peer: NodeID, at now: Instant
-    ) -> Message {
-        memory.noteSent(message, to: peer)
-        switch message {
-        case .probeReply(var reply):
-            // During a recovery, a new disk is a member before it has the log.
-            let isWhole = disk.isWritable && members.record?.isUnanimous != true
-            reply.hasWholeLog = reply.hasWholeLog.map { $0 && isWhole }
-            return .probeReply(memory.complete(reply, to: peer, at: now))
-        case .appendEntriesReply(var reply) where now < unpreferredUntil || disk.isFull:
-            // Otherwise, a leader might stop a working service for a machine on which the service
-            // fails each time, or which cannot save the service's last changes.
-            reply.hasFailedLately = true
-            return .appendEntriesReply(reply)
-        default: return message
-        }
-    }
-
-    /// Where to send a datagram for a peer; `nil` if its name has no address yet.
-    package func endpoint(of peer: NodeID, at now: Instant) -> SocketAddress? {
-        peers.endpoint(of: peer, at: now)
-    }
-
-    /// The key and the session of ``order(to:lease:at:)``; after a change, old orders are void.
-    package func signingBasis(with peer: NodeID) -> SigningBasis? { trust.basis(with: peer) }
-
-    /// An order to take over that another process can send after this peer's death; `nil` if the
-    /// successor would not accept it.
-    package mutating func order(
-        to successor: NodeID, lease: Duration?, at now: Instant
-    ) -> [UInt8]? {
-        let order = TimeoutNow(
-            term: node.durable.term, leader: node.id, lease: lease, isLeaderDead: true)
-        let datagram = Datagram.peer(
-            from: node.id, to: successor, sequence: now.microseconds, .timeoutNow(order),
-            configuration: introduction)
-        return (try? codec.encode(datagram, maximumBytes: messageBytes))
-            .flatMap { trust.signAhead($0, to: successor) }
-    }
-
-    /// Queues a datagram: a request to a peer leaves at once, everything else after the save.
-    ///
-    /// The grant of a pre-vote promises nothing, and leaves at once as well. Grants that a slow disk
-    /// held back would reach several candidates together, which then split the votes.
-    mutating func post(
-        _ bytes: [UInt8], to endpoint: SocketAddress, carrying envelope: Envelope? = nil,
-        _ turn: inout Turn
-    ) {
-        let datagram = OutgoingDatagram(bytes: bytes, destination: endpoint, envelope: envelope)
-        counters.datagramsSent += 1
-        if let envelope, !envelope.message.isReply || envelope.message.grantsPreVote {
-            turn.output.requests.append(datagram)
-        } else {
-            turn.output.actions.datagrams.append(datagram)
-        }
-    }
-
-    /// Queues a datagram that promises nothing, and so does not wait for a save.
-    mutating func postAtOnce(_ bytes: [UInt8], to endpoint: SocketAddress, _ turn: inout Turn) {
-        counters.datagramsSent += 1
-        turn.output.requests.append(
-            OutgoingDatagram(bytes: bytes, destination: endpoint, envelope: nil))
     }
 
     /// Notes that a host refused a datagram: a hint about the peer with this exact address.

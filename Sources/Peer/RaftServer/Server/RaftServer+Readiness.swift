@@ -32,7 +32,7 @@ extension RaftServer {
 
     /// Notes whether the state machine has caught up, after a peer's message or as the leader.
     mutating func noteCatchUp(after message: Message? = nil) {
-        guard !hasCaughtUp, replica?.backlog.isEmpty == true else { return }
+        guard !hasCaughtUp, replica?.isCurrent == true else { return }
         if case .appendEntries(let request) = message {
             hasCaughtUp = node.hasAllCommitted(asOf: request)
         } else {

@@ -1,53 +1,9 @@
 internal import Raft
 
-/// A peer's copy of the state machine, and how far the log is applied to it.
-struct Replica<Machine: StateMachine>: Hashable, Sendable {
-    var cursor = ApplyCursor()
-
-    /// The committed entries that wait for a later turn, and since when.
-    var backlog: ArraySlice<LogEntry> = []
-    var backlogSince = Instant.zero
-
-    /// The state machine, as the only element of an array.
-    ///
-    /// So the layout of a server does not depend on the type. Otherwise, code in other modules would
-    /// have to look that layout up at run time, for each access and each copy.
-    private var box: [Machine]
-
-    var machine: Machine { box[0] }
-
-    /// `nil` if this kind of state machine cannot read the snapshot.
-    init?(_ initial: Machine, restoring snapshot: Snapshot?) {
-        box = [initial]
-        guard let snapshot else { return }
-        guard let restored = Machine(snapshot: snapshot.data) else { return nil }
-        (box, cursor) = ([restored], ApplyCursor(after: snapshot.last))
-    }
-
-    /// When to go on applying.
-    var deadline: Instant? { backlog.isEmpty ? nil : backlogSince + .microseconds(1) }
-
-    /// Applies entries of the backlog until this turn has applied `limit` bytes.
-    mutating func apply(upTo limit: Int, _ turn: inout Turn) -> [AppliedCommand] {
-        var applied: [AppliedCommand] = []
-        while turn.appliedBytes < limit, let entry = backlog.popFirst() {
-            let before = cursor.bytes
-            if let command = cursor.apply(entry, to: &box[0]) { applied.append(command) }
-            turn.appliedBytes += cursor.bytes - before
-        }
-        if backlog.isEmpty {
-            (backlog, backlogSince) = ([], .zero)
-        } else {
-            backlogSince = turn.now
-        }
-        return applied
-    }
-}
-
 // The state machine and its clients.
 extension RaftServer {
-    /// The state machine, if there is one; after a long log was committed, it lags for a few turns.
-    package var machine: Machine? { replica?.machine }
+    /// The state machine, if there is one; after a long log or a snapshot, it lags for a few turns.
+    package var machine: Machine? { replica == nil ? nil : machines[0] }
 
     /// Whether the log keeps growing, because the last snapshot was too large to send.
     package var isSnapshotTooLarge: Bool { snapshots.oversize > 0 }
@@ -101,32 +57,56 @@ extension RaftServer {
             step(.proposed(command: [EntryKind.empty.rawValue]), &turn)
         }
         applyBacklog(&turn)
-        let isCurrent = replica?.backlog.isEmpty ?? true
+        let isCurrent = replica?.isCurrent ?? true
         turn.answers += requests.answers(of: node, isCurrent: isCurrent, at: turn.now)
         if isCurrent { planSnapshot(&turn) }
     }
 
     mutating func apply(_ promises: Output.Promises, _ turn: inout Turn) {
+        if let snapshot = promises.snapshot { install(snapshot, &turn) }
+        guard !promises.committed.isEmpty else { return }
         turn.output.actions.committed += promises.committed
-        if let snapshot = promises.snapshot { restore(snapshot, &turn) }
         replica?.backlog += promises.committed
         applyBacklog(&turn)
     }
 
     mutating func applyBacklog(_ turn: inout Turn) {
-        guard replica?.backlog.isEmpty == false else { return }
+        guard replica?.deadline != nil else { return }
         let limit = settings.appliedBytesPerTurn
-        let applied = replica?.apply(upTo: limit, &turn) ?? []
+        let applied = replica?.apply(to: &machines[0], upTo: limit, &turn) ?? []
         for command in applied { requests.note(command) }
         turn.output.actions.applied += applied
     }
 
-    private mutating func restore(_ snapshot: Snapshot, _ turn: inout Turn) {
-        turn.output.actions.installed = snapshot
-        turn.output.actions.applied = []
+    /// Starts over from a snapshot; a large one is decoded on another thread.
+    private mutating func install(_ snapshot: Snapshot, _ turn: inout Turn) {
         snapshots.noteInstalled()
-        guard let machine else { return }
-        replica = Replica(machine, restoring: snapshot)
-        if replica == nil { turn.note(.snapshotUnreadable) }
+        guard let machine, let cursor = replica?.cursor else {
+            return turn.output.actions.installed = snapshot
+        }
+        replica?.backlog = []
+        replica?.restoring = snapshot
+        guard snapshot.data.count > settings.appliedBytesPerTurn else { return restoreNow(&turn) }
+        turn.output.actions.snapshotJobs.append(
+            .restore(snapshot, like: Applier(machine, at: cursor)))
+    }
+
+    /// Decodes the snapshot that the state machine waits for, if any, within this turn.
+    mutating func restoreNow(_ turn: inout Turn) {
+        guard let snapshot = replica?.restoring else { return }
+        endRestoring(snapshot.last, with: Machine(snapshot: snapshot.data), &turn)
+    }
+
+    /// Takes a decoded snapshot, unless a later one has replaced it; `nil` if it was unreadable.
+    mutating func endRestoring(_ last: LogPosition, with machine: Machine?, _ turn: inout Turn) {
+        guard let snapshot = replica?.restoring, snapshot.last == last else { return }
+        (turn.output.actions.installed, turn.output.actions.applied) = (snapshot, [])
+        guard let machine else {
+            (replica, machines) = (nil, [])
+            return turn.note(.snapshotUnreadable)
+        }
+        machines = [machine]
+        replica?.cursor = ApplyCursor(after: last)
+        replica?.restoring = nil
     }
 }

@@ -1,4 +1,4 @@
-package import Raft
+public import Raft
 package import RaftWire
 
 /// A peer with all its decisions: which datagrams it accepts, what it answers, what it applies to
@@ -7,6 +7,7 @@ package import RaftWire
 /// It is a value around `RaftNode`, and nothing happens by itself. A ``Server`` puts it together
 /// with the work that follows its lease, and leads it through each turn: ``beginTurn(at:using:)``,
 /// the inputs, ``plan(_:)`` and ``finish(_:using:)``.
+@usableFromInline
 package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     package internal(set) var settings: ServerSettings
     package internal(set) var node: RaftNode
@@ -45,7 +46,14 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// The state of the work that follows the lease; the owner keeps it current.
     package var work = Work.ended
 
-    var replica: Replica<Machine>?
+    /// The state machine, if there is one, and how far the log is applied to it.
+    ///
+    /// In an array, it does not make the layout of a server depend on its type. Code in other modules
+    /// would have to look that layout up at run time, for each access and each copy.
+    var machines: [Machine]
+    var replica: Replica?
+
+    private let inPlace = InPlace()
 
     /// Starts a server with the state that it saved before, and with the state machine in its
     /// initial state.
@@ -67,7 +75,11 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             timing: settings.timing, limits: codec.replication, restoring: durable, log: log,
             snapshot: snapshot, at: now,
             using: &generator)
-        replica = machine.flatMap { Replica($0, restoring: snapshot) }
+        let restored = machine.flatMap { initial in
+            snapshot.map { Machine(snapshot: $0.data) } ?? initial
+        }
+        machines = restored.map { [$0] } ?? []
+        replica = restored.map { _ in Replica(after: snapshot?.last ?? .zero) }
         peers = PeerDirectory(
             settings.peers.filter { $0.id != settings.id }, family: family, at: now)
         if let record = settings.record {
@@ -134,6 +146,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             if node.isLeader { turn.note(heartbeatDelay.note(due: node.deadline, at: turn.now)) }
             step(.clockAdvanced, &turn)
         case .event(.snapshotTaken(let snapshot)): take(snapshot, &turn)
+        case .snapshotRestored(let last, let applier):
+            endRestoring(last, with: applier?.machine as? Machine, &turn)
         case .event(let event): step(event, &turn)
         case .diskFull(let reason): turn.note(disk.noteFull(reason))
         case .disk(let news): take(news, &turn)
@@ -216,7 +230,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     }
 
     private mutating func carryOut(_ output: Output, _ turn: inout Turn) {
-        for request in output.requests { send(request, &turn) }
+        send(output.requests, &turn)
         let promises = output.release { turn.save($0) }
         for reply in promises.replies { send(reply, &turn) }
         apply(promises, &turn)
@@ -250,4 +264,15 @@ extension RaftServer {
     package mutating func noteWorkStarted(in term: Term, at now: Instant) {
         history.noteCommand(of: node.id, in: term, at: now)
     }
+}
+
+/// Keeps a server at its address when it is passed to a function.
+///
+/// The compiler copies a plain struct of this size for many calls, but not one with an existential.
+private struct InPlace: Hashable, Sendable {
+    private var nothing: (any Sendable)?
+
+    static func == (one: InPlace, other: InPlace) -> Bool { true }
+
+    func hash(into hasher: inout Hasher) {}
 }

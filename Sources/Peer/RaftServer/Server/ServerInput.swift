@@ -1,8 +1,9 @@
 @_exported public import RaftAddress
-package import RaftAuthentication
-package import Raft
+public import RaftAuthentication
+public import Raft
 
 /// Everything that the network, the disk, the clock and the files can tell a peer.
+@usableFromInline
 package enum ServerInput: Hashable, Sendable {
     /// The server listens; this is always the first input.
     case started(Startup)
@@ -20,6 +21,9 @@ package enum ServerInput: Hashable, Sendable {
 
     /// An event for the algorithm, such as a change that the disk has saved.
     case event(Event)
+
+    /// A ``SnapshotJob`` has decoded the snapshot that ends here; `nil` if it is unreadable.
+    case snapshotRestored(LogPosition, Applier?)
 
     /// The disk has no room for the log, for this reason; `nil` if it has.
     case diskFull(String?)
@@ -42,10 +46,13 @@ package enum ServerInput: Hashable, Sendable {
     case lookupFailed(NodeID, String)
 
     /// The most datagrams to take in one turn, so that a flood cannot delay the heartbeats.
-    package static let datagramsPerTurn = 64
+    ///
+    /// A whole window fits, so that a large value takes one flush.
+    @usableFromInline package static let datagramsPerTurn = CongestionWindow.largest
 }
 
 /// The facts about a start, for the log.
+@usableFromInline
 package struct Startup: Hashable, Sendable {
     package var endpoint: SocketAddress
     package var otherEndpoints: [SocketAddress]
@@ -65,6 +72,7 @@ package struct Startup: Hashable, Sendable {
     }
 }
 
+@usableFromInline
 package struct ConfigurationChange: Hashable, Sendable {
     /// The new log level; `nil` if it has not changed.
     package var logLevel: LogLevel?
@@ -82,6 +90,7 @@ package struct ConfigurationChange: Hashable, Sendable {
     }
 }
 
+@usableFromInline
 package struct ArrivedDatagram: Hashable, Sendable {
     package let bytes: [UInt8]
 

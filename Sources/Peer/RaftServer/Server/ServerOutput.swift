@@ -1,25 +1,27 @@
-package import Raft
+public import Raft
 
 /// The result of a server's step: a change to save, datagrams to send, and other actions.
 ///
 /// A promise cannot leave before the state that it depends on is saved (Figure 2). Requests and log
 /// lines leave at once.
+@usableFromInline
 package struct ServerOutput<Actions: HeldActions>: Hashable, Sendable {
-    var durableChange: DurableChange?
+    @usableFromInline var durableChange: DurableChange?
 
     /// The actions; only the ``EventLoop`` knows when they may be performed.
-    package internal(set) var actions = Actions()
+    @usableFromInline package internal(set) var actions = Actions()
 
     /// The requests to other peers and the grants of pre-votes, which leave before anything is saved.
-    package internal(set) var requests: [OutgoingDatagram] = []
+    @usableFromInline package internal(set) var requests: [OutgoingDatagram] = []
 
-    package internal(set) var log: [LogRecord] = []
+    @usableFromInline package internal(set) var log: [LogRecord] = []
 
     /// The steps of the algorithm within this step, if ``ServerSettings/keepsSteps``.
     package internal(set) var steps: [NodeStep] = []
 }
 
 /// The actions of a step, which the ``EventLoop`` holds back until a term or a vote is saved.
+@usableFromInline
 package protocol HeldActions: Hashable, Sendable {
     /// No actions.
     init()
@@ -46,6 +48,7 @@ package struct NodeStep: Hashable, Sendable {
 }
 
 /// A peer's actions after a step, to be done in the order of the properties.
+@usableFromInline
 package struct ServerActions: Hashable, Sendable {
 
     /// The replies to peers and clients.
@@ -59,9 +62,7 @@ package struct ServerActions: Hashable, Sendable {
 
     package internal(set) var applied: [AppliedCommand] = []
 
-    /// A copy of the state machine: take its snapshot on another thread, and hand that in as
-    /// `Event.snapshotTaken(_:)`.
-    package internal(set) var snapshotSource: Applier?
+    package internal(set) var snapshotJobs: [SnapshotJob] = []
 
     /// The peers whose names to look up, and these names with their ports.
     package internal(set) var lookups: [NodeID] = []
@@ -75,20 +76,21 @@ package struct ServerActions: Hashable, Sendable {
 
     package internal(set) var logLevel: LogLevel?
 
-    package init() {}
+    @usableFromInline package init() {}
 }
 
 extension ServerActions: HeldActions {
-    package var peer: ServerActions {
+    @usableFromInline package var peer: ServerActions {
         get { self }
         set { self = newValue }
     }
 
-    package var exit: ServerActions? { nil }
+    @usableFromInline package var exit: ServerActions? { nil }
 
-    package func takeUrgent() -> ServerActions? { nil }
+    @usableFromInline package func takeUrgent() -> ServerActions? { nil }
 }
 
+@usableFromInline
 package struct OutgoingDatagram: Hashable, Sendable {
     package let bytes: [UInt8]
     package let destination: SocketAddress

@@ -25,28 +25,24 @@ struct LogRecord {
 
     /// Encodes a change as the record at this offset of a file with this layout.
     static func encode(_ change: LogChange, at offset: Int, _ layout: LogLayout) -> [UInt8] {
-        var body = encode(change.entries)
-        if layout.hasRoom { body.append(endMark) }
-        precondition(body.count <= bodyLimit + 1, "entries fit in one record")
+        var record = [UInt8](repeating: 0, count: headerSize)
+        record.reserveCapacity(change.entries.reduce(headerSize + 1) { $0 + 12 + $1.command.count })
+        for entry in change.entries {
+            record.append(number: entry.term.number)
+            record.append(number: UInt32(entry.command.count))
+            record += entry.command
+        }
+        if layout.hasRoom { record.append(endMark) }
+        precondition(record.count - headerSize <= bodyLimit + 1, "entries fit in one record")
         var header = mark
-        header.reserveCapacity(headerSize + body.count)
-        header.append(number: UInt32(body.count))
+        header.reserveCapacity(headerSize)
+        header.append(number: UInt32(record.count - headerSize))
         header.append(number: UInt64(layout.precedingBytes + offset))
         header.append(number: change.start.number)
-        header.append(number: Checksum.of(body[...]))
+        header.append(number: Checksum.of(record[headerSize...]))
         header.append(number: Checksum.of(header[...], after: layout.seal))
-        return header + body
-    }
-
-    private static func encode(_ entries: [LogEntry]) -> [UInt8] {
-        var body: [UInt8] = []
-        body.reserveCapacity(entries.reduce(1) { $0 + 12 + $1.command.count })
-        for entry in entries {
-            body.append(number: entry.term.number)
-            body.append(number: UInt32(entry.command.count))
-            body += entry.command
-        }
-        return body
+        record.replaceSubrange(..<headerSize, with: header)
+        return record
     }
 
     /// Reads the header of the record at this offset; `nil` if there is no whole one.

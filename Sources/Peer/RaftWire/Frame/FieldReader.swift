@@ -45,15 +45,23 @@ struct FieldReader {
 extension FieldReader {
     /// A whole number from 0 to ``Limits/number``, written in digits: not `1.0`, not `1e3`.
     func number<Number: WireNumber>(_ field: String) throws(WireError) -> Number {
-        guard let number = self[field].flatMap(document.number), number <= Limits.number else {
-            throw malformed(field)
-        }
+        guard let number = try wholeNumber(field) else { throw malformed(field) }
         return Number(number)
     }
 
     /// A number; `nil` if the field is absent or null.
+    @inline(__always)
     func numberIfPresent<Number: WireNumber>(_ field: String) throws(WireError) -> Number? {
-        hasValue(field) ? try number(field) : nil
+        guard let number = try wholeNumber(field) else { return nil }
+        return Number(number)
+    }
+
+    private func wholeNumber(_ field: String) throws(WireError) -> UInt64? {
+        guard let place = self[field], !document.isNull(place) else { return nil }
+        guard let number = document.number(at: place), number <= Limits.number else {
+            throw malformed(field)
+        }
+        return number
     }
 
     /// A number; `nil` if the field is null, but not if it is absent.

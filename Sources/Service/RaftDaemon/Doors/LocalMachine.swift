@@ -8,7 +8,8 @@ internal import RaftService
 internal import RaftStore
 
 /// The host of `raftd`, which owns processes besides its peer.
-protocol DaemonHost: Host, ~Copyable where Composition == ServiceServer<Store> {
+protocol DaemonHost: Host, ~Copyable
+where Composition == ServiceServer<Store>, Failure == HostFailure {
     /// Ends the guard, and with it the command; returns when both are gone.
     ///
     /// - Returns: The processes that could not be killed.

@@ -53,6 +53,13 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         _ inputs: [ServiceInput], at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> ServiceOutput {
         var turn = ServiceTurn(peer: peer.beginTurn(at: now, using: &generator))
+        begin(with: inputs, &turn)
+        peer.finish(&turn.peer, using: &generator)
+        return end(turn)
+    }
+
+    @_specialize(where Machine == Store)
+    private mutating func begin(with inputs: [ServiceInput], _ turn: inout ServiceTurn) {
         for input in inputs {
             take(input, &turn)
             align(&turn)
@@ -61,7 +68,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         command?.giveUpWaiting(&turn)
         align(&turn)
         if command?.socketProblem != nil, peer.wantsWork, peer.work != .stuck,
-            peer.canHandOver(at: now)
+            peer.canHandOver(at: turn.now)
         {
             accept(command?.resignWithoutSocket(&turn), &turn)
         }
@@ -71,16 +78,18 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             accept(command?.follow(peer.node, isWanted: peer.wantsWork, &turn), &turn)
         }
         align(&turn)
-        peer.finish(&turn.peer, using: &generator)
+    }
+
+    @_specialize(where Machine == Store)
+    private mutating func end(_ turn: consuming ServiceTurn) -> ServiceOutput {
         align(&turn)
         advanceShutdown(&turn)
         front.serve(by: &peer, &turn)
-        if let action = notifier?.advance(at: now) { turn.actions.hook.append(action) }
+        if let action = notifier?.advance(at: turn.now) { turn.actions.hook.append(action) }
         will.update(for: &peer, &turn)
         return turn.peer.end(adding: turn.actions)
     }
 
-    @_specialize(where Machine == Store)
     private mutating func take(_ input: ServiceInput, _ turn: inout ServiceTurn) {
         switch input {
         case .peer(let input):
@@ -128,7 +137,6 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     }
 
     /// Tells the peer and the values beside it what has changed on the other side.
-    @_specialize(where Machine == Store)
     private mutating func align(_ turn: inout ServiceTurn) {
         if !peer.wantsWork, let run = command?.run, !run.isStopping, !run.isStandby {
             command?.stop(&turn)

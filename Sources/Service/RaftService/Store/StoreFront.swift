@@ -48,7 +48,6 @@ struct StoreFront: Hashable, Sendable {
     }
 
     /// Passes the peer's answers of this turn to their clients, and begins the next list of keys.
-    @_specialize(where Machine == Store)
     mutating func serve<Machine: StoreKeeper>(
         by peer: inout RaftServer<Machine>, _ turn: inout ServiceTurn
     ) {

@@ -4,6 +4,7 @@
 /// processor lacks the instructions. It returns how much it did, and portable Swift does the rest.
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -28,3 +29,8 @@ size_t cbytes_add_to_crc32c(const uint8_t *bytes, size_t count, uint32_t *remain
 /// The constants are the 64 words of FIPS 180-4 §4.2.2.
 size_t cbytes_compress_sha256(
     const uint8_t *bytes, size_t count, uint32_t *state, const uint32_t *constants);
+
+/// Returns the number of bytes before the first quotation mark, or all of them.
+size_t cbytes_skip_to_quote(const uint8_t *text, size_t count);
+
+bool cbytes_are_equal(const uint8_t *one, const uint8_t *other, size_t count);

@@ -213,3 +213,11 @@ struct csystem_ready {
 
 /// Finds the ready descriptors: at most 64, and no more than there is room for.
 int csystem_ready_set_next(int set, struct csystem_ready *ready, int room);
+
+/// Extends a file to this size with `fallocate`, which Glibc does not imitate by writing.
+bool csystem_reserve(int descriptor, long size);
+
+/// Takes a number from the kernel's generator, with one call for 32 numbers; false if that fails.
+///
+/// A forked child would repeat its parent's numbers, so it must start a program first.
+bool csystem_random(uint64_t *number);

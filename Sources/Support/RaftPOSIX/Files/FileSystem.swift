@@ -80,6 +80,9 @@ package protocol File {
     /// Truncates the file to this size.
     func truncate(to size: Int) throws(SystemError)
 
+    /// Extends the file by zeros that have their blocks, without writing them; false if it cannot.
+    func reserve(upTo size: Int) -> Bool
+
     /// Returns when the bytes of the file, and its size, are on the disk.
     ///
     /// After a failure, the state of the disk is unknown, and a second call would not tell it:

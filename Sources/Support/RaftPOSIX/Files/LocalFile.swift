@@ -8,9 +8,9 @@ package final class LocalFile: File {
 
     /// The most bytes in one write.
     ///
-    /// Linux caches a longer write in one large unit (a folio), and every later flush of a few bytes
-    /// in that unit has to examine all of it.
-    private static let pageSize = 4096
+    /// Linux caches a write in one unit (a folio). With units of megabytes, every later flush of a
+    /// few bytes has to examine all of one. With units of a page, large records cost twice the time.
+    private static let unitBytes = 1 << 16
 
     init(_ descriptor: consuming FileDescriptor, path: String) {
         self.descriptor = descriptor
@@ -34,8 +34,9 @@ package final class LocalFile: File {
     package func write(_ bytes: [UInt8], at offset: Int) throws(SystemError) {
         var rest = bytes[...]
         while !rest.isEmpty {
-            let part = rest.prefix(Self.pageSize)
-            let written = try writePart(part, at: offset + bytes.count - rest.count)
+            let place = offset + bytes.count - rest.count
+            let part = rest.prefix(Self.unitBytes - place % Self.unitBytes)
+            let written = try writePart(part, at: place)
             // Linux never writes 0 bytes of several; on a file system that did, this loop would not
             // end.
             guard written > 0 else {
@@ -48,6 +49,8 @@ package final class LocalFile: File {
     package func status() throws(SystemError) -> FileStatus {
         try FileStatus(of: descriptor.rawValue, at: path)
     }
+
+    package func reserve(upTo size: Int) -> Bool { csystem_reserve(descriptor.rawValue, size) }
 
     package func truncate(to size: Int) throws(SystemError) {
         try retrying("ftruncate", path) { ftruncate(descriptor.rawValue, size) }

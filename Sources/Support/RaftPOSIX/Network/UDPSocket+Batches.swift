@@ -37,8 +37,8 @@ extension UDPSocket {
     /// Makes room for a whole window of datagrams in each direction.
     package borrowing func enlargeBuffers() {
         // The system grants at most its limit, which by default is twice the usual size.
-        try? setOption(SOL_SOCKET, SO_RCVBUF, "SO_RCVBUF", to: 1 << 18, of: descriptor)
-        try? setOption(SOL_SOCKET, SO_SNDBUF, "SO_SNDBUF", to: 1 << 18, of: descriptor)
+        try? setOption(SOL_SOCKET, SO_RCVBUF, "SO_RCVBUF", to: 1 << 19, of: descriptor)
+        try? setOption(SOL_SOCKET, SO_SNDBUF, "SO_SNDBUF", to: 1 << 19, of: descriptor)
     }
 
     /// Prepares the socket for batches, and returns whether the system can send segments.
@@ -62,7 +62,7 @@ extension UDPSocket {
     package borrowing func send(
         _ datagrams: [[UInt8]], to destination: SocketAddress, hasSegments: Bool
     ) -> Int {
-        let lengths = datagrams.map(\.count)
+        let lengths = datagrams.map { $0.count }
         var bytes: [UInt8] = []
         bytes.reserveCapacity(lengths.reduce(0, +))
         for datagram in datagrams { bytes += datagram }

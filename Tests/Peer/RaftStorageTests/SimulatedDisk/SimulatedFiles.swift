@@ -116,6 +116,8 @@ final class SimulatedFile: File {
 
     func status() -> FileStatus { disk.image.status(of: number) }
 
+    func reserve(upTo size: Int) -> Bool { false }
+
     func truncate(to size: Int) throws(SystemError) {
         try disk.call("truncate \(name)") { image in image.files[number]?.truncate(to: size) }
     }

@@ -1,0 +1,16 @@
+#include "CRaftSystem.h"
+
+#include <sys/random.h>
+
+bool csystem_random(uint64_t *number) {
+    // The kernel gives up to 256 bytes whole, even if a signal comes.
+    static _Thread_local uint64_t pool[32];
+    static _Thread_local int left;
+    if (left == 0) {
+        if (getrandom(pool, sizeof pool, 0) != sizeof pool) return false;
+        left = 32;
+    }
+    *number = pool[--left];
+    pool[left] = 0;
+    return true;
+}

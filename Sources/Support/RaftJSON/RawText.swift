@@ -1,0 +1,99 @@
+internal import CRaftBytes
+
+/// A text that grows at its end, for code that knows its own syntax.
+package struct RawText: Sendable {
+    /// The text so far, and then spare room.
+    private var buffer: [UInt8]
+    private var count = 0
+
+    /// Room for most datagrams, and small enough for the allocator's quickest path.
+    private static let usualBytes = 984
+
+    package init() { buffer = Self.room(for: Self.usualBytes) }
+
+    /// Returns the text without copying it.
+    package consuming func finish() -> [UInt8] {
+        buffer.removeSubrange(count...)
+        return buffer
+    }
+
+    package mutating func add(_ bytes: Span<UInt8>) {
+        unsafe bytes.withUnsafeBufferPointer { unsafe add($0) }
+    }
+
+    package mutating func add(_ word: StaticString) { word.withUTF8Buffer { unsafe add($0) } }
+
+    package mutating func add(text: String) {
+        var text = text
+        text.withUTF8 { unsafe add($0) }
+    }
+
+    package mutating func add(_ number: UInt64) {
+        var (number, digits, limit) = (number, 1, UInt64(10))
+        while digits < 20, number >= limit { (digits, limit) = (digits + 1, limit &* 10) }
+        unsafe extend(by: digits) { room in
+            for place in room.indices.reversed() {
+                let rest = number / 10
+                unsafe room[place] = UInt8(truncatingIfNeeded: 48 &+ number &- rest &* 10)
+                number = rest
+            }
+        }
+    }
+
+    package mutating func add(base64 bytes: [UInt8]) {
+        unsafe extend(by: Base64.length(of: bytes)) { unsafe Base64.write(bytes, into: $0) }
+    }
+
+    @inline(__always)
+    mutating func add(byte: UInt8) { unsafe extend(by: 1) { unsafe $0[0] = byte } }
+
+    @inline(__always)
+    private mutating func add(_ bytes: UnsafeBufferPointer<UInt8>) {
+        unsafe extend(by: bytes.count) {
+            unsafe UnsafeMutableRawBufferPointer($0).copyMemory(from: UnsafeRawBufferPointer(bytes))
+        }
+    }
+
+    /// Makes the text longer; `fill` must write all of the new bytes.
+    @inline(__always)
+    private mutating func extend(by length: Int, fill: (UnsafeMutableBufferPointer<UInt8>) -> Void)
+    {
+        let start = count
+        count += length
+        if count > buffer.count { grow() }
+        unsafe buffer.withUnsafeMutableBufferPointer {
+            unsafe fill(UnsafeMutableBufferPointer(rebasing: $0[start..<(start + length)]))
+        }
+    }
+
+    @inline(never)
+    private mutating func grow() { buffer += Self.room(for: count) }
+
+    private static func room(for count: Int) -> [UInt8] {
+        unsafe [UInt8](unsafeUninitializedCapacity: count) { _, filled in filled = count }
+    }
+}
+
+extension Span<UInt8> {
+    /// Whether these bytes stand at this place.
+    package func has(_ bytes: Span<UInt8>, at place: Int) -> Bool {
+        unsafe bytes.withUnsafeBufferPointer { unsafe has($0, at: place) }
+    }
+
+    package func has(_ word: StaticString, at place: Int) -> Bool {
+        word.withUTF8Buffer { unsafe has($0, at: place) }
+    }
+
+    @inline(__always)
+    func has(_ bytes: UnsafeBufferPointer<UInt8>, at place: Int) -> Bool {
+        guard place >= 0, bytes.count <= count - place else { return false }
+        guard let other = bytes.baseAddress, !bytes.isEmpty else { return true }
+        return unsafe self[place] == other.pointee
+            && withUnsafeBufferPointer { own in
+                unsafe own.baseAddress.map {
+                    unsafe cbytes_are_equal($0 + place, other, bytes.count)
+                }
+                    ?? false
+            }
+    }
+}

@@ -1,0 +1,120 @@
+import Raft
+import RaftWire
+import Testing
+
+@testable import RaftServer
+@testable import RaftService
+
+extension Rig {
+    fileprivate init(appliedBytesPerTurn: Int) {
+        var settings = Rig.settings()
+        settings.appliedBytesPerTurn = appliedBytesPerTurn
+        self.init(settings)
+        server = ServiceServer(
+            settings, restoring: Rig.voter, machine: RigMachine(Tape()), at: now, using: &generator)
+    }
+
+    fileprivate var tape: [UInt8]? { (server.peer.machine?.base as? Tape)?.bytes }
+}
+
+@Suite("Large values and large snapshots")
+struct LargeValueTests {
+    private func position(_ index: UInt64) -> LogPosition {
+        index == 0 ? .zero : LogPosition(term: Term(5), index: LogIndex(index))
+    }
+
+    /// A request of peer 2 with the command `[index]`, which commits everything before it.
+    private func request(_ index: UInt64, commit: UInt64 = 0) -> Message {
+        let entry = LogEntry(term: Term(5), index: LogIndex(index), command: [0, UInt8(index)])
+        return .appendEntries(
+            AppendEntries(
+                term: Term(5), leader: NodeID(2), previous: position(index - 1), entries: [entry],
+                commit: LogIndex(commit)))
+    }
+
+    private func input(_ message: Message, from source: UInt64 = 2) throws -> ServiceInput {
+        let datagram = Datagram.peer(
+            from: NodeID(2), to: NodeID(1), sequence: 7, message,
+            configuration: Rig.settings().digest)
+        let bytes = try Rig.codec.encode(datagram)
+        return .peer(.datagram(ArrivedDatagram(bytes, from: Rig.endpoint(source))))
+    }
+
+    private func snapshot(_ data: [UInt8], after index: UInt64) -> Message {
+        .appendEntries(
+            AppendEntries(
+                term: Term(5), leader: NodeID(2), previous: position(index), commit: .zero,
+                snapshot: SnapshotPiece(offset: 0, total: data.count, bytes: data)))
+    }
+
+    @Test("all parts of a value leave at once, so that a follower needs one flush")
+    func oneBurst() {
+        var leader = Rig(appliedBytesPerTurn: 1 << 16)
+        leader.lead()
+        leader.take(.command([1], ticket: 1))
+        leader.oblige([2, 3])
+        leader.take(.command([UInt8](repeating: 7, count: 2_000), ticket: 2))
+        let sent = leader.actions.datagrams.filter { $0.destination == Rig.endpoint(2) }
+            .flatMap { datagram -> [LogEntry] in
+                guard
+                    case .peer(_, _, _, .appendEntries(let request), _)? = try? Rig.codec.decode(
+                        datagram.bytes)
+                else { return [] }
+                return request.entries
+            }
+        #expect(sent.count == 5 && sent == Array(leader.server.node.log.entries.suffix(5)))
+    }
+
+    @Test("a follower saves a burst at once, but not its copy from another peer's address")
+    func burst() throws {
+        var follower = Rig(appliedBytesPerTurn: 1 << 16)
+        follower.heartbeat(from: 2)
+        let saves = follower.saved.count
+        follower.take(try (1...3).map { try input(request($0)) } + [input(request(4), from: 3)])
+        #expect(follower.server.node.log.last == position(3))
+        #expect(follower.saved.count == saves + 1)
+        #expect(follower.dropped(.stranger) == "1")
+    }
+
+    @Test("a large snapshot is decoded beside the loop, and later entries wait for it")
+    func restoring() {
+        var follower = Rig(appliedBytesPerTurn: 3)
+        follower.hear(snapshot([1, 2, 3, 4], after: 4), from: 2)
+        follower.hear(request(5, commit: 5), from: 2)
+        #expect(follower.server.node.commitIndex == LogIndex(5))
+        #expect(follower.tape == [] && !follower.server.peer.hasCaughtUp)
+        #expect(
+            follower.server.deadline > follower.now + .milliseconds(1), "the loop does not spin")
+        follower.take(follower.jobs.removeFirst())
+        #expect(follower.tape == [1, 2, 3, 4, 5])
+    }
+
+    @Test("a snapshot that a later one has replaced is dropped", arguments: [[9], [9, 9, 9, 9]])
+    func replaced(later: [UInt8]) {
+        var follower = Rig(appliedBytesPerTurn: 3)
+        follower.hear(snapshot([1, 2, 3, 4], after: 4), from: 2)
+        follower.hear(request(5, commit: 5), from: 2)
+        follower.hear(snapshot(later, after: 8), from: 2)
+        follower.take(follower.jobs)
+        #expect(follower.tape == later)
+    }
+
+    @Test("a peer that leads while it decodes a snapshot lets nobody read before it is done")
+    func leading() {
+        var peer = Rig(appliedBytesPerTurn: 3)
+        peer.hear(snapshot([1, 2, 3, 4], after: 4), from: 2)
+        let jobs = peer.jobs
+        peer.lead()
+        #expect(peer.take(.read(ticket: 3)).answers == [])
+        #expect(peer.take(jobs).answers == [ClientAnswer(ticket: 3, outcome: .readable)])
+        #expect(peer.tape == [1, 2, 3, 4])
+    }
+
+    @Test("a large snapshot that the state machine refuses is reported")
+    func unreadable() {
+        var follower = Rig(appliedBytesPerTurn: 3)
+        follower.hear(snapshot([255, 2, 3, 4], after: 4), from: 2)
+        follower.take(follower.jobs)
+        #expect(follower.tape == nil && follower.messages(of: "snapshotUnreadable").count == 1)
+    }
+}
