@@ -5,6 +5,9 @@ import Testing
 
 @Suite("No load costs a lease that an idle cluster keeps")
 struct LoadTests {
+    /// A processor that is about twenty times slower than a server's.
+    private static let slowProcessor = StepCost(step: 500, item: 40, kibibyte: 400)
+
     /// A cluster without faults, whose links, disks and processors are as slow as this seed draws.
     private func settings(seed: UInt64) -> Settings {
         var chance = SeededGenerator(seed: seed)
@@ -18,6 +21,7 @@ struct LoadTests {
         settings.datagramCost = chance.pick([0, 50])
         settings.hasKeys = chance.oneIn(3)
         settings.longestCommand = chance.pick([400, 65_536])
+        settings.stepCost = chance.oneIn(2) ? Self.slowProcessor : nil
         return settings
     }
 
@@ -47,5 +51,48 @@ struct LoadTests {
             #expect(node.commitIndex > before)
         }
         #expect(cluster.violations == [])
+    }
+
+    @Test("clients propose more than a slow processor can take", .long, arguments: [3, 5])
+    func slowProcessors(peers: Int) throws {
+        var settings = Settings(peers: peers, seed: 1)
+        (settings.stepCost, settings.longestCommand) = (Self.slowProcessor, 65_536)
+        var cluster = SimulatedCluster(settings)
+        cluster.run(for: .seconds(2))
+        let leader = try #require(cluster.agreedLeader).peer
+        cluster.propose(100, at: leader)
+        let isKept = keepsLease(&cluster, of: leader)
+        #expect(isKept)
+        #expect(cluster.peers[leader].node.commitIndex > LogIndex(1_000))
+        #expect(cluster.violations == [])
+    }
+
+    @Test(
+        "the first leader after a restart keeps its lease, unless it applies a long log at once",
+        .long, arguments: [1 << 13, .max])
+    func longLog(bytesPerTurn: Int) throws {
+        var settings = Settings(peers: 3, seed: 1)
+        (settings.leastLogBytes, settings.longestCommand) = (.max, 8_192)
+        settings.appliedBytesPerTurn = bytesPerTurn
+        // Sizes are an eighth of the real ones, so the processor is slower by as much.
+        settings.stepCost = StepCost(step: 100, item: 10, kibibyte: 500)
+        var cluster = SimulatedCluster(settings)
+        cluster.run(for: .seconds(2))
+        let first = try #require(cluster.agreedLeader).peer
+        while cluster.peers[first].node.log.bytes < 1_000_000, cluster.peers[first].node.isLeader {
+            cluster.propose(32, at: first)
+            cluster.run(for: .milliseconds(50))
+        }
+        for index in 0..<3 { cluster.crash(index, .process) }
+        for index in 0..<3 { cluster.start(index) }
+        let isServing = cluster.run(within: 3_000_000) { cluster in
+            cluster.peers.contains {
+                $0.lease(at: cluster.now) != nil && $0.node.commitIndex > .zero
+            }
+        }
+        try #require(isServing)
+        let leader = try #require(cluster.peers.firstIndex { $0.node.isLeader })
+        let isKept = keepsLease(&cluster, of: leader)
+        #expect(isKept == (bytesPerTurn < .max))
     }
 }

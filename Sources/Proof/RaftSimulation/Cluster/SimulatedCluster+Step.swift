@@ -15,20 +15,27 @@ extension SimulatedCluster {
     /// Runs the daemon's loop until a process has nothing left to do, or fails.
     mutating func takeTurn(at index: Int) {
         let life = peers[index].life
-        guard !peers[index].isInTurn, isGoing(index, in: life) else { return }
+        guard !peers[index].isInTurn, isGoing(index, in: life), now >= peers[index].computingUntil
+        else { return }
         peers[index].isInTurn = true
+        var cost: Int64 = 0
         repeat {
             gather(at: index)
             while isGoing(index, in: life), let effect = nextEffect(at: index) {
                 switch effect {
-                case .step(let inputs, let output): carryOut(inputs, output, at: index)
+                case .step(let inputs, let output):
+                    cost += settings.stepCost?.time(forInputs: inputs.count, output) ?? 0
+                    carryOut(inputs, output, at: index)
                 case .perform(let actions): perform(actions, at: index)
                 case .save(let change): beginWrite(of: change, at: index)
                 }
             }
-        } while isGoing(index, in: life) && peers[index].hasNews
+        } while isGoing(index, in: life) && peers[index].hasNews && cost == 0
         peers[index].isInTurn = false
-        if isGoing(index, in: life) { planWake(of: index) }
+        guard isGoing(index, in: life) else { return }
+        guard cost > 0 else { return planWake(of: index) }
+        peers[index].computingUntil = now + cost
+        plan(at: now + cost) { $0.takeTurn(at: index) }
     }
 
     private mutating func gather(at index: Int) {
@@ -142,10 +149,10 @@ extension SimulatedCluster {
         if actions.exitStatus != nil { leave(index) }
         for action in actions.hook { perform(action, at: index) }
         if actions.readsFiles, peers[index].isRunning { readFiles(index) }
-        if let source = actions.peer.snapshotSource {
+        for job in actions.peer.snapshotJobs {
             beside(index) { cluster in
-                cluster.statistics[.snapshots] += 1
-                cluster.take(.event(.snapshotTaken(source.snapshot())), at: index)
+                if case .take = job { cluster.statistics[.snapshots] += 1 }
+                cluster.take(job.run(), at: index)
             }
         }
         if let job = actions.listingJob { beside(index) { $0.take(job.run(), at: index) } }

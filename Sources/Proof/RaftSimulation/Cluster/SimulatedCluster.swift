@@ -124,6 +124,7 @@ package struct SimulatedCluster: Sendable {
         server.logDamage = disk.isLogDamaged ? "a bit has flipped" : nil
         server.keepsSteps = true
         server.leastLogBytes = settings.leastLogBytes
+        server.appliedBytesPerTurn = settings.appliedBytesPerTurn
         return ServiceServer(
             server, command: settings.command(of: index), hasHook: settings.mix[.hook] > 0,
             restoring: disk.state, log: disk.readable.log, snapshot: disk.readable.snapshot,

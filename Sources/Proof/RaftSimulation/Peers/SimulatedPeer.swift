@@ -27,6 +27,9 @@ struct SimulatedPeer: Sendable {
     /// Until when the host is busy with the datagrams that have reached it, or that it has sent.
     var busyUntil = TrueTime.zero
 
+    /// Until when the process is busy with its last steps.
+    var computingUntil = TrueTime.zero
+
     /// The time of the server's next wake-up.
     var wakeTime = TrueTime.never
 

@@ -46,6 +46,8 @@ extension Settings {
             // Old peers do not support snapshots.
             settings.leastLogBytes = .max
         }
+        // A ledger's snapshot has 16 bytes.
+        if logChance.oneIn(3) { settings.appliedBytesPerTurn = 15 }
         return settings
     }
 

@@ -28,6 +28,9 @@ package struct Settings: Hashable, Sendable {
     /// The time that a host needs to send or receive one datagram, in microseconds.
     var datagramCost: Int64 = 0
 
+    /// The time that a process needs for each step; `nil` if it needs none.
+    var stepCost: StepCost?
+
     /// The bandwidth and the queue that each host has for sending; `nil` for no limit.
     var uplink: Uplink?
 
@@ -69,6 +72,9 @@ package struct Settings: Hashable, Sendable {
 
     /// The minimum log size before a snapshot, in bytes; 0 takes a snapshot after each entry.
     var leastLogBytes = 1 << 20
+
+    /// The most bytes to apply in one turn; a larger snapshot is decoded beside the loop.
+    var appliedBytesPerTurn = 1 << 16
 
     /// Whether the peers have a state machine: with one, a leader begins its term with an entry.
     var hasStateMachine = true
