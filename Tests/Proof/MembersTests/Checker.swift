@@ -30,7 +30,7 @@ struct Checker {
     }
 
     mutating func note(_ lines: [LogRecord], of machine: Machine, at now: Instant) {
-        guard let node = machine.server?.node else { return }
+        guard let node = machine.node else { return }
         var invariants = Invariants()
         invariants.check(node)
         expect(invariants.broken.isEmpty, "peer \(machine.id) breaks \(invariants.broken)", at: now)

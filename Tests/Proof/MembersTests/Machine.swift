@@ -57,7 +57,8 @@ final class Machine {
         var snapshot: Snapshot?
         var promiseSpan: Duration?
         var memory = ClusterMemory()
-        var record: [UInt8]?
+        var record: [UInt8]? { didSet { members = record.flatMap(MembershipRecord.init) } }
+        private(set) var members: MembershipRecord?
 
         mutating func save(_ change: DurableChange) {
             state = change.state ?? state
@@ -79,6 +80,9 @@ final class Machine {
     /// Whether the disk has no room for a record.
     var isFull = false
 
+    /// Until when its disk ends no write, it hears nothing, and its datagrams are held up.
+    var (stalledUntil, deafUntil, lateUntil) = (Instant.zero, Instant.zero, Instant.zero)
+
     var loop: EventLoop<Peer>?
 
     /// Counts the starts, so that an event of an earlier process is recognized.
@@ -95,8 +99,9 @@ final class Machine {
     }
 
     var server: RaftServer<Journal>? { loop?.server.peer }
-    var isLeader: Bool { server?.node.isLeader == true }
-    var record: MembershipRecord? { directory.record.flatMap(MembershipRecord.init) }
+    var node: RaftNode? { loop?.server.peer.node }
+    var isLeader: Bool { loop?.server.peer.node.isLeader == true }
+    var record: MembershipRecord? { directory.members }
 
     var peers: [ServerSettings.Peer] { file.keys.sorted().map { peer($0, at: file[$0] ?? 0) } }
 

@@ -53,12 +53,15 @@ final class World {
 
     func run(for span: Duration) {
         let end = now + span
-        while let next = events.last, next.at <= end {
-            now = next.at
-            events.removeLast()
-            next.run()
-        }
+        while let next = events.last, next.at <= end { step() }
         now = end
+    }
+
+    /// Runs the next event.
+    func step() {
+        let next = events.removeLast()
+        now = next.at
+        next.run()
     }
 
     /// Runs until a condition holds; false if it does not in time.
@@ -119,7 +122,7 @@ final class World {
             keys: keys.map { KeySettings($0) })
         (settings.peers, settings.disk, settings.record) = (machine.peers, saved.id, machine.record)
         (settings.memory, settings.promiseSpan) = (saved.memory, saved.promiseSpan)
-        settings.leastLogBytes = 2_000
+        (settings.leastLogBytes, settings.appliedBytesPerTurn) = (2_000, 1_000)
         settings.timing.leaseNotice = LeaseOrder.notice
         let server = RaftServer(
             settings, restoring: saved.state, log: saved.log, snapshot: saved.snapshot,
@@ -131,7 +134,11 @@ final class World {
 
     /// Cuts the power; the work counts as running until its lease ends.
     func crash(_ machine: Machine) {
-        if let change = machine.writing, oneIn(2) { machine.directory.save(change) }
+        crash(machine, keepsWrite: machine.writing != nil && oneIn(2))
+    }
+
+    func crash(_ machine: Machine, keepsWrite: Bool) {
+        if let change = machine.writing, keepsWrite { machine.directory.save(change) }
         (machine.loop, machine.writing, machine.wakeAt) = (nil, nil, nil)
         machine.life += 1
     }
@@ -187,7 +194,7 @@ final class World {
             case .perform(let actions): perform(actions, of: machine)
             case .save(let change):
                 machine.writing = change
-                later(machine, flushTime) {
+                later(machine, flushTime(of: machine)) {
                     machine.directory.save(change)
                     machine.writing = nil
                     machine.loop?.endWrite(.saved(.zero), at: self.now)
@@ -206,15 +213,16 @@ final class World {
         }
     }
 
-    private var flushTime: Duration {
+    private func flushTime(of machine: Machine) -> Duration {
         .microseconds(number(200...(loss > 0 && oneIn(20) ? 150_000 : 3_000)))
+            + max(.zero, machine.stalledUntil - now)
     }
 
     private func perform(_ actions: Machine.Peer.Actions, of machine: Machine) {
         for datagram in actions.peer.datagrams { send(datagram, from: machine) }
         if let memory = actions.peer.memory { machine.directory.memory = memory }
-        if let source = actions.peer.snapshotSource {
-            machine.loop?.add(.event(.snapshotTaken(source.snapshot())))
+        for job in actions.peer.snapshotJobs {
+            later(machine, flushTime(of: machine)) { self.give(machine, .peer(job.run())) }
         }
         for id in actions.peer.lookups {
             let host = actions.peer.names[id]?.split { $0 == "." || $0 == ":" }.dropLast().last
@@ -222,7 +230,7 @@ final class World {
         }
         if let record = actions.peer.record {
             later(machine, .zero) { self.onRecord(machine) }
-            later(machine, flushTime) {
+            later(machine, flushTime(of: machine)) {
                 if !machine.isFull { machine.directory.record = record }
                 self.give(machine, .peer(.recordSaved(failure: machine.isFull ? "full" : nil)))
             }
@@ -238,16 +246,17 @@ final class World {
     }
 
     private func send(_ datagram: OutgoingDatagram, from sender: Machine) {
-        let (source, host) = (
-            sender.host, Int(datagram.destination.hostText.split(separator: ".")[3]) ?? 0
-        )
+        guard case .ipv4(let bits) = datagram.destination.host else { return }
+        let (source, host) = (sender.host, Int(bits & 0xFF))
         guard !datagram.destination.isLoopback, island.contains(source) == island.contains(host),
             number(1...100) > loss, !drops(source, host, datagram.bytes)
         else { return }
         let isLate = number(1...100) <= loss
         for delay in [number(100...1_000)] + (isLate ? [number(1_000...400_000)] : []) {
-            after(.microseconds(delay)) {
-                guard let receiver = self.machines.first(where: { $0.host == host }) else { return }
+            after(.microseconds(delay) + max(.zero, sender.lateUntil - now)) {
+                guard let receiver = self.machines.first(where: { $0.host == host }),
+                    self.now >= receiver.deafUntil
+                else { return }
                 let arrived = ArrivedDatagram(datagram.bytes, from: endpoint(source))
                 self.give(receiver, .peer(.datagram(arrived)))
             }

@@ -1,0 +1,23 @@
+import Glibc
+import Testing
+
+@Suite("Every fault in every state of a small change")
+struct ExplorationTests {
+    /// The bound of `RAFT_MEMBERS_FAULTS=N`, or one fault.
+    private static var faults: Int {
+        unsafe getenv("RAFT_MEMBERS_FAULTS").flatMap { Int(unsafe String(cString: $0)) } ?? 1
+    }
+
+    @Test(
+        "no command is lost, two services never run, any majority elects, and the change ends",
+        .long, arguments: Explorer.Change.allCases)
+    func explore(change: Explorer.Change) {
+        var explorer = Explorer(change)
+        let failure = explorer.explore(faults: Self.faults)
+        #expect(failure == nil, "\(failure ?? "")")
+        #expect(explorer.states >= 10 && explorer.majorities >= 10)
+        print(
+            "\(change): \(explorer.states) states, \(explorer.runs) runs,",
+            "\(explorer.majorities) of them with a bare majority")
+    }
+}

@@ -1,0 +1,152 @@
+import Raft
+import RaftServer
+import RaftWire
+import Testing
+
+// Disks and machines.
+extension StoryTests {
+    @Test("an emptied peer votes again within 0.5 s, even while another of five is down")
+    func emptied() throws {
+        try begin(five, isWriting: false)
+        world.crash(follower)
+        let emptied = follower
+        world.wipe(emptied)
+        world.start(emptied)
+        #expect(world.run(upTo: .milliseconds(500)) { state(emptied.host)?.mayVote == true })
+        #expect(world.checker.starts == 1)
+    }
+
+    @Test("a replaced machine that returns, beside a peer with the old file, elects nobody")
+    func twin() throws {
+        try begin(three)
+        let moved = three.merging([3: 13]) { $1 }
+        world.crash(world[3])
+        world.run(for: .seconds(1))
+        for id in [1, 3] { world.start([id], with: moved) }
+        world.reload(world[2], with: moved)
+        try settle(on: moved)
+        world.crash(world[2])
+        world.start([2], with: three)
+        world.start(world[3])
+        let record = world[1].record?.members
+        for island in [[2, 3], [1, 13], [1], [13], []] {
+            world.island = Set(island)
+            world.run(for: .seconds(3))
+            #expect(world[2].record?.members == record && !world[3].isLeader)
+        }
+        expectWrites()
+    }
+
+    @Test(
+        "a lost disk of two peers, and two peers that become one, need no operator and lose nothing"
+    )
+    func lossless() throws {
+        try begin(file(1...2))
+        world.wipe(world[1])
+        world.start(world[1])
+        try settle(on: file(1...2))
+        expectWrites()
+        world.crash(world[2])
+        change(to: one)
+        try settle(on: one)
+        expectWrites()
+        #expect(world[1].directory.state.term < Term(100))
+    }
+
+    @Test("two emptied disks of three get the store of the third, under a much higher token")
+    func twoEmptied() throws {
+        try begin(three)
+        world.isWriting = false
+        world.run(for: .milliseconds(300))
+        for id in [1, 2] { world.wipe(world[id]) }
+        world.start([1, 2], with: three)
+        try settle(on: three)
+        expectWrites()
+        #expect(world[1].directory.state.term > Term(1_000_000))
+    }
+
+    @Test("new machines at new addresses do not recover by themselves beside the old majority")
+    func majorityReplaced() throws {
+        try begin(three)
+        let moved = [1: 1, 2: 12, 3: 13]
+        world.crash(world[1])
+        world.start(1...3, with: moved)
+        world.run(for: .seconds(5))
+        #expect(world.machines.allSatisfy { $0.record?.ancestors ?? [] == [] })
+    }
+
+    @Test("a backup from the time when a peer was alone undoes neither members nor commands")
+    func restoredSoleMember() throws {
+        try begin(one)
+        let backup = world[1].directory
+        change(to: three)
+        try settle(on: three)
+        expectWrites()
+        world.crash(world[1])
+        world.run(for: .seconds(1))
+        world[1].directory = backup
+        world.start(world[1])
+        world.run(for: .seconds(2))
+        try settle(on: three)
+        expectWrites()
+    }
+
+    @Test("two peers swap their addresses, and swap them back")
+    func swap() throws {
+        try begin(three)
+        let (first, second) = (world[1], world[2])
+        for file in [[1: 2, 2: 1, 3: 3], three] {
+            for machine in [first, second] { world.crash(machine) }
+            (first.host, second.host) = (second.host, first.host)
+            change(to: file)
+            try settle(on: file)
+        }
+    }
+
+    @Test("a newcomer with the directory of an earlier cluster does not stop this one")
+    func staleNewcomer() throws {
+        try begin(five)
+        for id in 1...5 { if id == 4 { world.crash(world[id]) } else { world.wipe(world[id]) } }
+        world.run(for: .seconds(1))
+        world.checker = Checker()
+        world.checker.apart = [4]
+        world.start(1...3, with: three)
+        try settle(on: three)
+        world.start(1...4, with: file(1...4))
+        world.run(for: .seconds(5))
+        #expect(world.checker.starts == 1 && world.leader?.work != nil)
+        #expect(state(world.leader?.host ?? 1)?.otherHistory == [NodeID(4)])
+    }
+
+    @Test("a replaced machine that returns does not take the place of its silent successor")
+    func twinOfSilentPeer() throws {
+        try begin(three)
+        let moved = three.merging([3: 13]) { $1 }
+        world.crash(world[3])
+        world.run(for: .seconds(1))
+        world.start(1...3, with: moved)
+        try settle(on: moved)
+        world.island = [13]
+        world.start(world[3])
+        world.run(for: .seconds(4))
+        #expect(world[1].record?[NodeID(3)]?.disk == world[13].directory.id)
+        world.island = []
+        try settle(on: moved)
+    }
+
+    @Test("an emptied machine at the address that its peer has left gets no vote")
+    func emptiedAtOldAddress() throws {
+        try begin(three)
+        let (moved, disk) = (three.merging([3: 13]) { $1 }, world[3].directory.id)
+        world.wipe(world[3])
+        world.run(for: .seconds(1))
+        world.start(1...2, with: moved)
+        world.run(for: .seconds(1))
+        world.start(world[3])
+        world.run(for: .seconds(4))
+        #expect(world[1].record?[NodeID(3)]?.disk == disk)
+        world.start([3], with: moved)
+        world.crash(world[3])
+        try settle(on: moved)
+    }
+}

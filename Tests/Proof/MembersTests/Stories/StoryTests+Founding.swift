@@ -1,0 +1,122 @@
+import Raft
+import RaftServer
+import RaftWire
+import Testing
+
+// Founding.
+extension StoryTests {
+    @Test(
+        "newcomers found no cluster while a member with the old file answers",
+        arguments: [false, true])
+    func newcomersFirst(hasKeys: Bool) throws {
+        try begin(one, hasKeys: hasKeys)
+        world.start([2, 3], with: three)
+        world.run(for: .seconds(5))
+        #expect(world[2].directory.state.isEmpty && world[2].logged("foundingHeld"))
+        change(to: three)
+        try settle(on: three)
+        #expect(world.checker.starts == 1)
+    }
+
+    @Test("newcomers found no cluster while a member of an earlier version answers")
+    func newcomersBeforeUpgrade() throws {
+        world.install(one, on: 1).isEarlierVersion = true
+        world.start([1], with: one)
+        expectWrites()
+        world.start([2, 3], with: three)
+        world.run(for: .seconds(3))
+        #expect(world[2].directory.state.isEmpty)
+        world.crash(world[1])
+        world[1].isEarlierVersion = false
+        change(to: three)
+        try settle(on: three)
+        expectWrites()
+    }
+
+    @Test("founders without a command join the older history when they meet it")
+    func foundersJoin() throws {
+        try begin(one)
+        world.crash(world[1])
+        (world.isWriting, world.checker.apart) = (false, [2, 3])
+        world.start([2, 3], with: three)
+        #expect(world.run { world.leader?.work != nil })
+        change(to: three)
+        try settle(on: three)
+        world.checker.apart = []
+        expectWrites()
+    }
+
+    @Test(
+        "founders with commands stop when they meet an older history, and nothing is overwritten",
+        arguments: [(false, false), (true, false), (false, true)])
+    func foundersYield(wasEarlierVersion: Bool, hasOldFile: Bool) throws {
+        world.install(one, on: 1).isEarlierVersion = wasEarlierVersion
+        world.start([1], with: one)
+        expectWrites()
+        world.run(for: .milliseconds(500))
+        world.crash(world[1])
+        (world[1].isEarlierVersion, world.checker.apart) = (false, [2, 3])
+        world.start([2, 3], with: three)
+        #expect(world.run { world[2].directory.log.last.index > LogIndex(3) })
+        world.start([1], with: hasOldFile ? one : three)
+        world.run(for: .seconds(3))
+        let log = world[2].directory.log
+        world.run(for: .seconds(5))
+        #expect(world.running.filter(\.isLeader).map(\.id) == [1])
+        #expect(world[2].directory.log == log && state(2)?.otherHistory == [NodeID(1)])
+        for id in [2, 3] { world.wipe(world[id]) }
+        world.checker.apart = []
+        change(to: three)
+        try settle(on: three)
+        expectWrites()
+    }
+
+    @Test("a cluster stays fixed until its last peer is upgraded, and then records its members")
+    func upgrade() throws {
+        for id in 1...3 { world.install(three, on: id).isEarlierVersion = true }
+        world.start(1...3, with: three)
+        for machine in world.machines {
+            expectWrites()
+            world.run(for: .seconds(1))
+            #expect(world.machines.allSatisfy { $0.record == nil })
+            world.crash(machine)
+            machine.isEarlierVersion = false
+            world.start(machine)
+        }
+        try settle(on: three)
+        expectWrites()
+    }
+
+    @Test("a cluster whose disks have no room for its first record still fails over")
+    func fullDisks() throws {
+        for id in 1...3 { world.install(three, on: id).isFull = true }
+        world.start(1...3, with: three)
+        for starts in 1...3 {
+            try #require(world.run { world.checker.starts == starts }, "\(world.story)")
+            world.run(for: .seconds(1))
+            let old = try #require(world.leader)
+            world.crash(old)
+            world.run(for: .seconds(1))
+            world.start(old)
+        }
+        for machine in world.machines { machine.isFull = false }
+        try settle(on: three)
+    }
+
+    @Test("a peer that missed the first record elects nobody with an emptied one")
+    func missedFirstRecord() throws {
+        world.drops = { _, to, bytes in to == 3 && bytes.contains(text: "SetMembers") }
+        world.start(1...3, with: three)
+        expectWrites()
+        world.run(for: .seconds(1))
+        try #require(world[1].record != nil && world[3].record == nil)
+        world.island = [1]
+        world.wipe(world[2])
+        world.start(world[2])
+        world.run(for: .seconds(4))
+        #expect(!world[2].isLeader && !world[3].isLeader)
+        (world.island, world.drops) = ([], { _, _, _ in false })
+        try settle(on: three)
+        expectWrites()
+    }
+}

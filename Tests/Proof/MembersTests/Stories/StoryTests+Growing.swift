@@ -1,0 +1,115 @@
+import Raft
+import RaftServer
+import RaftWire
+import Testing
+
+// Growing and shrinking.
+extension StoryTests {
+    @Test("three peers become five within 4 s, and the work runs on", arguments: [false, true])
+    func grow(hasKeys: Bool) throws {
+        try begin(three, hasKeys: hasKeys)
+        change(to: five)
+        try settle(on: five, upTo: .seconds(4))
+        #expect(world.checker.starts == 1)
+    }
+
+    @Test("a follower that first answers its leader after seconds ends the fixed mode then")
+    func lateAnswer() throws {
+        world.drops = { from, to, bytes in
+            to == (from == 3 ? 2 : 3)
+                && String(decoding: bytes, as: UTF8.self).contains(#""AppendEntries","args""#)
+        }
+        world.start(1...3, with: three)
+        world.run(for: .seconds(5))
+        try #require(world.leader != nil && world.machines.allSatisfy { $0.record == nil })
+        world.drops = { _, _, _ in false }
+        try settle(on: three)
+    }
+
+    @Test("a cluster that only elects changes its members without writing an entry")
+    func noEntries() throws {
+        try begin(three, isWriting: false)
+        change(to: file(2...5))
+        try settle(on: file(2...5))
+        #expect(world.machines.allSatisfy { $0.directory.log.last == .zero })
+    }
+
+    @Test("a leader that leaves hands over once, is told so, and returns later with its data")
+    func leave() throws {
+        try begin(five)
+        let leaver = try #require(world.leader)
+        let rest = five.filter { $0.key != leaver.id }
+        change(to: rest)
+        try settle(on: rest)
+        #expect(world.checker.starts == 2)
+        #expect(world.run { leaver.logged("removed") })
+        world.crash(leaver)
+        world.start(leaver)
+        let disk = leaver.directory.id
+        change(to: five)
+        try settle(on: five)
+        #expect(world[1].record?[NodeID(leaver.id)]?.disk == disk)
+    }
+
+    @Test("the leader's file alone changes nothing, and the leader says what it waits for")
+    func filesVote() throws {
+        try begin(three)
+        let leader = try #require(world.leader)
+        world.reload(leader, with: five)
+        world.start([4, 5], with: five)
+        world.run(for: .seconds(5))
+        #expect(leader.record?.ids.count == 3)
+        #expect(
+            leader.lines.contains { $0.event == "membersWait" && $0.message.contains("other ids") })
+        world.reload(follower, with: five)
+        #expect(world.run { leader.record?.ids.count == 5 })
+    }
+
+    @Test("a peer that never answers is not added")
+    func absent() throws {
+        try begin(three)
+        for machine in world.machines { world.reload(machine, with: five) }
+        world.start([4], with: five)
+        world.run(for: .seconds(5))
+        #expect(world.leader?.lines.last?.message.hasSuffix("peer 5 does not answer") == true)
+        #expect(world.leader?.record?.ids.count == 3)
+    }
+
+    @Test("a file without a member, or with only witnesses, is refused")
+    func wrongFiles() throws {
+        try begin(three)
+        world.reload(world[1], with: file(4...6))
+        world[2].priorities = [1: 0, 2: 0, 3: 0]
+        world.reload(world[2], with: three)
+        #expect(world[1].lines.last?.message.contains("keeps none of the members") == true)
+        #expect(world[2].lines.last?.message.contains("priority 0") == true)
+        world.run(for: .seconds(3))
+        #expect(world.hasSettled(on: three) && world.checker.starts == 1)
+    }
+
+    @Test("a leader that a reload makes a witness hands over")
+    func witness() throws {
+        try begin(three)
+        let old = try #require(world.leader)
+        for machine in world.machines { machine.priorities = [old.id: 0] }
+        change(to: three)
+        #expect(world.run { world.checker.starts == 2 && old.work == nil })
+    }
+
+    @Test("a peer moves after the others have reloaded, and the work runs on")
+    func move() throws {
+        try begin(three)
+        let mover = follower
+        let moved = three.merging([mover.id: 13]) { $1 }
+        for machine in world.machines { world.reload(machine, with: moved) }
+        world.crash(try #require(world.running.first { !$0.isLeader && $0 !== mover }))
+        world.run(for: .seconds(4))
+        world.machines.forEach(world.start)
+        world.run(for: .seconds(1))
+        world.crash(mover)
+        mover.host = 13
+        world.start(mover)
+        try settle(on: moved)
+        #expect(world.checker.starts == 1)
+    }
+}

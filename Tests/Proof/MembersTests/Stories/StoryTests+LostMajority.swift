@@ -1,0 +1,102 @@
+import Raft
+import RaftServer
+import RaftWire
+import Testing
+
+// A lost majority.
+extension StoryTests {
+    @Test("a peer whose disk went back recovers without the dead peer that it waits for")
+    func rolledBack() throws {
+        try begin(three)
+        let backup = world[1].directory
+        for _ in 1...3 {
+            let old = try #require(world.leader)
+            world.crash(old)
+            world.run(for: .seconds(1))
+            world.start(old)
+            world.run(for: .seconds(1))
+        }
+        // A peer that starts asks the others, and so remembers their terms.
+        world.crash(world[2])
+        world.start(world[2])
+        world.run(for: .seconds(1))
+        for id in [1, 2, 3] { world.crash(world[id]) }
+        world[1].directory = backup
+        world.checker.allowLoss()
+        // Peer 2 must tell that it has remembered the term for longer than peer 1 has run.
+        world.start([2], with: file(1...2))
+        world.run(for: .milliseconds(100))
+        world.start([1], with: file(1...2))
+        world.run(for: .seconds(2))
+        try #require(state(1)?.awaitedPeers == [NodeID(3)], "\(world.story)")
+        world.ask(world[1], .recover(gone: [NodeID(3)]))
+        try settle(on: file(1...2))
+    }
+
+    @Test("recover needs a file without the lost peers, and a majority that is really gone")
+    func recoveryRefused() throws {
+        try begin(five)
+        let gone = [3, 4, 5].map(NodeID.init)
+        for id in [4, 5] { world.crash(world[id]) }
+        for file in [five, file(1...2)] {
+            for id in [1, 2] { world.reload(world[id], with: file) }
+            world.run(for: .seconds(2))
+            for id in [1, 2] { world.ask(world[id], .recover(gone: gone)) }
+        }
+        for id in [2, 3] { world.crash(world[id]) }
+        world.run(for: .seconds(2))
+        world.ask(world[1], .recover(gone: gone))
+        world.run(for: .seconds(1))
+        #expect(world.machines.allSatisfy { $0.record?.ancestors == [] })
+    }
+
+    @Test("after recover, the best store goes on within 2 s, and a lost peer can join again")
+    func recovery() throws {
+        try begin(five)
+        world.crash(world[1])
+        world.run(for: .seconds(2))
+        world.isWriting = false
+        world.run(for: .milliseconds(300))
+        for id in [3, 4, 5] { world.crash(world[id]) }
+        change(to: file(1...2))
+        world.run(for: .seconds(2))
+        world.ask(world[1], .recover(gone: [3, 4, 5].map(NodeID.init)))
+        try settle(on: file(1...2), upTo: .seconds(2))
+        #expect(world[1].directory.state.term > Term(1_000_000))
+        expectWrites()
+        #expect(world[1].directory.log.last.index > LogIndex(1_000_000_000))
+        change(to: three)
+        try settle(on: three)
+        expectWrites()
+    }
+
+    @Test(
+        "during a recovery, only all members together are a quorum",
+        arguments: [MembershipRecord.Phase.regrouping, .recovering])
+    func unanimous(phase: MembershipRecord.Phase) throws {
+        try begin(three)
+        var record = try #require(world[1].record)
+        record.phase = phase
+        #expect(record.membership().isQuorum { _ in true })
+        #expect(!record.membership().isQuorum { $0 != NodeID(3) })
+    }
+
+    @Test("two survivors that each recover alone never exchange entries")
+    func twoRecoveries() throws {
+        try begin(three)
+        for machine in world.machines { world.crash(machine) }
+        world.checker.apart = [1, 2]
+        for id in [1, 2] {
+            world.start([id], with: file([id]))
+            world.run(for: .seconds(1))
+            world.ask(world[id], .vouchForFile)
+            try settle(on: file([id]))
+            world.run(for: .seconds(1))
+            world.crash(world[id])
+        }
+        for id in [1, 2] { world.start(world[id]) }
+        world.run(for: .seconds(5))
+        #expect(state(1)?.otherHistory == [NodeID(2)] && state(2)?.otherHistory == [NodeID(1)])
+        #expect(world[1].record?.ids == [NodeID(1)] && world[2].record?.ids == [NodeID(2)])
+    }
+}
