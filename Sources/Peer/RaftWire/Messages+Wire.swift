@@ -201,12 +201,14 @@ extension Probe: WireObject {
         self.init(
             term: try fields.number("term"), isLeaderLate: try fields.flagIfPresent("leaderLate"))
         isLogDamaged = try fields.flagIfPresent("logDamaged")
+        rememberedTerm = try fields.numberIfPresent("remembered")
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
         try fields.write(term, "term")
         fields.writeIfSet(isLeaderLate, "leaderLate")
         fields.writeIfSet(isLogDamaged, "logDamaged")
+        try fields.writeIfPresent(rememberedTerm, "remembered")
     }
 }
 

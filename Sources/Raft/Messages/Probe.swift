@@ -11,6 +11,11 @@ public struct Probe: Hashable, Sendable {
     /// Whether the sender's log is damaged, so that it asks for ``Reply/hasWholeLog``.
     public var isLogDamaged = false
 
+    /// The latest term in which the receiver answered the sender, as in ``Reply/rememberedTerm``.
+    ///
+    /// A reply would tell that too late, because the receiver answers this probe in the new term.
+    package var rememberedTerm: Term?
+
     /// A probe by a peer in this term.
     public init(term: Term, isLeaderLate: Bool = false) {
         self.term = term

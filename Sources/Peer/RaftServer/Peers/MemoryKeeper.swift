@@ -73,9 +73,10 @@ struct MemoryKeeper: Hashable, Sendable {
     ) -> LogRecord? {
         if message.isPromise, memory.note(peer, answeringIn: message.term) { heard[peer] = now }
         switch message {
+        case .probe(let probe): return disprove(probe.rememberedTerm, for: .zero, by: peer, at: now)
         case .probeReply(let reply):
             unasked[peer] = nil
-            return disprove(reply, from: peer, at: now)
+            return disprove(reply.rememberedTerm, for: reply.rememberedSpan, by: peer, at: now)
         case .appendEntries(let request):
             return note(.init(of: peer, in: request.term, sequence: sequence))
         default: return nil
@@ -85,13 +86,13 @@ struct MemoryKeeper: Hashable, Sendable {
     /// Checks whether a peer remembers an answer that an earlier process gave, and that the disk
     /// has forgotten.
     private mutating func disprove(
-        _ reply: Probe.Reply, from peer: NodeID, at now: Instant
+        _ remembered: Term?, for span: Duration, by peer: NodeID, at now: Instant
     ) -> LogRecord? {
-        guard !isDisproved, let restoredTerm, let remembered = reply.rememberedTerm,
-            remembered > restoredTerm
-        else { return nil }
+        guard !isDisproved, let restoredTerm, let remembered, remembered > restoredTerm else {
+            return nil
+        }
         // The rates of two clocks differ by less than 1 %.
-        let isOlder = reply.rememberedSpan > (now - start) * 102 / 100
+        let isOlder = span > (now - start) * 102 / 100
         guard isOlder || remembered > told[peer] ?? .zero else { return nil }
         (isDisproved, isUnsettled) = (true, true)
         return .rolledBack(to: restoredTerm, peer, remembers: remembered)

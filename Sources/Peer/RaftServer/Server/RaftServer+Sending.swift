@@ -66,6 +66,9 @@ extension RaftServer {
     ) -> Message {
         memory.noteSent(message, to: peer)
         switch message {
+        case .probe(var probe):
+            probe.rememberedTerm = memory.memory.latestTerm(of: peer)
+            return .probe(probe)
         case .probeReply(var reply):
             // During a recovery, a new disk is a member before it has the log.
             let isWhole = disk.isWritable && members.record?.isUnanimous != true

@@ -5,8 +5,10 @@ import Testing
 
 // A lost majority.
 extension StoryTests {
-    @Test("a peer whose disk went back recovers without the dead peer that it waits for")
-    func rolledBack() throws {
+    @Test(
+        "a peer whose disk went back notices that, whichever starts first, and recovers without the dead peer",
+        arguments: [[1, 2], [2, 1]])
+    func rolledBack(order: [Int]) throws {
         try begin(three)
         let backup = world[1].directory
         for _ in 1...3 {
@@ -23,10 +25,10 @@ extension StoryTests {
         for id in [1, 2, 3] { world.crash(world[id]) }
         world[1].directory = backup
         world.checker.allowLoss()
-        // Peer 2 must tell that it has remembered the term for longer than peer 1 has run.
-        world.start([2], with: file(1...2))
-        world.run(for: .milliseconds(100))
-        world.start([1], with: file(1...2))
+        for id in order {
+            world.start([id], with: file(1...2))
+            world.run(for: .milliseconds(100))
+        }
         world.run(for: .seconds(2))
         try #require(state(1)?.awaitedPeers == [NodeID(3)], "\(world.story)")
         world.ask(world[1], .recover(gone: [NodeID(3)]))
