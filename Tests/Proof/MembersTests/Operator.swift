@@ -208,7 +208,7 @@ final class Operator {
         phase += 1
         (world.island, world.onRecord) = ([], { _ in })
         guard world.settles(on: wanted) else { return "it does not recover" }
-        lost.forEach(world.start)
+        for machine in lost { world.start(machine) }
         let history = rest[0].record?.history
         func hasYielded(_ machine: Machine) -> Bool {
             machine.record?.history == history && machine.work?.until ?? .zero < world.now

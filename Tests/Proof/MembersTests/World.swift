@@ -109,12 +109,13 @@ final class World {
         for id in ids { start(install(file, on: id)) }
     }
 
-    func start(_ machine: Machine) {
+    func start(_ machine: Machine, logDamage: String? = nil) {
         guard machine.loop == nil, machine.file[machine.id] != nil || machine.record != nil else {
             return
         }
         let id = machine.directory.id ?? UInt64.random(in: Standing.numbers, using: &random)
         machine.directory.id = machine.isEarlierVersion ? nil : id
+        if logDamage != nil { (machine.directory.log, machine.directory.snapshot) = (Log(), nil) }
         let saved = machine.directory
         var settings = ServerSettings(
             cluster: "test", id: NodeID(machine.id),
@@ -123,6 +124,7 @@ final class World {
         (settings.peers, settings.disk, settings.record) = (machine.peers, saved.id, machine.record)
         (settings.memory, settings.promiseSpan) = (saved.memory, saved.promiseSpan)
         (settings.leastLogBytes, settings.appliedBytesPerTurn) = (2_000, 1_000)
+        settings.logDamage = logDamage
         settings.timing.leaseNotice = LeaseOrder.notice
         let server = RaftServer(
             settings, restoring: saved.state, log: saved.log, snapshot: saved.snapshot,
@@ -154,6 +156,10 @@ final class World {
         let bytes =
             (try? DatagramCodec(cluster: "test").encode(.query(query, sequence: ticket))) ?? []
         give(machine, .peer(.datagram(ArrivedDatagram(bytes, from: .loopback(.ipv4, port: 9)))))
+    }
+
+    func deliver(_ bytes: [UInt8], from host: Int, to machine: Machine) {
+        give(machine, .peer(.datagram(ArrivedDatagram(bytes, from: endpoint(host)))))
     }
 
     private func keepProposing() {
@@ -257,8 +263,7 @@ final class World {
                 guard let receiver = self.machines.first(where: { $0.host == host }),
                     self.now >= receiver.deafUntil
                 else { return }
-                let arrived = ArrivedDatagram(datagram.bytes, from: endpoint(source))
-                self.give(receiver, .peer(.datagram(arrived)))
+                self.deliver(datagram.bytes, from: source, to: receiver)
             }
         }
     }

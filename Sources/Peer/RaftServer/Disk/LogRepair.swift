@@ -129,7 +129,7 @@ extension RaftServer {
         guard let sequence else { return }
         var probe = Probe(term: node.durable.term)
         probe.isLogDamaged = true
-        for peer in node.others {
+        for peer in node.others + vacancies {
             send(Envelope(to: peer, sequence: sequence, message: .probe(probe)), &turn)
         }
     }

@@ -14,6 +14,11 @@ extension RaftServer {
         return record[node.id]?.part == .voter || record[node.id]?.part == .leaving
     }
 
+    /// The other members for which another disk has answered last.
+    ///
+    /// They are asked again and again, because a late datagram may come from a disk that is gone.
+    var vacancies: [NodeID] { node.membership.vacancies.filter { $0 != node.id } }
+
     /// This peer's file and standing, as its datagrams show them.
     var introduction: ConfigurationDigest {
         var introduction = digest
@@ -45,7 +50,7 @@ extension RaftServer {
             members.record != nil && members.leaderlessSince != nil && (isMember || isListed)
         let asked =
             isSearching ? node.others + node.learners : members.foreigners(at: turn.now)
-        let (moving, unheard, lost) = (peers.moving, unheardPeers, lostPeers)
+        let (moving, unheard, lost) = (peers.moving, unheardPeers, lostPeers + vacancies)
         let isUrgent = isSearching || !members.isSaved || !(asked + moving + unheard).isEmpty
         guard isUrgent || !lost.isEmpty else { return members.nextRound = nil }
         // A failover is over before the first round.

@@ -149,4 +149,37 @@ extension StoryTests {
         world.crash(world[3])
         try settle(on: moved)
     }
+
+    @Test(
+        "a late datagram of a replaced disk hides its member only for a moment",
+        arguments: [nil, "a bit has flipped"])
+    func lateDatagram(logDamage: String?) throws {
+        try begin(three)
+        let followers = world.running.filter { !$0.isLeader }
+        let (hearer, swapped) = (followers[0], followers[1])
+        var late: [UInt8] = []
+        world.drops = { from, to, bytes in
+            if from == swapped.host, to == hearer.host { late = bytes }
+            return false
+        }
+        world.crash(swapped)
+        world.start(swapped)
+        world.run(for: .milliseconds(200))
+        world.drops = { _, _, _ in false }
+        world.wipe(swapped)
+        world.start(swapped)
+        world.run(for: .seconds(1))
+        try settle(on: three)
+        world.crash(hearer)
+        world.start(hearer, logDamage: logDamage)
+        // A damaged peer is still waiting then; any other has had all its answers.
+        if logDamage == nil { world.run(for: .seconds(3)) }
+        world.deliver(late, from: swapped.host, to: hearer)
+        let answers = world.now + .milliseconds(50)
+        world.drops = { [world] from, _, _ in from == swapped.host && world.now < answers }
+        try #require(hearer.node?.membership.vacancies == [NodeID(swapped.id)])
+        world.run(for: .seconds(2))
+        #expect(hearer.node?.membership.vacancies == [])
+        #expect(hearer.logged("logReplaced") == (logDamage != nil))
+    }
 }

@@ -104,7 +104,7 @@ extension StoryTests {
         for machine in world.machines { world.reload(machine, with: moved) }
         world.crash(try #require(world.running.first { !$0.isLeader && $0 !== mover }))
         world.run(for: .seconds(4))
-        world.machines.forEach(world.start)
+        for machine in world.machines { world.start(machine) }
         world.run(for: .seconds(1))
         world.crash(mover)
         mover.host = 13
