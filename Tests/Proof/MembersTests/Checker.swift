@@ -17,11 +17,16 @@ struct Checker {
     private var token = Term.zero
     private var responses: [LogPosition: [UInt8]] = [:]
 
-    /// The longest journal that a client was told of: its length and its digest.
-    private var confirmed: (count: Int, digest: UInt64)?
+    /// The digests of the longest journal that a client was told of.
+    private var confirmed: [UInt64] = []
+
+    /// For each command without an answer, how long that journal was when it was proposed.
+    private var proposals: [UInt64: Int] = [:]
 
     /// Allows the loss of confirmed commands so far.
-    mutating func allowLoss() { confirmed = nil }
+    mutating func allowLoss() { (confirmed, proposals) = ([], [:]) }
+
+    mutating func noteProposal(_ ticket: UInt64) { proposals[ticket] = confirmed.count }
 
     private mutating func expect(
         _ isTrue: Bool, _ sentence: @autoclosure () -> String, at now: Instant
@@ -71,18 +76,17 @@ struct Checker {
                 first == command.response, "two histories differ at \(command.position)", at: now)
         }
         for answer in actions.answers {
+            let before = proposals.removeValue(forKey: answer.ticket) ?? 0
             guard case .applied(_, let response) = answer.outcome,
                 let numbers = Journal(snapshot: response)?.digests,
                 let digests = machine.server?.machine?.digests
             else { continue }
             confirmedCount += 1
-            if let confirmed, confirmed.count <= numbers[0] {
-                expect(
-                    digests[confirmed.count - 1] == confirmed.digest, "a command is lost", at: now)
-            } else if confirmed != nil {
-                expect(false, "a journal is shorter than a confirmed one", at: now)
-            }
-            confirmed = (Int(numbers[0]), numbers[1])
+            // A slow disk may hold an answer back until later commands are confirmed elsewhere.
+            let journal = digests.prefix(Int(numbers[0]) - 1) + [numbers[1]]
+            expect(journal.count > before, "a journal is shorter than a confirmed one", at: now)
+            expect(zip(journal, confirmed).allSatisfy { $0 == $1 }, "a command is lost", at: now)
+            if journal.count > confirmed.count { confirmed = Array(journal) }
         }
     }
 

@@ -173,6 +173,7 @@ final class World {
             ticket += 1
             let command =
                 Array("\(ticket)".utf8) + (oneIn(20) ? [UInt8](repeating: 1, count: 900) : [])
+            checker.noteProposal(ticket)
             give(machine, .command(command, ticket: ticket))
         }
     }

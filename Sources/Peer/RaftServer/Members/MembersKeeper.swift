@@ -83,6 +83,11 @@ struct MembersKeeper: Hashable, Sendable {
         return standing
     }
 
+    /// Whether the record has another disk under this id.
+    func isTwin(_ id: NodeID, disk: UInt64?) -> Bool {
+        record?.members.contains { $0.id == id && $0.disk != disk } ?? false
+    }
+
     /// Notes that something has happened that may call for a change.
     mutating func stir(at now: Instant) { busyUntil = now + attention }
 

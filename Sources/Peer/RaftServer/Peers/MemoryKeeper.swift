@@ -69,9 +69,11 @@ struct MemoryKeeper: Hashable, Sendable {
 
     /// Notes a message of a peer, and returns the line for the log, if there is news.
     mutating func note(
-        _ message: Message, from peer: NodeID, _ sequence: UInt64, at now: Instant
+        _ message: Message, from peer: NodeID, _ sequence: UInt64, isTwin: Bool, at now: Instant
     ) -> LogRecord? {
-        if message.isPromise, memory.note(peer, answeringIn: message.term) { heard[peer] = now }
+        if message.isPromise, !isTwin, memory.note(peer, answeringIn: message.term) {
+            heard[peer] = now
+        }
         switch message {
         case .probe(let probe): return disprove(probe.rememberedTerm, for: .zero, by: peer, at: now)
         case .probeReply(let reply):

@@ -161,6 +161,17 @@ struct PeerDirectory: Hashable, Sendable {
         return entries[index].endpoints.first(where: reaches)
     }
 
+    /// Where to answer a datagram that proves nothing yet.
+    ///
+    /// That is its source, if another machine under the same id may be at the peer's usual address.
+    func endpoint(of id: NodeID, answering source: SocketAddress, at now: Instant) -> SocketAddress
+    {
+        guard let own = self[id]?.endpoints, own.contains(source),
+            let usual = endpoint(of: id, at: now), usual.host == source.host || own.contains(usual)
+        else { return source }
+        return usual
+    }
+
     /// The peer with exactly this address and port.
     func peer(at address: SocketAddress) -> NodeID? {
         let index = entries.indices.first {

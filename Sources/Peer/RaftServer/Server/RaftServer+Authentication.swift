@@ -40,9 +40,8 @@ extension RaftServer {
                 datagram.bytes, from: speaker.number, at: turn.now - .zero, using: &turn.secrets)
         else { return nil }
         for reply in reception.replies {
-            let known = peers.isConfigured(datagram.source)
-            let endpoint = known ? peers.endpoint(of: speaker, at: turn.now) : nil
-            post(reply, to: endpoint ?? datagram.source, &turn)
+            let endpoint = peers.endpoint(of: speaker, answering: datagram.source, at: turn.now)
+            post(reply, to: endpoint, &turn)
         }
         switch reception.verdict {
         case .accepted: return .signed

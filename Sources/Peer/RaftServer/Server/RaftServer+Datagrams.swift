@@ -48,7 +48,9 @@ extension RaftServer {
             }
             if case .probeReply(let reply) = message { repair?.note(reply, from: from, sequence) }
             guard repair == nil, !mustIgnore(message) else { return nil }
-            turn.note(memory.note(message, from: from, sequence, at: turn.now))
+            // The answers of another disk say nothing about the member's.
+            let isTwin = members.isTwin(from, disk: configuration?.standing?.disk)
+            turn.note(memory.note(message, from: from, sequence, isTwin: isTwin, at: turn.now))
             guard !forgetPromises(&turn) else { return nil }
             // A follower that could not save its own vote does not offer to take over.
             if case .appendEntries = message, disk.isHung || !disk.isWritable {

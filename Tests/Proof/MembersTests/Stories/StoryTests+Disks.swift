@@ -182,4 +182,40 @@ extension StoryTests {
         #expect(hearer.node?.membership.vacancies == [])
         #expect(hearer.logged("logReplaced") == (logDamage != nil))
     }
+
+    /// Replaces the machine of peer 5, and stops its successor. The old machine then talks to peer 1,
+    /// which has the old file, in a later term.
+    private func bringBackReplacedMachine(hasKeys: Bool) throws {
+        try begin(five, hasKeys: hasKeys)
+        let moved = five.merging([5: 11]) { $1 }
+        world.crash(world[5])
+        world.start(1...5, with: moved)
+        try settle(on: moved)
+        for machine in world.machines { world.crash(machine) }
+        world.start(2...4, with: moved)
+        world.run(for: .seconds(2))
+        world.start([1, 5], with: five)
+        world.run(for: .seconds(2))
+    }
+
+    @Test("the answers of a replaced machine do not make its successor doubt its disk")
+    func answersOfTwin() throws {
+        try bringBackReplacedMachine(hasKeys: false)
+        world.start(world[11])
+        world.run(for: .seconds(2))
+        #expect(!world[11].logged("rolledBack"))
+    }
+
+    @Test("a member gets its challenge, although the machine that it has replaced keeps talking")
+    func challengeBesideTwin() throws {
+        try bringBackReplacedMachine(hasKeys: true)
+        var challenged: Set<Int> = []
+        world.drops = { from, to, bytes in
+            if from == 1, bytes.contains(text: "Challenge") { challenged.insert(to) }
+            return false
+        }
+        world.start(world[11])
+        world.run(for: .milliseconds(50))
+        #expect(challenged.contains(11))
+    }
 }
