@@ -60,12 +60,15 @@ final class Operator {
         if kind == 3 { move() }
         if kind > 3 { wanted = nextIDs() }
         // Newcomers that are a majority found a cluster if they cannot reach any member.
-        let empty = wanted.filter { id, _ in
+        let empty = wanted.keys.sorted().filter { id in
             world.install(old[id] == wanted[id] ? old : wanted, on: id).record == nil
         }
         let isFaulty = empty.count <= wanted.count / 2 && !world.oneIn(4)
         diary.append("at \(world.now): kind \(kind), \(old) to \(wanted), faults \(isFaulty)")
-        let (leader, starts) = (world.leader, world.checker.starts)
+        // A fault of the last change may still cost a leader its lease, unless that was just renewed.
+        let renewed = world.now + .milliseconds(150)
+        let leader = world.leader.flatMap { $0.work?.until ?? .zero > renewed ? $0 : nil }
+        let starts = world.checker.starts
         let involved = machines(of: wanted) + machines(of: old.filter { wanted[$0.key] == nil })
         roll(wanted, to: involved, mayRestart: isFaulty)
         if isFaulty { strike(involved) } else { world.run(for: .milliseconds(1_500)) }

@@ -101,8 +101,10 @@ struct PeerDirectory: Hashable, Sendable {
             return entry(of: peer, isTaken ? nil : member, at: now)
         }
         for member in unlisted.sorted(by: { $0.votes && !$1.votes }) {
+            // Behind routers, an earlier file has the better address, but only if it has worked.
             let known = self[member.id].flatMap {
                 $0.address == member.formerAddress
+                    || $0.heard == nil && $0.address != member.address
                     || $0.recorded ?? member.address != member.address ? nil : $0
             }
             let peer = ServerSettings.Peer(id: member.id, address: member.address, endpoint: nil)

@@ -183,8 +183,9 @@ extension StoryTests {
         #expect(hearer.logged("logReplaced") == (logDamage != nil))
     }
 
-    /// Replaces the machine of peer 5, and stops its successor. The old machine then talks to peer 1,
-    /// which has the old file, in a later term.
+    /// Replaces the machine of peer 5, and stops its successor.
+    ///
+    /// The old machine then talks to peer 1, which has the old file, in a later term.
     private func bringBackReplacedMachine(hasKeys: Bool) throws {
         try begin(five, hasKeys: hasKeys)
         let moved = five.merging([5: 11]) { $1 }
@@ -217,5 +218,19 @@ extension StoryTests {
         world.start(world[11])
         world.run(for: .milliseconds(50))
         #expect(challenged.contains(11))
+    }
+
+    @Test("a peer whose file had a wrong address for a leaving member asks at the record's")
+    func wrongAddressOfLeaver() throws {
+        try begin(three)
+        let follower = follower
+        let leader = try #require(world.leader)
+        world.crash(follower)
+        world.reload(follower, with: three.merging([leader.id: 11]) { $1 })
+        world.start(follower)
+        world.run(for: .seconds(1))
+        world.reload(follower, with: three.filter { $0.key != leader.id })
+        world.run(for: .seconds(1))
+        #expect(follower.node?.leader == NodeID(leader.id))
     }
 }
