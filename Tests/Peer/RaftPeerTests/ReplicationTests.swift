@@ -62,11 +62,9 @@ struct ReplicationTests {
             let (leader, peer) = try await trio.leader()
             let follower = try #require(trio.cluster.ids.first { $0 != leader })
             try await peer.propose([9])
-            // The leader keeps all entries that a follower lacks, and would need no snapshot.
-            try await waitUntil("the first command") {
-                await trio.peers[follower]?.readLocally { $0.sum } == 9
-            }
             try await trio.stop(follower)
+            // The leader keeps all entries that a live follower lacks, and would need no snapshot.
+            try await Task.sleep(for: Trio.patient.electionTimeout.lowerBound)
             try await trio.fillLog()
             try await waitUntil("a snapshot") { try trio.hasSnapshot(leader) }
             trio.cluster.directory.remove("data-\(follower)")
