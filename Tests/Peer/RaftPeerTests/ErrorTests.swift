@@ -95,8 +95,7 @@ struct ErrorTests {
         try await Trio.running(timing: Trio.patient) { trio in
             let leader = try await trio.leader().id
             let follower = try #require(trio.cluster.ids.first { $0 != leader })
-            try await trio.stop(follower)
-            try await trio.fillLog()
+            try await trio.fillLog(without: follower)
             try await waitUntil("a snapshot") { try trio.hasSnapshot(leader) }
             trio.cluster.directory.remove("data-\(follower)")
             let told = await reason { try await trio.make(Stranger(), follower).run() }

@@ -62,10 +62,7 @@ struct ReplicationTests {
             let (leader, peer) = try await trio.leader()
             let follower = try #require(trio.cluster.ids.first { $0 != leader })
             try await peer.propose([9])
-            try await trio.stop(follower)
-            // The leader keeps all entries that a live follower lacks, and would need no snapshot.
-            try await Task.sleep(for: Trio.patient.electionTimeout.lowerBound)
-            try await trio.fillLog()
+            try await trio.fillLog(without: follower)
             try await waitUntil("a snapshot") { try trio.hasSnapshot(leader) }
             trio.cluster.directory.remove("data-\(follower)")
             let emptied = try trio.start(follower)

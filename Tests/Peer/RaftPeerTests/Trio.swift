@@ -109,6 +109,14 @@ final class Trio {
         _ = try await eventually("a confirmation") { try? await leader().peer.propose(command) }
     }
 
+    /// Stops a follower and fills the log, so that this follower needs a snapshot.
+    func fillLog(without follower: NodeID) async throws {
+        try await stop(follower)
+        // The leader keeps all entries that a follower lacks while that one counts as live.
+        try await Task.sleep(for: Self.patient.electionTimeout.lowerBound)
+        try await fillLog()
+    }
+
     /// Proposes until the log has outgrown the size for a snapshot.
     func fillLog() async throws {
         for _ in 0..<8 { try await insist(on: [UInt8](repeating: 0, count: 150_000)) }
