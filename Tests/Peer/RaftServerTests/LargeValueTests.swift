@@ -23,7 +23,7 @@ struct LargeValueTests {
         index == 0 ? .zero : LogPosition(term: Term(5), index: LogIndex(index))
     }
 
-    /// A request of peer 2 with the command `[index]`, which commits everything before it.
+    /// A request of peer 2 with the command `[index]`, and this commit index.
     private func request(_ index: UInt64, commit: UInt64 = 0) -> Message {
         let entry = LogEntry(term: Term(5), index: LogIndex(index), command: [0, UInt8(index)])
         return .appendEntries(

@@ -13,9 +13,9 @@ struct Explorer {
     }
 
     enum Fault: Hashable {
-        /// The power fails, for a moment or for longer than any lease.
+        /// The machine loses power. It returns at once, or after every lease has ended.
         case crash(host: Int, keepsWrite: Bool, isLong: Bool)
-        /// For as long, the machine hears nothing, its datagrams are late, or its disk stalls.
+        /// The machine hears nothing, its datagrams are late, or its disk stalls; each lasts 1 s.
         case deaf(host: Int), late(host: Int), stall(host: Int)
         /// All machines get their first file again.
         case goBack
