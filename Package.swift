@@ -43,6 +43,8 @@ func tests(of folder: String, _ imports: Target.Dependency...) -> Target {
 // A target stands below all that it needs: what is left by RAFT_ONLY is found in one pass.
 let package = Package(
     name: "raft",
+    // For `Raft` alone, which uses `Duration.attoseconds`; everything else needs Linux.
+    platforms: [.macOS(.v15)],
     products: [
         .library(name: "Raft", targets: ["Raft"]),
         .library(name: "RaftPeer", targets: ["RaftPeer"]),
@@ -60,14 +62,18 @@ let package = Package(
         module("Support/RaftPOSIX", "CRaftSystem", "Raft", "RaftAddress"),
         module("Support/RaftHTTPSockets", "Raft", "RaftHTTP", "RaftPOSIX"),
         module("Peer/RaftAuthentication", "CRaftBytes"),
+        module("Peer/RaftMembers", "Raft", "RaftAddress"),
         module(
             "Peer/RaftConfiguration", "Raft", "RaftAuthentication", "RaftCommandLine", "RaftJSON",
-            "RaftPOSIX"),
-        module("Peer/RaftWire", "Raft", "RaftJSON"),
+            "RaftMembers", "RaftPOSIX"),
+        module("Peer/RaftWire", "Raft", "RaftJSON", "RaftMembers"),
         module(
-            "Peer/RaftClient", "Raft", "RaftAuthentication", "RaftConfiguration", "RaftPOSIX",
-            "RaftWire"),
-        module("Peer/RaftServer", "Raft", "RaftAddress", "RaftAuthentication", "RaftWire"),
+            "Peer/RaftClient", "Raft", "RaftAuthentication", "RaftCommandLine", "RaftConfiguration",
+            "RaftPOSIX", "RaftWire"),
+        module(
+            "Peer/RaftServer", "Raft", "RaftAddress", "RaftAuthentication", "RaftMembers",
+            "RaftWire"
+        ),
         module("Peer/RaftStorage", "CRaftBytes", "Raft", "RaftPOSIX"),
         module(
             "Peer/RaftHost", "Raft", "RaftAuthentication", "RaftConfiguration", "RaftPOSIX",
@@ -77,6 +83,7 @@ let package = Package(
             "RaftPOSIX", "RaftServer",
             "RaftStorage"),
         module("Service/RaftGuard", "Raft"),
+        module("Service/RaftResources", "Raft", "RaftCommandLine", "RaftGuard", "RaftPOSIX"),
         module("Service/RaftStore", "Raft", "RaftJSON"),
         module(
             "Service/RaftService", "Raft", "RaftGuard", "RaftJSON", "RaftServer", "RaftStore",
@@ -87,14 +94,16 @@ let package = Package(
         module(
             "Service/RaftDaemon", "Raft", "RaftAuthentication", "RaftCommandLine",
             "RaftConfiguration", "RaftGuard", "RaftHTTP", "RaftHTTPSockets", "RaftHost", "RaftJSON",
-            "RaftPOSIX", "RaftServer", "RaftService", "RaftStorage", "RaftStore", "RaftStoreHTTP"),
+            "RaftPOSIX", "RaftResources", "RaftServer", "RaftService", "RaftStorage", "RaftStore",
+            "RaftStoreHTTP"),
         module(
             "Service/RaftStoreClient", "Raft", "RaftClient", "RaftConfiguration", "RaftPOSIX",
             "RaftStore", "RaftWire"),
         module("Proof/RaftExploration", "Raft", "RaftWire"),
         module("Proof/RaftSafetyChecker", "Raft"),
         module(
-            "Proof/RaftSimulation", "Raft", "RaftAuthentication", "RaftClient", "RaftGuard",
+            "Proof/RaftSimulation", "Raft", "RaftAuthentication", "RaftClient", "RaftConfiguration",
+            "RaftGuard",
             "RaftHTTP", "RaftJSON", "RaftSafetyChecker", "RaftServer", "RaftService", "RaftStore",
             "RaftStoreClient", "RaftStoreHTTP", "RaftWire"),
         module(
@@ -105,10 +114,11 @@ let package = Package(
         module(
             "Programs/RaftControl", "Raft", "RaftAuthentication", "RaftClient", "RaftCommandLine",
             "RaftConfiguration", "RaftGuard", "RaftHTTP", "RaftHTTPSockets", "RaftJSON",
-            "RaftPOSIX", "RaftPage", "RaftStore", "RaftStoreClient", "RaftWire"),
+            "RaftPOSIX", "RaftPage", "RaftResources", "RaftStorage", "RaftStore", "RaftStoreClient",
+            "RaftWire"),
 
         program(
-            "Proof/raftbench", "Raft", "RaftAuthentication", "RaftClient", "RaftCommandLine",
+            "Proof/raftbench", "Raft", "RaftClient", "RaftCommandLine",
             "RaftHTTP", "RaftJSON", "RaftPOSIX", "RaftPeer", "RaftStore", "RaftStoreClient",
             "RaftTesting", "RaftWire"),
         program(
@@ -117,8 +127,8 @@ let package = Package(
         program("Programs/raftctl", "RaftControl", "RaftPOSIX"),
         program(
             "Programs/raftd", "Raft", "RaftAuthentication", "RaftCommandLine", "RaftConfiguration",
-            "RaftDaemon", "RaftGuard", "RaftHost", "RaftPOSIX", "RaftServer", "RaftService",
-            "RaftStorage"),
+            "RaftDaemon", "RaftGuard", "RaftHost", "RaftPOSIX", "RaftResources", "RaftServer",
+            "RaftService", "RaftStorage"),
         program(
             "Programs/raftsim", "Raft", "RaftCommandLine", "RaftExploration", "RaftPOSIX",
             "RaftPage", "RaftSimulation"),
@@ -133,18 +143,20 @@ let package = Package(
         tests(
             of: "Peer/RaftConfiguration", "Raft", "RaftAuthentication", "RaftConfiguration",
             "RaftPOSIX"),
+        tests(of: "Peer/RaftMembers", "Raft", "RaftAddress", "RaftMembers"),
         tests(of: "Peer/RaftWire", "Raft", "RaftWire"),
         tests(
             of: "Peer/RaftClient", "Raft", "RaftAuthentication", "RaftClient", "RaftConfiguration",
             "RaftPOSIX", "RaftWire"),
-        tests(
-            of: "Peer/RaftServer", "Raft", "RaftAuthentication", "RaftGuard", "RaftServer",
-            "RaftService", "RaftStore", "RaftWire"),
+        tests(of: "Peer/RaftServer", "Raft", "RaftAuthentication", "RaftServer", "RaftWire"),
         tests(of: "Peer/RaftStorage", "Raft", "RaftPOSIX", "RaftStorage"),
         tests(
             of: "Peer/RaftPeer", "Raft", "RaftClient", "RaftPOSIX", "RaftPeer", "RaftTesting",
             "RaftWire"),
         tests(of: "Service/RaftGuard", "Raft", "RaftGuard"),
+        tests(
+            of: "Service/RaftResources", "RaftCommandLine", "RaftGuard", "RaftPOSIX",
+            "RaftResources"),
         tests(of: "Service/RaftStore", "Raft", "RaftStore"),
         tests(
             of: "Service/RaftService", "Raft", "RaftAuthentication", "RaftGuard", "RaftServer",
@@ -159,7 +171,9 @@ let package = Package(
         tests(
             of: "Service/RaftStoreClient", "Raft", "RaftClient", "RaftStore", "RaftStoreClient",
             "RaftWire"),
-        tests(of: "Proof/Members", "Raft", "RaftAuthentication", "RaftServer", "RaftWire"),
+        tests(
+            of: "Proof/Members", "Raft", "RaftGuard", "RaftServer", "RaftService", "RaftSimulation",
+            "RaftWire"),
         tests(of: "Proof/RaftExploration", "Raft", "RaftExploration"),
         tests(of: "Proof/RaftSafetyChecker", "Raft", "RaftSafetyChecker"),
         tests(
@@ -172,7 +186,8 @@ let package = Package(
         tests(of: "Programs/RaftPage", "RaftPOSIX", "RaftPage"),
         tests(
             of: "Programs/RaftControl", "Raft", "RaftClient", "RaftCommandLine",
-            "RaftConfiguration", "RaftControl", "RaftHTTP", "RaftJSON", "RaftPOSIX", "RaftStore",
+            "RaftConfiguration", "RaftControl", "RaftHTTP", "RaftJSON", "RaftPOSIX",
+            "RaftResources", "RaftStore",
             "RaftWire"),
         tests(
             of: "System/EndToEnd", "Raft", "RaftAuthentication", "RaftClient", "RaftConfiguration",

@@ -10,6 +10,7 @@ me=${RAFT_COMMAND:-$0}
 programs=(raftd raftctl raftsim)
 shells=(bash zsh fish)
 units=(raftd@.service raftctl-serve@.service raftctl-serve.service)
+examples=(alerts.yml grafana-dashboard.json)
 zsh_place=site-functions
 
 # shellcheck source=.packaging/machine.sh
@@ -17,8 +18,8 @@ source "$here/machine.sh"
 
 usage() {
     cat <<EOF
-usage: $me install [--prefix DIR] [--from DIR]   programs, manual pages, completions
-                          and systemd units (default prefix /usr/local)
+usage: $me install [--prefix DIR] [--from DIR]   programs, manual pages, completions,
+                          systemd units, alerts and a dashboard (default prefix /usr/local)
        $me uninstall [--prefix DIR]              remove what install has put there
        $me package [--from DIR] [FILE]           make a Debian package or, if FILE ends
                           in .tar.gz, an archive for machines without dpkg
@@ -113,6 +114,9 @@ completion_path() {
 
 manual_path() { printf 'share/man/man%s/%s.%s' "$(section_of "$1")" "$1" "$(section_of "$1")"; }
 
+# Where an example for Prometheus or Grafana comes from: in an archive, it is beside this script.
+source_of() { if [[ -e $here/$1 ]]; then printf '%s' "$here/$1"; else printf '%s' "$top/Sources/Manual.docc/$1"; fi; }
+
 # Every file that belongs to an installation, one a line, relative to its prefix.
 installed() {
     local program shell unit
@@ -121,6 +125,7 @@ installed() {
         for shell in "${shells[@]}"; do printf '%s\n' "$(completion_path "$shell" "$program")"; done
     done
     for unit in "${units[@]}"; do printf 'lib/systemd/system/%s\n' "$unit"; done
+    printf 'share/raft/%s\n' "${examples[@]}"
 }
 
 # Writes what comes in to a file of the installation.
@@ -133,7 +138,7 @@ refuse_place() {
 
 # Puts everything below directory `$1`, to be run from the prefix.
 install_below() {
-    local program shell unit
+    local program shell unit example
     for program in "${programs[@]}"; do
         install -D -m 755 "$from/$program" "$1/bin/$program" || refuse_place "$1"
         if command -v strip >/dev/null; then strip "$1/bin/$program"; fi
@@ -144,6 +149,9 @@ install_below() {
     done
     for unit in "${units[@]}"; do
         sed "s|@PREFIX@|$prefix|" "$here/$unit" | put "$1/lib/systemd/system/$unit"
+    done
+    for example in "${examples[@]}"; do
+        if [[ -e $(source_of "$example") ]]; then put "$1/share/raft/$example" <"$(source_of "$example")"; fi
     done
 }
 
@@ -163,11 +171,12 @@ install_all() {
     say "Installed in $prefix: ${programs[*]}."
     if has_systemd; then
         add_user
+        [[ -d /etc/raft ]] || install -d -m 755 /etc/raft
         systemctl daemon-reload
         warn_of_earlier
     fi
     link_units
-    say "Next: write /etc/raft/NAME.json on every machine, then systemctl enable --now raftd@NAME."
+    name_next_step
 }
 
 uninstall_all() {
@@ -181,7 +190,10 @@ uninstall_all() {
     while read -r file; do
         rm -f -- "$prefix/$file" || refuse 73 "$prefix/$file cannot be removed; run this as root"
     done < <(installed)
-    if has_systemd; then systemctl daemon-reload; fi
+    if has_systemd; then
+        systemctl daemon-reload
+        warn_of_gates
+    fi
     say "Removed ${programs[*]} from $prefix; configurations and data directories are still there."
 }
 

@@ -16,6 +16,25 @@ add_user() {
     elif [[ $(getent passwd raft) == *:/bin/sh ]]; then
         usermod --shell "$nologin" raft
     fi
+    getent group raft >/dev/null || groupadd --system raft
+}
+
+# Says how to go on, unless this machine has a cluster.
+name_next_step() {
+    if compgen -G '/etc/raft/*.json' >/dev/null; then return; fi
+    printf '%s\n' "Next, as root on one machine (see raftctl help init):" \
+        "  raftctl init NAME MACHINE MACHINE MACHINE --unit UNIT --floating-ip ADDRESS"
+}
+
+# Names the gates that stay: without them, a unit that is enabled would run on every machine.
+warn_of_gates() {
+    local path unit
+    for path in /etc/systemd/system/*.service.d/raft-*.conf; do
+        [[ -e $path ]] || continue
+        unit=$(basename -- "${path%.d/*}")
+        printf 'Warning: %s cannot start while its gate %s stays. %s\n' "$unit" "$path" \
+            "To run it without raftd, remove that file and type systemctl daemon-reload."
+    done
 }
 
 # The units of this installation that systemd runs or would start, one a line.

@@ -27,9 +27,9 @@ maintainer_script() {
     cat "$here/machine.sh"
     # shellcheck disable=SC2016
     case $1 in
-    postinst) printf 'add_user\nif has_systemd; then systemctl daemon-reload; fi\nwarn_of_earlier\n' ;;
+    postinst) printf 'add_user\nif has_systemd; then systemctl daemon-reload; fi\nwarn_of_earlier\nname_next_step\n' ;;
     prerm) printf 'if [[ $1 == remove ]] && has_systemd; then stop_units; fi\n' ;;
-    postrm) printf 'if has_systemd; then systemctl daemon-reload; fi\n' ;;
+    postrm) printf 'if has_systemd; then systemctl daemon-reload; fi\nif [[ $1 == remove ]]; then warn_of_gates; fi\n' ;;
     esac
 }
 
@@ -59,7 +59,7 @@ make_debian_package() {
     copyright | put "$root/usr/share/doc/raft/copyright"
     sed "s|@MAINTAINER@|$maintainer|" "$changelog" | put "$root/usr/share/doc/raft/changelog"
     find "$root/usr/share/man" "$root/usr/share/doc/raft/changelog" -type f -exec gzip -9n {} +
-    mkdir "$root/DEBIAN"
+    install -d -m 755 "$root/DEBIAN" "$root/etc" "$root/etc/raft"
     cat >"$root/DEBIAN/control" <<EOF
 Package: raft
 Version: $version
@@ -70,9 +70,9 @@ Priority: optional
 Depends: libc6 (>= $(glibc)), libstdc++6, libgcc-s1, passwd
 Installed-Size: $(du -sk "$root/usr" | cut -f 1)
 Description: elect one leader among a few machines, and run a service there
- raftd elects one leader by the Raft algorithm over UDP, and runs a command on
- that machine and on no other one. raftctl asks who leads, and raftsim simulates
- whole clusters.
+ raftd elects one leader by the Raft algorithm over UDP. That machine, and no
+ other one, runs a command or a systemd unit, and has a floating address. raftctl
+ sets up a cluster and asks who leads, and raftsim simulates whole clusters.
 EOF
     for part in postinst prerm postrm; do
         maintainer_script "$part" >"$root/DEBIAN/$part"
@@ -84,7 +84,7 @@ EOF
 
 # The programs with this script, which installs them from there.
 make_archive() {
-    local file=$1 root=$2 name program unit
+    local file=$1 root=$2 name program unit example
     name=$(basename -- "$file" .tar.gz)
     mkdir "$root/$name"
     for program in "${programs[@]}"; do
@@ -93,6 +93,7 @@ make_archive() {
     done
     install -m 755 "$here/install.sh" "$root/$name/"
     for unit in "${units[@]}"; do install -m 644 "$here/$unit" "$root/$name/"; done
+    for example in "${examples[@]}"; do install -m 644 "$(source_of "$example")" "$root/$name/"; done
     install -m 644 "$here/machine.sh" "$top/LICENSE" "$root/$name/"
     tar --create --gzip --file "$file" --directory "$root" --owner=0 --group=0 --sort=name "$name"
 }

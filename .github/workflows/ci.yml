@@ -1,9 +1,10 @@
-# Runs on each push, and before each release, what a change has to pass.
+# Runs on each push and pull request, and before each release, what a change has to pass.
 name: CI
 
 on:
   push:
     branches: ["**"]
+  pull_request:
   workflow_call:
 
 permissions:

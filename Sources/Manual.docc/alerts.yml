@@ -18,6 +18,12 @@ groups:
         labels: { severity: page }
         annotations:
           summary: Cluster {{ or $labels.exported_cluster $labels.cluster }} has had no leader for 30 s.
+      - alert: RaftUnhealthy
+        expr: min by (cluster, exported_cluster) (raft_healthy) == 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: The service of cluster {{ or $labels.exported_cluster $labels.cluster }} does not run, or cannot move; see raftctl check.
       - alert: RaftPeerDown
         expr: min by (cluster, exported_cluster, peer) (raft_peer_reachable) == 0
         for: 2m

@@ -112,7 +112,7 @@ def answers_raftctl(cluster):
     metrics = cluster.control("metrics", "--timeout", "20s")
     check(all(f'raft_term{{cluster="counter",peer="{id}"}}' in metrics for id in IDS), metrics)
     refused = cluster.attempt(1, "put", "a", "1", "--timeout", "20s", stderr=subprocess.STDOUT)
-    check(refused[0] != 0 and "store" in refused[1], refused)
+    check(refused[0] != 0 and "have no store: they run the library" in refused[1], refused)
 
 
 def main():

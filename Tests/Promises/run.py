@@ -8,6 +8,8 @@ A sample is a folder beside this script: a data directory, command lines with th
 output, and a conversation of datagrams. Samples are recorded once and never edited.
 """
 
+import base64
+import glob
 import json
 import os
 import re
@@ -20,13 +22,17 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../System/Kit"))
 
-from cluster import Cluster, check
+from cluster import Cluster, check, wait
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+SOURCES = os.path.normpath(f"{HERE}/../../Sources")
 
 # The exit status for an invalid command line. It is no promise: a later release may understand the
 # line.
 USAGE = 64
+
+# The size of a file `identity` without a record.
+HEADER_BYTES = 96
 
 # Command lines that people and scripts type; {dir} is a folder of the test, {config} its
 # cluster.json.
@@ -62,6 +68,11 @@ raftctl delete b
 raftctl keys
 raftctl keys --json
 raftctl export
+raftctl members
+raftctl members --json
+raftctl members --wait --timeout 2000
+raftctl recover --gone 2 --timeout 50
+raftctl check
 raftd --version
 raftd --help
 raftd --config {config} --id 9 --data-dir {dir}/x --listen 127.0.0.1:0 --log-level debug --log-format json \
@@ -101,6 +112,8 @@ class Stage(Cluster):
         super().__init__(f"{programs}/raftd", f"{programs}/raftctl", "demo",
                          addresses={id: f"127.0.0.1:{port}" for id, port in enumerate(self.ports, 1)})
         self.programs, self.config, self.data = programs, self.path("cluster.json"), self.path("data-1")
+        # The fields with which peer 2 shows its record; empty if it plays a release that has none.
+        self.standing = {}
         if data:
             shutil.copytree(data, self.data)
             os.chmod(self.data, 0o700)
@@ -131,7 +144,9 @@ class Stage(Cluster):
         """The reply to a message from peer 2, or to a client's query."""
         request = {"v": 1, "cluster": "demo", "seq": 1_000 + number, "rpc": rpc, "args": args}
         if "term" in args:
-            request.update({"from": 2, "to": 1})
+            request.update({"from": 2, "to": 1, **self.standing})
+        if rpc == "AppendEntries":
+            request = {key: value for key, value in request.items() if not key.startswith("members")}
         if rpc == "Probe":
             # The reply omits "rememberedMilliseconds" until the peer has known the term for 1 ms.
             time.sleep(0.002)
@@ -148,11 +163,33 @@ class Stage(Cluster):
                     return reply["reply"]
         raise AssertionError(f"no reply to {request}")
 
+    def send_record(self):
+        """If the peer has a record, which names only itself, peer 2 sends it a later one with all peers."""
+        if os.path.getsize(f"{self.data}/identity") == HEADER_BYTES:
+            return
+        own = self.ask(90, "GetMembers", {})
+        members = [{"id": id, "disk": own["disk"] if id == 1 else id, "address": address, "priority": 1, "part": "voter"}
+                   for id, address in self.addresses.items()]
+        text = json.dumps({"history": own["history"], "term": 5, "number": 9, "phase": "settled", "members": members},
+                          separators=(",", ":")).encode()
+        self.standing = {key: own[key] for key in ("configuration", "layout", "history")}
+        self.standing |= {"disk": 2, "membersTerm": 5, "membersNumber": 9}
+
+        def is_saved():
+            for offset in range(0, len(text), 384):
+                args = {"offset": offset, "bytes": len(text), "data": base64.b64encode(text[offset:offset + 384]).decode()}
+                request = {"v": 1, "cluster": "demo", "seq": 0, "rpc": "SetMembers", "args": args, "from": 2, "to": 1}
+                self.sockets[1].sendto(json.dumps(request | self.standing).encode(), ("127.0.0.1", self.ports[0]))
+            reply = self.ask(91, "GetMembers", {})
+            return reply["membersNumber"] == 9 and not reply.get("membersUnsaved")
+        wait(is_saved, "the peer saves the record")
+
 
 def conversation(stage):
     """A follower's reply to each message."""
+    messages = MESSAGES + [("GetMembers", {})] * bool(stage.standing)
     return [{"rpc": rpc, "args": args, "reply": stage.ask(number, rpc, args)}
-            for number, (rpc, args) in enumerate(MESSAGES)]
+            for number, (rpc, args) in enumerate(messages)]
 
 
 def wait_until_it_votes(stage):
@@ -223,6 +260,7 @@ def understands_its_commands(programs, name):
 
 def answers_its_datagrams(programs, name):
     with Stage(programs, f"{HERE}/{name}/data", others=2) as stage:
+        stage.send_record()
         if sample(name)["datagrams"][0]["reply"]["voteGranted"]:
             wait_until_it_votes(stage)
         for before, now in zip(sample(name)["datagrams"], conversation(stage)):
@@ -230,15 +268,27 @@ def answers_its_datagrams(programs, name):
             includes(now["reply"], before["reply"], before["rpc"])
 
 
+def objects_of(programs, folder):
+    """The object files of the module in a folder of Sources, without those of sources that are gone."""
+    sources = {name for _, _, names in os.walk(folder) for name in names}
+    return [one for one in glob.glob(f"{programs}/{os.path.basename(folder)}.build/*.o")
+            if os.path.basename(one).removesuffix(".o") in sources]
+
+
 def output_of(source, programs, *flags):
-    """Compiles and runs a program that uses the library from outside this package."""
+    """Compiles a program that uses the libraries from outside this package, and runs it beside a cluster.json."""
+    folders = [f"{SOURCES}/Raft"]
+    with open(source, encoding="utf-8") as file:
+        if "import RaftPeer" in file.read():
+            folders += glob.glob(f"{SOURCES}/Peer/*") + glob.glob(f"{SOURCES}/Support/*")
+    objects = [one for folder in folders for one in objects_of(programs, folder)]
+    maps = [word for one in folders if os.path.isdir(f"{one}/include") for word in ("-I", f"{one}/include")]
+    maps += [word for one in glob.glob(f"{programs}/CRaft*.build/module.modulemap") for word in ("-Xcc", f"-fmodule-map-file={one}")]
     with tempfile.TemporaryDirectory() as directory:
-        # The object files of sources that were moved or removed stay there.
-        sources = {name for _, _, names in os.walk(f"{HERE}/../../Sources/Raft") for name in names}
-        objects = [f"{programs}/Raft.build/{one}" for one in os.listdir(f"{programs}/Raft.build")
-                   if one.endswith(".o") and one.removesuffix(".o") in sources]
-        subprocess.run(["swiftc", *flags, "-I", f"{programs}/Modules", source, *objects, "-o", f"{directory}/program"], check=True)
-        return subprocess.run([f"{directory}/program"], capture_output=True, text=True, check=True, timeout=60).stdout
+        subprocess.run(["swiftc", *flags, "-I", f"{programs}/Modules", *maps,
+                        source, *objects, "-o", f"{directory}/program"], check=True)
+        Cluster("", "", "demo", directory=directory, electionTimeoutMilliseconds=[1000, 2000]).configure()
+        return subprocess.run(["./program"], cwd=directory, stdout=subprocess.PIPE, text=True, check=True, timeout=60).stdout
 
 
 def compiles_its_program(programs, name):
@@ -250,7 +300,7 @@ def compiles_its_program(programs, name):
 
 def compiles_the_example(programs):
     """The example in the library's documentation prints what the page says."""
-    with open(f"{HERE}/../../Sources/Raft/Raft.docc/Raft.md", encoding="utf-8") as file:
+    with open(f"{SOURCES}/Raft/Raft.docc/Raft.md", encoding="utf-8") as file:
         example, promised = re.search(r"```swift\n(import Raft\n.*?)```\s+It prints `(.*?)`", file.read(), re.S).groups()
     with tempfile.TemporaryDirectory() as directory:
         with open(f"{directory}/main.swift", "w", encoding="utf-8") as file:
@@ -287,6 +337,7 @@ def record(name, programs):
         stage.stop(1)
         shutil.copytree(stage.data, f"{folder}/data", dirs_exist_ok=True)
     with Stage(programs, f"{folder}/data", others=2) as stage:
+        stage.send_record()
         found["datagrams"] = conversation(stage)
     with open(f"{folder}/sample.json", "w", encoding="utf-8") as file:
         json.dump(found, file, indent=1)

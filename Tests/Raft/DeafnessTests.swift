@@ -48,13 +48,24 @@ struct DeafnessTests {
         #expect(succession(node)?.successor == 2)
         #expect(succession(node)?.reason == .deaf)
         let order = node.step(.transferRequested(to: 2))
-        #expect(order.messages(to: 2) == [.timeoutNow(5, from: 0, isLeaseFree: true)])
+        var expected = TimeoutNow(term: 5, leader: 0, lease: .zero)
+        expected.isLeaderDeaf = true
+        #expect(order.messages(to: 2) == [.timeoutNow(expected)])
         // The leader would not hear the first successor campaign, and two could split the vote.
         let end = node.now + .milliseconds(200)
         while node.now < end {
             let others = Set(node.waitForDeadline().messages.filter(isOrder).map(\.to))
             #expect(others.isSubset(of: [2]))
         }
+    }
+
+    @Test("the successor of a deaf leader does not call its election a hand-over")
+    func cause() {
+        var order = TimeoutNow(term: 5, leader: 1, lease: .zero)
+        order.isLeaderDeaf = true
+        var follower = Scenario.following(1)
+        let outcome = follower.receive(.timeoutNow(order), from: 1)
+        #expect(outcome.observations == [.electionStarted(6, .deposed)])
     }
 
     @Test("the leader skips a follower that stopped answering before the others")

@@ -99,6 +99,20 @@ struct ReadinessTests {
         }
     }
 
+    @Test("after a split vote, the order decides, because an earlier version ignores readiness")
+    func splitVote() {
+        var peer = orphan(1, .ready)
+        peer.waitForDeadline()
+        peer.receive(.preVoted(true, 5), from: 0)
+        peer.receive(.voted(false, 6), from: 0)
+        var request = RequestVote(term: 7, candidate: 1, lastLog: .zero, isPreVote: true)
+        #expect(peer.waitForDeadline().messages(to: 0) == [.requestVote(request)])
+        request = RequestVote(term: 7, candidate: 0, lastLog: .zero, isPreVote: true)
+        peer.receive(.requestVote(request), from: 0)
+        peer.receive(.preVoted(true, 6), from: 0)
+        #expect(peer.node.state == .follower && peer.node.durable.term == 6)
+    }
+
     @Test(
         "only a later will of the term before ends a standby's wait for the lease",
         arguments: [(Term(4), true, 0), (Term(3), true, 303), (Term(4), false, 303)])

@@ -126,6 +126,56 @@ struct SnapshotTests {
         #expect(leader.node.matchIndices.first == 3)
     }
 
+    /// A leader that has begun to send ``snapshot`` to peer 1, and has committed entry 5.
+    private func sending() -> Scenario {
+        var leader = Scenario.leading(log: log)
+        leader.step(.proposed(command: [9]))
+        leader.now = leader.now + .seconds(1)
+        tell(.init(term: 5, isSuccess: true, match: 5), 2, &leader)
+        leader.step(.snapshotTaken(snapshot))
+        #expect(tell(.init(term: 5, isSuccess: false, conflict: 1), 1, &leader) == [0..<462])
+        return leader
+    }
+
+    /// The last entry of the snapshot in the next heartbeat to peer 1, while only peer 2 answers.
+    private func nextSnapshot(of leader: inout Scenario) -> LogIndex? {
+        for _ in 0..<10 {
+            tell(.init(term: 5, isSuccess: true, match: 5), 2, &leader)
+            for case .appendEntries(let request) in leader.waitForDeadline().messages(to: 1) {
+                return request.snapshot.map { _ in request.previous.index }
+            }
+        }
+        return nil
+    }
+
+    @Test(
+        "a follower that was silent gets the present snapshot, unless the log continues what it has",
+        arguments: [
+            (hasPart: false, isContinued: false, 5), (true, false, 5), (false, true, 5),
+            (true, true, 3),
+        ] as [(hasPart: Bool, isContinued: Bool, LogIndex)])
+    func outdated(hasPart: Bool, isContinued: Bool, expected: LogIndex) {
+        var leader = sending()
+        let present = Event.snapshotTaken(Snapshot(last: .at(5, term: 5), data: snapshot.data))
+        if hasPart { tell(.init(term: 5, isSuccess: false, received: 462), 1, &leader) }
+        if isContinued { leader.stepWithoutDisk(present) }
+        for _ in 0..<5 { _ = nextSnapshot(of: &leader) }
+        leader.stepWithoutDisk(present)
+        #expect(leader.node.log.base.index == (isContinued ? 3 : 5))
+        #expect(nextSnapshot(of: &leader) == expected)
+    }
+
+    @Test("a transfer that makes progress keeps its snapshot, even if the log has moved on")
+    func progressing() {
+        var leader = sending()
+        for _ in 0..<5 { _ = nextSnapshot(of: &leader) }
+        leader.step(.snapshotTaken(Snapshot(last: .at(5, term: 5), data: [1])))
+        #expect(leader.node.log.base.index == 5)
+        #expect(
+            tell(.init(term: 5, isSuccess: false, received: 462), 1, &leader)
+                == [462..<924, 924..<1_000])
+    }
+
     /// Delivers a reply to the latest request and returns the pieces that the leader then sends.
     @discardableResult
     private func tell(

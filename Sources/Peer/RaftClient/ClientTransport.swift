@@ -19,15 +19,35 @@ private final class UDPSocketOwner {
 /// peers of this machine.
 package struct ClientTransport: ~Copyable {
     private let codec: DatagramCodec
-    private let ids: [NodeID]
+    private let configuration: ClusterConfiguration
     var peerAddresses: PeerAddresses
     private var requests: SignedRequests
     private var sockets: [UDPSocketOwner] = []
     private let own: [SocketAddress]
     /// Requests that wait for the address of their peer, by the peer's index.
     private var undelivered: [Int: [UInt8]] = [:]
+    /// The last request that changes a peer, by the peer's index.
+    private var orders: [Int: Order] = [:]
     /// Events that happened while requests were sent.
     private var events: [PeerQuery.Event] = []
+
+    /// The earliest time to read this machine's signposts again.
+    private var nextSearch = Instant.zero
+
+    /// How long a request must have had no answer before the peer may be elsewhere.
+    private static let silence = Duration.milliseconds(20)
+
+    /// A request that changes the peer that gets it.
+    ///
+    /// No request names its receiver, and without keys any peer obeys. So each attempt first asks
+    /// for the state, and the request follows only to the address from which the right id answers.
+    private struct Order {
+        let sequence: UInt64
+        /// The request, while it waits for that answer.
+        var bytes: [UInt8]?
+        /// Where it has gone, because a repetition must not reach a second machine with this id.
+        var receiver: SocketAddress?
+    }
 
     /// Starts to look up the names of the peers; without keys, nothing is signed.
     init(_ configuration: ClusterConfiguration, _ keys: KeyRing? = nil) throws(SystemError) {
@@ -35,7 +55,7 @@ package struct ClientTransport: ~Copyable {
         let peerAddresses = try PeerAddresses(
             configuration.peers, own: own, hostName: ThisProcess.hostName, at: .now)
         codec = DatagramCodec(cluster: configuration.cluster)
-        ids = configuration.peers.map(\.id)
+        self.configuration = configuration
         requests = SignedRequests(configuration, keys)
         self.own = own
         self.peerAddresses = peerAddresses
@@ -43,15 +63,41 @@ package struct ClientTransport: ~Copyable {
 
     /// Sends a request as soon as the address of its peer is known.
     package mutating func send(_ request: PeerQuery.Request) throws(SystemError) {
-        let query = RaftWire.Datagram.query(request.query, sequence: request.sequence)
-        guard let bytes = try? codec.encode(query, maximumBytes: request.bytes) else {
+        let (index, sequence) = (request.peerIndex, request.sequence)
+        var bytes = encode(request.query, sequence, in: request.bytes)
+        if request.query.changesReceiver {
+            let receiver = orders[index]?.sequence == sequence ? orders[index]?.receiver : nil
+            orders[index] = Order(sequence: sequence, bytes: bytes, receiver: receiver)
+            bytes = encode(.state, sequence, in: Query.state.datagramBytes)
+        }
+        try peerAddresses.refresh(index, at: .now)
+        if peerAddresses.noteRequest(to: index, at: .now) >= Self.silence { readSignposts() }
+        let signed = requests.sign(bytes, to: index)
+        send(signed, to: index)
+        if let receiver = formerReceiver(of: index), orders[index]?.sequence == sequence {
+            _ = send(signed, at: receiver)
+        }
+    }
+
+    /// The address that got a peer's order, if a look-up has replaced it since.
+    ///
+    /// The order must not go to a second address, so its reply can only come from there.
+    private func formerReceiver(of index: Int) -> SocketAddress? {
+        orders[index]?.receiver.flatMap {
+            peerAddresses.addresses(of: index).contains($0) ? nil : $0
+        }
+    }
+
+    private func encode(_ query: Query, _ sequence: UInt64, in length: Int) -> [UInt8] {
+        let datagram = RaftWire.Datagram.query(query, sequence: sequence)
+        guard let bytes = try? codec.encode(datagram, maximumBytes: length) else {
             preconditionFailure("every request fits a datagram")
         }
-        try peerAddresses.refresh(request.peerIndex, at: .now)
-        send(requests.sign(bytes, to: request.peerIndex), to: request.peerIndex)
+        return bytes
     }
 
     private mutating func send(_ bytes: [UInt8], to index: Int) {
+        if peerAddresses.failure(of: index) != nil { readSignposts() }
         let addresses = peerAddresses.addresses(of: index)
         if let failure = peerAddresses.failure(of: index) {
             events.append(.unreachable(failure, index))
@@ -59,13 +105,27 @@ package struct ClientTransport: ~Copyable {
         if peerAddresses.isUnknown(index) { undelivered[index] = bytes }
         guard !addresses.isEmpty else { return }
         var isOnItsWay = false
-        for address in addresses {
-            switch socket(to: address)?.socket.send(bytes, to: address) {
-            case .sent, .wouldBlock: isOnItsWay = true
-            case .unreachable, .tooLong, .failed, nil: break
-            }
-        }
+        for address in addresses where send(bytes, at: address) { isOnItsWay = true }
         if !isOnItsWay { events.append(.unreachable(.noRoute, index)) }
+    }
+
+    /// Sends a datagram; false if the address cannot be reached.
+    private mutating func send(_ bytes: [UInt8], at address: SocketAddress) -> Bool {
+        switch socket(to: address)?.socket.send(bytes, to: address) {
+        case .sent, .wouldBlock: true
+        case .unreachable, .tooLong, .failed, nil: false
+        }
+    }
+
+    /// Learns where this machine's peers still listen, at most once a second.
+    private mutating func readSignposts() {
+        guard .now >= nextSearch else { return }
+        nextSearch = .now + .seconds(1)
+        for signpost in Signpost.all(for: configuration) {
+            guard let index = configuration.peers.firstIndex(where: { $0.id == signpost.id })
+            else { continue }
+            _ = peerAddresses.note(index, elsewhere: signpost.address, at: .now)
+        }
     }
 
     /// The socket for an address; `nil` if this machine does not support its protocol.
@@ -124,26 +184,37 @@ extension ClientTransport {
 
     /// Accepts a reply from the address of a peer, and drops everything else.
     private mutating func take(_ datagram: RaftPOSIX.Datagram) {
-        guard !datagram.isTruncated, let index = peerAddresses.index(of: datagram.source) else {
-            return
-        }
-        switch requests.receive(datagram.bytes, from: index) {
-        case .taken: take(datagram.bytes, from: index)
-        case .challenged(let bytes): send(bytes, to: index)
-        case .unsigned: events.append(.unsigned(index))
-        case .dropped: break
+        guard !datagram.isTruncated else { return }
+        let source = datagram.source
+        let former = orders.keys.filter { formerReceiver(of: $0) == source }.sorted()
+        for index in peerAddresses.indices(of: source) + former {
+            switch requests.receive(datagram.bytes, from: index) {
+            case .taken: take(datagram.bytes, from: index, at: source)
+            case .challenged(let bytes): _ = send(bytes, at: source)
+            case .unsigned: events.append(.unsigned(index))
+            case .dropped: break
+            }
         }
     }
 
-    private mutating func take(_ bytes: [UInt8], from index: Int) {
+    private mutating func take(_ bytes: [UInt8], from index: Int, at source: SocketAddress) {
         guard case .reply(let reply, let id, let sequence)? = try? codec.decode(bytes)
         else { return }
-        peerAddresses.noteContact(index, at: .now)
-        guard id == ids[index], reply.claimedSender ?? id == id else {
-            events.append(.unreachable(.otherPeer(id), index))
-            return
+        guard id == configuration.peers[index].id, reply.claimedSender ?? id == id else {
+            return note(.otherPeer(id), of: index, at: source)
         }
+        peerAddresses.noteContact(index, from: source, at: .now)
         events.append(.reply(reply, from: index, sequence: sequence))
+        if case .state = reply { sendOrder(sequence, to: index, at: source) }
+    }
+
+    /// Sends the order that has waited for this answer, if there is one.
+    private mutating func sendOrder(_ sequence: UInt64, to index: Int, at source: SocketAddress) {
+        guard let order = orders[index], order.sequence == sequence, let bytes = order.bytes,
+            order.receiver ?? source == source
+        else { return }
+        orders[index] = Order(sequence: sequence, bytes: nil, receiver: source)
+        _ = send(requests.sign(bytes, to: index), at: source)
     }
 
     private mutating func take(_ failure: DeliveryFailure) {
@@ -155,7 +226,14 @@ extension ClientTransport {
     }
 
     private mutating func note(_ reason: UnreachableReason, at address: SocketAddress) {
-        guard let index = peerAddresses.noteRefusal(of: address) else { return }
+        for index in peerAddresses.indices(of: address) { note(reason, of: index, at: address) }
+    }
+
+    private mutating func note(
+        _ reason: UnreachableReason, of index: Int, at address: SocketAddress
+    ) {
+        readSignposts()
+        guard let reason = peerAddresses.noteMiss(of: index, at: address, reason) else { return }
         events.append(.unreachable(reason, index))
     }
 }

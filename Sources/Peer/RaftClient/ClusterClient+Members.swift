@@ -1,6 +1,6 @@
 internal import RaftPOSIX
 package import Raft
-internal import RaftConfiguration
+package import RaftConfiguration
 package import RaftWire
 
 /// A peer's whole reply to GetMembers.
@@ -16,9 +16,13 @@ package struct MembersReport: Hashable, Sendable {
     /// `nil` if the peer has none, or if the pieces did not arrive.
     package let record: MembershipRecord?
 
+    package let stranger: Stranger?
+
     package init(
-        _ id: NodeID, file: ConfigurationDigest, waitingFor: String?, record: MembershipRecord?
+        _ id: NodeID, file: ConfigurationDigest, waitingFor: String?, record: MembershipRecord?,
+        stranger: Stranger? = nil
     ) {
+        self.stranger = stranger
         (self.id, self.file, self.waitingFor, self.record) = (id, file, waitingFor, record)
     }
 }
@@ -31,14 +35,18 @@ extension ClusterClient {
     ) throws -> [MembersReport] {
         let targets = try replies(to: .members(from: nil), ofPeersAt: indices, until: deadline)
         return zip(configuration.peers, targets).compactMap { peer, target in
-            guard case .members(.first(let file, let reason))? = target.replies.first?.reply else {
+            guard
+                case .members(.first(let file, let reason, let stranger))? = target.replies.first?
+                    .reply
+            else {
                 return nil
             }
             let bytes = target.replies.flatMap { received -> [UInt8] in
                 if case .members(.piece(let piece)) = received.reply { piece.data } else { [] }
             }
             return MembersReport(
-                peer.id, file: file, waitingFor: reason, record: MembershipRecord(bytes: bytes))
+                peer.id, file: file, waitingFor: reason, record: MembershipRecord(bytes: bytes),
+                stranger: stranger)
         }
     }
 
@@ -58,6 +66,26 @@ extension ClusterClient {
         return followMembers(of: id, until: deadline)
     }
 
+    /// Goes on with a new file, and keeps this machine's peers that it omits: one may still lead.
+    package func follow(file: ClusterConfiguration) throws {
+        let here = try peersHere().map { configuration.peers[$0] }
+        try use(file.including(here))
+    }
+
+    /// Forgets the peers that neither the file nor the members name; false if there are none.
+    ///
+    /// A peer stays if the caller or a signpost has said that it runs on this machine. A query that
+    /// is under way must begin again.
+    package func dropFormerMembers(in view: ClusterView) -> Bool {
+        guard let members = view.newestMembers?.members else { return false }
+        let kept = configuration.peers.indices.filter { index in
+            members.contains(configuration.peers[index].id) || index == expected
+                || transport.peerAddresses.isPinned(index)
+        }
+        let narrower = configuration.asListed.including(kept.map { configuration.peers[$0] })
+        return narrower != configuration && (try? use(narrower)) != nil
+    }
+
     package func follow(_ record: MembershipRecord) -> Bool {
         var wider = configuration
         for member in record.members where member.votes && wider.peer(member.id) == nil {
@@ -65,5 +93,14 @@ extension ClusterClient {
             wider = wider.adding(member.id, at: address, priority: member.priority)
         }
         return wider != configuration && (try? use(wider)) != nil
+    }
+}
+
+extension ClusterConfiguration {
+    /// The same configuration with those of these peers that it lacks.
+    func including(_ others: [Peer]) -> Self {
+        others.filter { peer($0.id) == nil }.reduce(self) {
+            $0.adding($1.id, at: $1.address, priority: $1.priority)
+        }
     }
 }

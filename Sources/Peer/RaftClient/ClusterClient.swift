@@ -19,7 +19,7 @@ package final class ClusterClient {
     package var transport: ClientTransport
 
     /// The index of the peer that the caller has named as this machine's.
-    private var expected: Int?
+    private(set) var expected: Int?
 
     /// With keys, it signs requests, and drops unsigned replies unless the configuration accepts them.
     package init(_ configuration: ClusterConfiguration, keys: KeyRing? = nil) throws(SystemError) {
@@ -30,12 +30,11 @@ package final class ClusterClient {
 
     /// Goes on with other peers; a query that is under way must begin again.
     package func use(_ other: ClusterConfiguration) throws(SystemError) {
-        var other = other
         let here = expected.map { configuration.peers[$0] }
-        if let here, other.peer(here.id) == nil {
-            other = other.adding(here.id, at: here.address, priority: here.priority)
-        }
+        let other = other.including(here.map { [$0] } ?? [])
+        let known = transport.peerAddresses
         transport = try ClientTransport(other, keys)
+        transport.peerAddresses.inherit(from: known)
         configuration = other
         expected = here.flatMap { index(of: $0.id) }
         if let expected { transport.peerAddresses.noteHere(expected) }
@@ -76,8 +75,10 @@ package final class ClusterClient {
         let instants = queries.map(\.deadline) + [limit]
         let events = try transport.receive(
             until: instants.compactMap(\.self).min(), or: descriptors, hangUpOf: output)
-        for event in events {
-            for index in queries.indices { queries[index].handle(event, at: .now) }
+        let found = events.flatMap { findMovedPeers(in: $0, of: queries) }
+        for index in queries.indices {
+            for event in events { queries[index].handle(event, at: .now) }
+            for peer in found { queries[index].askAgain(peer, at: .now) }
         }
     }
 
@@ -89,6 +90,11 @@ package final class ClusterClient {
         repeat {
             try advance(&query, until: deadline)
         } while !isEnough(query) && !query.isFinished && .now < deadline
+        noteUnresolved(in: &query)
+    }
+
+    /// Gives a query that ends the reason for each peer whose name is still being looked up.
+    func noteUnresolved(in query: inout PeerQuery) {
         for index in query.targets.indices {
             if let silence = transport.peerAddresses.silence(of: index, at: .now) {
                 query.handle(.unreachable(silence, index), at: .now)
@@ -104,7 +110,7 @@ package final class ClusterClient {
     ) throws(SystemError) -> [PeerQuery.Target] {
         var query = self.query(query)
         if let indices { query.limit(to: indices) }
-        try run(&query, until: deadline)
+        try runSearching(&query, until: deadline)
         return query.targets
     }
 
@@ -136,8 +142,10 @@ package final class ClusterClient {
         _ id: NodeID, until deadline: Instant
     ) throws(SystemError) -> Bool {
         guard let index = index(of: id) else { return false }
-        return try replies(to: .lease, ofPeersAt: [index], until: deadline)[index]
-            .hasLease(at: .now)
+        var query = query(.lease)
+        query.limit(to: [index])
+        try run(&query, until: deadline)
+        return query.targets[index].hasLease(at: .now)
     }
 
     /// Polls until the peers agree on a leader that satisfies `isWanted`, or until the deadline.
@@ -232,6 +240,7 @@ extension ClusterClient {
     package func leaderHere(
         until deadline: Instant
     ) throws(SystemError) -> (leadership: Leadership?, view: ClusterView) {
+        if try peersHere().isEmpty { try followSignposts() }
         var query = query(.state)
         while true {
             try advance(&query, until: deadline)

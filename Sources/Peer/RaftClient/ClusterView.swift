@@ -34,6 +34,9 @@ package struct ClusterView: Hashable, Sendable {
     /// Whether the client's own `cluster.json` names a key file.
     package var hasKeys = false
 
+    /// The key `bootstrap` of the client's own `cluster.json`.
+    package var mayBootstrap = true
+
     /// How long the peers had to answer; `nil` if that is not known.
     package var patience: Duration?
 
@@ -74,6 +77,18 @@ package struct ClusterView: Hashable, Sendable {
     }
 }
 
+extension ClusterView {
+    /// The view in which these peers have answered, and the other peers of the file have not.
+    package init(of reports: [StateReport], in file: ClusterConfiguration) {
+        let peers = file.peers.map { peer in
+            let report = reports.first { $0.id == peer.id }
+            return PeerView(
+                peer: peer, status: report.map { .answered($0) } ?? .unreachable(.noAnswer))
+        }
+        self.init(cluster: file.cluster, peers: peers)
+    }
+}
+
 package enum UnreachableReason: Hashable, Sendable {
     /// Nothing came back in time.
     case noAnswer
@@ -88,6 +103,8 @@ package enum UnreachableReason: Hashable, Sendable {
     case unsigned
     /// Another peer answers at its address.
     case otherPeer(NodeID)
+    /// Each page of its reply announces another one.
+    case endless
 }
 
 extension UnreachableReason: CustomStringConvertible {
@@ -95,6 +112,7 @@ extension UnreachableReason: CustomStringConvertible {
         switch self {
         case .noAnswer: "no answer in time"
         case .refused: "connection refused: no process listens there"
+        case .endless: "its reply does not end"
         case .noRoute: "no route to that host"
         case .unknownHost(let reason): "its name cannot be looked up: \(reason)"
         case .unresolved(let name, let span):

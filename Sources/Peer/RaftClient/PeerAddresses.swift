@@ -13,10 +13,22 @@ struct PeerAddresses {
     /// The addresses of this machine, with port 0.
     private let own: [SocketAddress]
 
+    /// How long after an answer from the file's address no other address is worth asking.
+    private static let loyalty = Duration.seconds(1)
+
     private struct Entry {
+        let id: NodeID
         let address: PeerAddress
         var addresses: [SocketAddress] = []
         var lookup: NameLookup?
+        /// Where the peer is said to be, while it does not answer at the file's address.
+        var elsewhere: SocketAddress?
+        /// Whether only that address is asked, because the peer runs there on this machine.
+        var isPinned = false
+        /// Where the peer last answered from; ``lastContact`` says when.
+        var source: SocketAddress?
+        /// When the first request left that has no answer yet.
+        var awaitedSince: Instant?
         /// Whether the peer has this machine's name, so that no name server is needed to find it.
         var hasOwnName = false
         /// Whether the caller has said that the peer runs on this machine.
@@ -27,8 +39,8 @@ struct PeerAddresses {
         var failure: String?
         /// When the name was last looked up, or the peer last answered.
         var lastContact: Instant
-        /// The addresses that have refused datagrams since the peer last answered.
-        var refused: [SocketAddress] = []
+        /// The addresses at which the last request has not found the peer, and why.
+        var misses: [SocketAddress: UnreachableReason] = [:]
     }
 
     /// Starts to look up the names of these peers; `own` and `hostName` are those of this machine.
@@ -40,7 +52,7 @@ struct PeerAddresses {
         self.own = own.filter { !$0.isLinkLocal }
         let namesake = hostName.flatMap { peers.namesake(of: $0) }
         for peer in peers {
-            var entry = Entry(address: peer.address, began: now, lastContact: now)
+            var entry = Entry(id: peer.id, address: peer.address, began: now, lastContact: now)
             entry.hasOwnName = peer.id == namesake
             if let address = peer.address.literal {
                 entry.addresses = [address]
@@ -60,7 +72,12 @@ struct PeerAddresses {
     /// send such datagrams back, or nowhere while the name server is silent. Then it is asked at
     /// this machine's addresses too.
     func addresses(of index: Int) -> [SocketAddress] {
-        let entry = entries[index]
+        let usual = usualAddresses(of: entries[index])
+        guard let elsewhere = entries[index].elsewhere else { return usual }
+        return (entries[index].isPinned ? [] : usual.filter { $0 != elsewhere }) + [elsewhere]
+    }
+
+    private func usualAddresses(of entry: Entry) -> [SocketAddress] {
         let isGuessed =
             entry.isHere
             ? !entry.addresses.contains { $0.isLocal(among: own) }
@@ -88,26 +105,43 @@ struct PeerAddresses {
 
     /// The reason why the name of a peer has no addresses.
     func failure(of index: Int) -> UnreachableReason? {
-        entries[index].failure.map { .unknownHost($0) }
+        entries[index].elsewhere == nil ? entries[index].failure.map { .unknownHost($0) } : nil
     }
 
-    /// The index of the peer that has this address.
-    func index(of address: SocketAddress) -> Int? {
-        entries.indices.first { addresses(of: $0).contains(address) }
+    /// The indices of the peers that may have this address; a guess may be another peer's address.
+    func indices(of address: SocketAddress) -> [Int] {
+        entries.indices.filter { addresses(of: $0).contains(address) }
+    }
+
+    /// Records that a request is on its way to all addresses of a peer.
+    ///
+    /// - Returns: How long an earlier request has been waiting for an answer.
+    mutating func noteRequest(to index: Int, at now: Instant) -> Duration {
+        let since = entries[index].awaitedSince ?? now
+        (entries[index].misses, entries[index].awaitedSince) = ([:], since)
+        return now - since
     }
 
     /// Records that a peer has answered.
-    mutating func noteContact(_ index: Int, at now: Instant) {
-        entries[index].lastContact = now
-        entries[index].refused = []
+    mutating func noteContact(_ index: Int, from source: SocketAddress, at now: Instant) {
+        (entries[index].lastContact, entries[index].source) = (now, source)
+        (entries[index].misses, entries[index].awaitedSince) = ([:], nil)
+        if entries[index].addresses.contains(source) { forgetElsewhere(index) }
     }
 
-    /// Records a refusal; returns the index of the peer if all of its addresses have refused.
-    mutating func noteRefusal(of address: SocketAddress) -> Int? {
-        guard let index = index(of: address) else { return nil }
-        if !entries[index].refused.contains(address) { entries[index].refused.append(address) }
-        guard !isUnknown(index) else { return nil }
-        return entries[index].refused.count == addresses(of: index).count ? index : nil
+    /// Records that a peer is not at one of its addresses.
+    ///
+    /// - Returns: `nil` if the peer may still be at another one; otherwise the reason for its first
+    ///   address, because a wrong guess explains nothing.
+    mutating func noteMiss(
+        of index: Int, at address: SocketAddress, _ reason: UnreachableReason
+    ) -> UnreachableReason? {
+        entries[index].misses[address] = reason
+        if entries[index].source == address { entries[index].source = nil }
+        if entries[index].elsewhere == address { forgetElsewhere(index) }
+        let reasons = addresses(of: index).map { entries[index].misses[$0] }
+        guard !isUnknown(index), !reasons.contains(nil) else { return nil }
+        return reasons.first ?? reason
     }
 
     /// Starts to look up the name of a peer again if it has been silent for too long.
@@ -128,7 +162,7 @@ struct PeerAddresses {
     mutating func take(_ addresses: [SocketAddress], of index: Int) {
         entries[index].addresses = addresses
         entries[index].failure = nil
-        entries[index].refused = []
+        entries[index].misses = [:]
     }
 
     /// Takes the result of a look-up; if that failed, the peer keeps the addresses that it had.
@@ -141,6 +175,57 @@ struct PeerAddresses {
             entries[index].failure = entries[index].addresses.isEmpty ? error.reason : nil
         }
         return true
+    }
+}
+
+// Peers that are not where the file says.
+extension PeerAddresses {
+    /// Where a peer has answered, if that is not the address in the file.
+    func otherAddress(of index: Int) -> SocketAddress? {
+        entries[index].source == entries[index].elsewhere ? entries[index].source : nil
+    }
+
+    func mayBeElsewhere(_ index: Int) -> Bool { entries[index].elsewhere != nil }
+
+    func isPinned(_ index: Int) -> Bool { entries[index].isPinned }
+
+    /// Whether a peer has last answered from this machine.
+    func answersHere(_ index: Int) -> Bool { entries[index].source?.isLocal(among: own) ?? false }
+
+    /// Asks a peer at this address too, unless it answers at the file's; false if nothing changes.
+    mutating func note(_ index: Int, elsewhere address: SocketAddress, at now: Instant) -> Bool {
+        let entry = entries[index]
+        let answers = entry.source != nil && now - entry.lastContact < Self.loyalty
+        guard !answers, !entry.isPinned, !addresses(of: index).contains(address) else {
+            return false
+        }
+        entries[index].elsewhere = address
+        return true
+    }
+
+    /// Asks a peer only at this address of this machine, until it is gone from there.
+    ///
+    /// Its successor may already answer under the same id, while the service still runs here.
+    mutating func pin(_ index: Int, to address: SocketAddress) {
+        (entries[index].elsewhere, entries[index].isPinned) = (address, true)
+    }
+
+    /// Keeps what was known under an earlier file, because a new file moves no process.
+    mutating func inherit(from earlier: PeerAddresses) {
+        for (index, entry) in entries.enumerated() {
+            guard let old = earlier.entries.first(where: { $0.id == entry.id }) else { continue }
+            (entries[index].elsewhere, entries[index].isPinned) = (old.elsewhere, old.isPinned)
+            if old.address == entry.address {
+                entries[index].addresses = old.addresses
+            } else if let source = old.source {
+                entries[index].elsewhere = source
+                entries[index].isPinned = source.isLocal(among: own)
+            }
+        }
+    }
+
+    private mutating func forgetElsewhere(_ index: Int) {
+        (entries[index].elsewhere, entries[index].isPinned) = (nil, false)
     }
 }
 

@@ -1,6 +1,6 @@
 package import Raft
 package import RaftConfiguration
-package import RaftWire
+internal import RaftWire
 
 extension PeerQuery {
     /// The states of the peers, by their last replies.
@@ -25,7 +25,8 @@ extension PeerQuery {
                     && now - targets[index].asked >= Self.patience
                 return PeerView(
                     peer: peer, status: isRefused ? .unreachable(.refused) : statuses[index])
-            }, configuration: configuration.digest, hasKeys: configuration.keyFile != nil)
+            }, configuration: configuration.digest, hasKeys: configuration.keyFile != nil,
+            mayBootstrap: configuration.mayBootstrap)
     }
 
     /// How long to wait for a peer before relying on the other peers' reports about it.
@@ -35,16 +36,6 @@ extension PeerQuery {
     package func recentView(of configuration: ClusterConfiguration, at now: Instant) -> ClusterView
     {
         view(of: configuration, at: now, notOlderThan: .milliseconds(250))
-    }
-}
-
-extension ClusterConfiguration {
-    /// The digest that a peer with this file reports.
-    package var digest: ConfigurationDigest {
-        ConfigurationDigest(
-            membership, timing,
-            addresses: Dictionary(uniqueKeysWithValues: listed.map { ($0.id, "\($0.address)") }),
-            isPreempting: isPreempting)
     }
 }
 

@@ -130,6 +130,10 @@ package struct PeerQuery: Sendable {
         }
         targets[index].unreachable = nil
         if let query = reply.nextPage {
+            guard targets[index].replies.count < Limits.pages else {
+                targets[index].replies = []
+                return handle(.endless, of: index, at: now)
+            }
             ask(query, index, from: now)
         } else {
             repeatOrEnd(index, now)
@@ -138,9 +142,30 @@ package struct PeerQuery: Sendable {
 
     private mutating func handle(_ reason: UnreachableReason, of index: Int, at now: Instant) {
         guard targets[index].next != nil else { return }
+        // A peer of this machine can answer before a name server does.
+        if case .unresolved = reason, !targets[index].replies.isEmpty { return }
         targets[index].unreachable = reason
         if policy.repetition != nil { targets[index].replies = [] }
         repeatOrEnd(index, now)
+    }
+
+    /// Whether a peer without a reply cannot be reached, or has left two requests unanswered.
+    var missesPeer: Bool {
+        targets.contains { $0.replies.isEmpty && ($0.unreachable != nil || $0.attempt > 2) }
+    }
+
+    /// Whether the query waits for the reply of this peer with this number.
+    func awaits(_ sequence: UInt64, from index: Int) -> Bool {
+        targets[index].sequence == sequence && targets[index].next != nil
+    }
+
+    /// Asks a peer again at once that has not answered, because it has another address now.
+    mutating func askAgain(_ index: Int, at now: Instant) {
+        let target = targets[index]
+        guard target.replies.isEmpty, target.next != nil || target.unreachable != nil else {
+            return
+        }
+        (targets[index].unreachable, targets[index].next) = (nil, now)
     }
 
     /// Limits the query to the peers with these indices.

@@ -24,32 +24,37 @@ extension ClusterConfiguration {
             file: path, found: "the file is larger than 1 MiB, and the rest of it is not read")
     }
 
-    /// The configuration of a machine with one cluster.
-    static let systemPath = "/etc/raft/cluster.json"
+    /// The directory with the configurations of this machine's clusters.
+    package static let systemDirectory = "/etc/raft"
 
-    /// The path of the configuration.
-    ///
-    /// It is the given one, otherwise that in `RAFT_CONFIG`, otherwise `cluster.json` in the
-    /// working directory, otherwise `/etc/raft/cluster.json`. If neither of the last two files
-    /// exists, it is `cluster.json`, so that the error names this file.
-    package static func path(given path: String?) -> String {
+    /// The configuration in the working directory.
+    package static let localPath = "cluster.json"
+
+    /// The path of the configuration; if there is none, `cluster.json`, so that the error names it.
+    package static func path(given path: String?) -> String { usualPath(given: path) ?? localPath }
+
+    /// The given path, otherwise that in `RAFT_CONFIG`, otherwise `cluster.json` in the working
+    /// directory or in `/etc/raft`; `nil` if neither of these two files exists.
+    package static func usualPath(given path: String?) -> String? {
         self.path(given: path, variable: Environment.inherited["RAFT_CONFIG"]) {
             WholeFile.exists($0)
         }
     }
 
-    static func path(given path: String?, variable: String?, exists: (String) -> Bool) -> String {
+    static func path(given path: String?, variable: String?, exists: (String) -> Bool) -> String? {
         if let path { return path }
         if let variable, !variable.isEmpty { return variable }
-        let local = "cluster.json"
-        return exists(local) || !exists(systemPath) ? local : systemPath
+        return [localPath, "\(systemDirectory)/\(localPath)"].first(where: exists)
     }
 }
 
 /// Lines for `--check` and `raftctl check`, so that people see how their file was understood.
 extension ClusterConfiguration {
-    /// The timing and the priorities, a sentence each.
-    package var summary: [String] { [timingSummary, prioritySummary] }
+    /// The timing, the priorities and a forbidden bootstrap, a sentence each.
+    package var summary: [String] {
+        let joining = "an empty peer only joins, and a lost majority waits for raftctl recover"
+        return [timingSummary, prioritySummary] + (mayBootstrap ? [] : [joining])
+    }
 
     private var timingSummary: String {
         let timeout = timing.electionTimeout

@@ -23,6 +23,9 @@ package struct ClusterConfiguration: Hashable, Sendable {
     /// Whether a leader hands off to a healthy peer of higher priority.
     package let isPreempting: Bool
 
+    /// Whether the peers may found a cluster, or recover from a lost majority, without an operator.
+    package let mayBootstrap: Bool
+
     /// The path of the key file; `nil` if the cluster has no keys.
     ///
     /// A relative path is resolved against the directory of the configuration.
@@ -90,11 +93,12 @@ extension ClusterConfiguration {
         try file.checkKeys(
             [
                 "cluster", "heartbeatMilliseconds", "electionTimeoutMilliseconds", "probing",
-                "preempt", "keyFile", "unsigned", "logLevel", "peers",
+                "preempt", "bootstrap", "keyFile", "unsigned", "logLevel", "peers",
             ], expecting: "an object with the keys cluster and peers")
         cluster = try file["cluster"].clusterName()
         timing = try Timing(file)
         isPreempting = try file["preempt", default: .bool(false)].flag()
+        mayBootstrap = try file["bootstrap", default: .bool(true)].flag()
         keyFile = try file["keyFile", default: .null].keyFile()
         let policy = file["unsigned", default: .string("refused")]
         unsigned = try policy.word(expecting: #""refused" or "accepted""#)
@@ -104,6 +108,12 @@ extension ClusterConfiguration {
         if cluster.isKey {
             objections.append("cluster: this looks like a key, and every datagram shows it")
         }
+    }
+
+    /// Whether a cluster may have this name.
+    package static func isName(_ name: String) -> Bool {
+        1...64 ~= name.utf8.count
+            && name.utf8.allSatisfy { $0.isLetter || $0.isDigit || "._-".utf8.contains($0) }
     }
 
     /// The keys that differ in another configuration and take effect only when this peer restarts.
@@ -123,9 +133,7 @@ extension Item {
     fileprivate func clusterName() throws(ConfigurationError) -> String {
         let expected = "1 to 64 letters, digits, dots, underscores or hyphens"
         let name = try text(expecting: expected)
-        guard 1...64 ~= name.utf8.count,
-            name.utf8.allSatisfy({ $0.isLetter || $0.isDigit || "._-".utf8.contains($0) })
-        else { throw refusal(expecting: expected) }
+        guard ClusterConfiguration.isName(name) else { throw refusal(expecting: expected) }
         return name
     }
 

@@ -13,8 +13,10 @@ struct TextFile {
     let isCutOff: Bool
 
     /// Reads a file; if there is none, the error gives the advice.
-    init(_ path: String, atMost greatest: Int, ifMissing advice: String) throws(ConfigurationError)
-    {
+    init(
+        _ path: String, atMost greatest: Int, ifMissing advice: String,
+        ifDenied remedy: String? = nil
+    ) throws(ConfigurationError) {
         let content: WholeFile.Content
         do {
             content = try WholeFile.content(of: path, atMost: greatest + 1)
@@ -22,7 +24,7 @@ struct TextFile {
             let found =
                 switch error.number {
                 case .notFound: "no such file; \(path.pathMistake ?? advice)"
-                case .accessDenied: "permission denied"
+                case .accessDenied: "permission denied" + (remedy.map { "; \($0)" } ?? "")
                 case .isADirectory: "it is a directory"
                 case _: "cannot be read: \(error.number)"
                 }
@@ -76,7 +78,8 @@ extension KeyFile {
         let file = try TextFile(
             path, atMost: greatestBytes,
             ifMissing:
-                "copy it from another machine of the cluster, or make the first one with raftctl keygen"
+                "copy it from another machine of the cluster, or make the first one with raftctl keygen",
+            ifDenied: "let this user's group read it, or add SupplementaryGroups=raft to the unit"
         )
         guard !file.isCutOff else {
             throw ConfigurationError(

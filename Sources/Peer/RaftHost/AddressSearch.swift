@@ -18,6 +18,7 @@ struct AddressSearch {
 
     private let id: NodeID
     private let configuration: ClusterConfiguration
+    private let unlisted: [PeerAddress]
     private let listening: PeerAddress?
     private let isAlone: Bool
     private let limit = Instant.now + patience
@@ -28,14 +29,15 @@ struct AddressSearch {
     ///
     /// - Throws: `SystemError`, if this process has too many open files or threads.
     init(
-        _ id: NodeID, of configuration: ClusterConfiguration, listening: PeerAddress?,
-        isAlone: Bool = false
+        _ id: NodeID, of configuration: ClusterConfiguration, and unlisted: [PeerAddress] = [],
+        listening: PeerAddress?, isAlone: Bool = false
     ) throws(SystemError) {
         self.id = id
         self.configuration = configuration
+        self.unlisted = unlisted
         self.listening = listening
         self.isAlone = isAlone
-        for address in names {
+        for address in names where lookups[address] == nil {
             lookups[address] = try NameLookup(host: address.host, port: address.port)
         }
     }
@@ -49,7 +51,7 @@ struct AddressSearch {
         guard isFree, let own, own.mayDiffer else {
             return [listening ?? own].compactMap(\.self).filter { $0.literal == nil }
         }
-        return configuration.peers.map(\.address).filter(\.isName)
+        return (configuration.peers.map(\.address) + unlisted).filter(\.isName)
     }
 
     /// The outcome; `nil` while the search goes on.
@@ -66,7 +68,8 @@ struct AddressSearch {
         if case .failure(let failure)? = answers[decisive] { throw .unknownAddress(failure) }
         let place = try HostFailure.calling { () throws(SystemError) in
             try ListeningPlace(
-                of: id, in: configuration, listening: listening, isAlone: isAlone, lookUp: lookUp)
+                of: id, in: configuration, and: unlisted, listening: listening, isAlone: isAlone,
+                lookUp: lookUp)
         }
         return place.map { place in
             let problems = place.problems(of: id, in: configuration, lookUp: lookUp)

@@ -20,6 +20,31 @@ extension ClusterConfiguration {
         return (owner.id, adding(owner.id, at: address, priority: member.priority))
     }
 
+    /// The peer of this cluster that owns a data directory; `nil` if there is none.
+    package func owner(of directory: String) -> NodeID? {
+        Storage.examineOwner(directory, in: LocalFiles()).flatMap {
+            $0.cluster == cluster ? $0.id : nil
+        }
+    }
+
+    /// The addresses of the other members in the record of a data directory, if it has one.
+    package static func recordedPeers(in directory: String) -> [PeerAddress] {
+        guard let (owner, bytes) = Storage.examineRecord(directory, in: LocalFiles()) else {
+            return []
+        }
+        return MembershipRecord(bytes: bytes)?.addresses(besides: owner.id) ?? []
+    }
+
+    /// Whether no other peer has this peer's entries; a record knows that better than the file.
+    package func isOnlyMember(_ id: NodeID, in directory: String) -> Bool {
+        let bytes = Storage.examineRecord(directory, in: LocalFiles())?.record
+        return bytes.flatMap(MembershipRecord.init).map { $0.ids == [id] } ?? (peers.count == 1)
+    }
+
+    func addresses(besides id: NodeID) -> [PeerAddress] {
+        peers.filter { $0.id != id }.map(\.address)
+    }
+
     /// Whether a data directory has a record of the members, so that an old file is harmless.
     package static func hasRecord(in directory: String) -> Bool {
         Storage.examineRecord(directory, in: LocalFiles()) != nil
@@ -27,19 +52,14 @@ extension ClusterConfiguration {
 
     /// What a peer that was started with this file must know about a reloaded one.
     package func change(to other: ClusterConfiguration, for id: NodeID) -> ConfigurationChange {
-        let file = ClusterFile(
-            peers: other.peers.map(ServerSettings.Peer.init), isProbing: other.timing.isProbing,
-            isPreempting: other.isPreempting)
-        return ConfigurationChange(
-            restartKeys: keysToRestart(id, for: other), file: other.cluster == cluster ? file : nil)
+        ConfigurationChange(
+            restartKeys: keysToRestart(id, for: other),
+            file: other.cluster == cluster ? other.file : nil)
     }
 }
 
-extension ServerSettings.Peer {
-    init(_ peer: ClusterConfiguration.Peer) {
-        self.init(
-            id: peer.id, address: "\(peer.address)",
-            endpoint: SocketAddress(host: peer.address.host, port: peer.address.port),
-            priority: peer.priority)
+extension MembershipRecord {
+    func addresses(besides id: NodeID) -> [PeerAddress] {
+        members.filter { $0.votes && $0.id != id }.compactMap { try? PeerAddress($0.address) }
     }
 }

@@ -15,14 +15,16 @@ struct Disk {
         case failed(StorageError)
         /// The memory of the other peers is written, unless there is an error.
         case remembered(SystemError?)
-        /// The membership record is on the disk, unless there is an error.
-        case recorded(StorageError?)
+        /// The membership record is on the disk, and so is the copy of the log at this path, if any.
+        case recorded(copy: String?)
+        /// The membership record may not be on the disk.
+        case unrecorded(StorageError)
     }
 
     fileprivate enum Job: Sendable {
         case save(DurableChange)
         case remember(ClusterMemory)
-        case record([UInt8])
+        case record([UInt8], setsLogAside: Bool)
         case inspect
     }
 
@@ -60,8 +62,10 @@ struct Disk {
     /// Starts to save the memory of the other peers; it may fail, because no reply depends on it.
     func save(_ memory: ClusterMemory) { try? worker.give(.remember(memory)) }
 
-    /// Starts to save the membership record.
-    func save(record: [UInt8]) throws(SystemError) { try worker.give(.record(record)) }
+    /// Starts to save the membership record, and before it a copy of the log if that is asked for.
+    func save(record: [UInt8], settingLogAside: Bool) throws(SystemError) {
+        try worker.give(.record(record, setsLogAside: settingLogAside))
+    }
 
     /// Waits for the last save, and closes the storage.
     func close() { worker.finish() }
@@ -111,8 +115,9 @@ private final class StorageKeeper: @unchecked Sendable {
             return Disk.Report(answer: answer, news: news, isInspection: false)
         case .remember(let memory):
             return Disk.Report(answer: save(memory), news: [], isInspection: false)
-        case .record(let record):
-            return Disk.Report(answer: save(record: record), news: [], isInspection: false)
+        case .record(let record, let setsLogAside):
+            let answer = save(record: record, settingLogAside: setsLogAside)
+            return Disk.Report(answer: answer, news: [], isInspection: false)
         case .inspect:
             if waiting == nil { storage.inspect() }
             let answer = waiting.take().flatMap { save($0) }
@@ -138,11 +143,13 @@ private final class StorageKeeper: @unchecked Sendable {
         return .remembered(nil)
     }
 
-    private func save(record: [UInt8]) -> Disk.Answer {
-        do throws(StorageError) { try storage.save(record: record) } catch {
-            return .recorded(error)
+    private func save(record: [UInt8], settingLogAside: Bool) -> Disk.Answer {
+        do throws(StorageError) {
+            return .recorded(
+                copy: try storage.save(record: record, settingLogAside: settingLogAside))
+        } catch {
+            return .unrecorded(error)
         }
-        return .recorded(nil)
     }
 
     private func takeNews(measuringRoom: Bool = true) -> [DiskNews] {

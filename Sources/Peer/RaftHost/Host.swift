@@ -36,7 +36,7 @@ package protocol Host: ~Copyable {
     mutating func perform(_ actions: Composition.Actions, of server: Composition)
         -> [Composition.Input]
 
-    mutating func write(_ records: [LogRecord])
+    mutating func write(_ lines: [LogLine])
 
     /// Whether the loop ends after these actions.
     func isLast(_ actions: Composition.Actions) -> Bool

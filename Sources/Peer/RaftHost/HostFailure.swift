@@ -12,8 +12,6 @@ package enum HostFailure: Error, CustomStringConvertible {
     case keys(ConfigurationError)
     /// The name that the peer should listen at has no address on this machine.
     case unknownAddress(ResolveError)
-    /// The machine's address has changed: the peer has to start again and listen at these.
-    case moved(to: [SocketAddress])
 
     /// Makes system calls, and converts their errors.
     package static func calling<Success: ~Copyable>(
@@ -26,7 +24,7 @@ package enum HostFailure: Error, CustomStringConvertible {
         switch self {
         case .storage(let error): error.exitStatus
         case .keys: .badConfiguration
-        case .system, .unknownAddress, .moved: .systemCallFailed
+        case .system, .unknownAddress: .systemCallFailed
         }
     }
 
@@ -44,8 +42,6 @@ package enum HostFailure: Error, CustomStringConvertible {
         case .system(let error): "\(error)"
         case .unknownAddress(let error):
             "cannot listen at \(error); give an address of this machine with --listen"
-        case .moved(let addresses):
-            "this peer is to listen at \(addresses.map(\.description).joined(separator: " and "))"
         }
     }
 }

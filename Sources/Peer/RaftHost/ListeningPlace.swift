@@ -18,16 +18,18 @@ package struct ListeningPlace: Hashable, Sendable {
     /// - Parameters:
     ///   - id: The peer.
     ///   - configuration: Its cluster.
+    ///   - unlisted: The addresses of other members, which the configuration may omit.
     ///   - listening: The address of `--listen`; `nil` for the one in the configuration.
     ///   - isAlone: Whether the peer has listened before and heard no other peer.
     ///   - lookUp: Resolves an address on this machine; empty if it cannot.
     /// - Throws: `SystemError`, if the system cannot list this machine's addresses.
     package init?(
-        of id: NodeID, in configuration: ClusterConfiguration, listening: PeerAddress?,
+        of id: NodeID, in configuration: ClusterConfiguration, and unlisted: [PeerAddress] = [],
+        listening: PeerAddress?,
         isAlone: Bool = false, lookUp: (PeerAddress) -> [SocketAddress]
     ) throws(SystemError) {
         guard let own = configuration.peer(id)?.address else { return nil }
-        let others = configuration.peers.filter { $0.id != id }.flatMap { lookUp($0.address) }
+        let others = (configuration.addresses(besides: id) + unlisted).flatMap(lookUp)
         var routes: [SocketAddress] = []
         for other in others where !other.isLoopback {
             guard let origin = other.originHere, !origin.isLoopback, !routes.contains(origin)

@@ -1,7 +1,9 @@
 package import Raft
+package import RaftConfiguration
 internal import RaftPOSIX
 package import RaftServer
 package import RaftStorage
+internal import RaftWire
 
 /// The system's side of a peer: its sockets, its disk, the names of the others, and its snapshots.
 ///
@@ -11,10 +13,17 @@ package struct PeerDoors: ~Copyable {
     private var disk: Disk
     private var lookups = NameLookups()
     private var addresses: AddressWatch?
+    /// The latest file, if it omits or moves this peer, and the peer's signpost for that file.
+    private var displacingFile: ClusterConfiguration?
+    private var signpost: LocalName?
     private var snapshots = Jobs<SnapshotJob, ServerInput> { $0.run() }
     private var isMemoryUnsaved = false
-    private var records: [LogRecord] = []
+    private var isPlaceRefused = false
+    private var lines: [LogLine] = []
     private var recordSaved: ServerInput?
+
+    /// When to tell the server the time of day again, because the clock may have been set.
+    private var nextWallClock = Instant.zero
 
     /// The descriptors of the last wait, and their states.
     private var watched = PollList()
@@ -27,6 +36,7 @@ package struct PeerDoors: ~Copyable {
         self.sockets = sockets
         self.disk = disk
         self.addresses = addresses
+        if let file = addresses?.configuration.asListed { putUpSignpost(for: file) }
     }
 
     /// Waits for an input of the peer, for one of the host's descriptors, or for the deadline.
@@ -49,26 +59,71 @@ package struct PeerDoors: ~Copyable {
     }
 
     /// Takes the resolved names, the news about the files, and a finished snapshot.
-    ///
-    /// - Throws: ``HostFailure/moved(to:)``, if this peer has to listen at another address.
-    package mutating func takeResults() throws(HostFailure) -> [ServerInput] {
-        switch addresses?.look(heard: sockets.lastHeard, at: .now) {
-        case .moved(let place):
-            records.append(.addressChanged(to: place.shown))
-            throw .moved(to: place.addresses)
-        case .lost(let address): records.append(.addressLost(address))
-        case nil: break
-        }
-        var inputs = lookups.answers() + disk.advance(to: .now)
+    package mutating func takeResults() -> [ServerInput] {
+        let findings = addresses?.look(heard: sockets.lastHeard, at: .now) ?? []
+        var inputs = findings.compactMap { act(on: $0) }
+        inputs += lookups.answers() + disk.advance(to: .now)
         if let input = recordSaved.take() { inputs.append(input) }
+        if .now >= nextWallClock {
+            nextWallClock = .now + .seconds(10)
+            inputs.append(.wallClock(secondsSince2026: WallClock.secondsSince2026))
+        }
         if isReady(snapshots.descriptor), let result = snapshots.next() { inputs.append(result) }
         return inputs
     }
 
+    /// Takes a reloaded file, whose peers may reach this one at another address of the machine.
+    package mutating func follow(_ file: ClusterConfiguration) {
+        addresses?.follow(file)
+        putUpSignpost(for: file)
+    }
+
+    /// Tells this machine's clients where the peer listens, unless this file does.
+    private mutating func putUpSignpost(for file: ClusterConfiguration) {
+        displacingFile = nil
+        signpost = nil
+        guard let id = addresses?.id, let address = addresses?.place.addresses.first,
+            file.peer(id)?.address != addresses?.configuration.peer(id)?.address
+        else { return }
+        displacingFile = file
+        // Without it, clients still find the peer through the others.
+        signpost = try? LocalName(Signpost(id, at: address).name(for: file))
+    }
+
+    private mutating func act(on finding: AddressWatch.Finding) -> ServerInput? {
+        switch finding {
+        case .moved(let place):
+            return listen(at: place, isHeard: false, .addressChanged(to: place.shown))
+        case .needed(let place):
+            return listen(at: place, isHeard: true, .addressAdded(to: place.shown))
+        case .lost(let address): lines.append(.addressLost(address))
+        case .mistake(let sentence): lines.append(.misconfigured(sentence))
+        }
+        return nil
+    }
+
+    /// Moves the sockets; after a failure, the next search finds the same place again.
+    private mutating func listen(
+        at place: ListeningPlace, isHeard: Bool, _ news: LogLine
+    ) -> ServerInput? {
+        do throws(SystemError) {
+            try sockets.listen(at: place.addresses, keepingOrigins: isHeard)
+        } catch {
+            if !isPlaceRefused { lines.append(.misconfigured("\(HostFailure.system(error))")) }
+            isPlaceRefused = true
+            return nil
+        }
+        addresses?.place = place
+        if let file = displacingFile { putUpSignpost(for: file) }
+        isPlaceRefused = false
+        lines.append(news)
+        return .socketsReach(place.family)
+    }
+
     /// Takes what the doors have to say in the log.
-    package mutating func takeRecords() -> [LogRecord] {
-        defer { records = [] }
-        return records
+    package mutating func takeLines() -> [LogLine] {
+        defer { lines = [] }
+        return lines + sockets.takeLines()
     }
 
     package mutating func send(_ datagrams: [OutgoingDatagram]) -> [ServerInput] {
@@ -86,7 +141,10 @@ package struct PeerDoors: ~Copyable {
             case .saved(let outcome): return outcome
             case .failed(let error): throw .storage(error)
             case .remembered(let failure): noteMemory(failure)
-            case .recorded(let failure): recordSaved = .recordSaved(failure: failure?.problem)
+            case .unrecorded(let error): recordSaved = .recordSaved(failure: error.problem)
+            case .recorded(let copy):
+                if let copy { lines.append(.logSetAside(at: copy)) }
+                recordSaved = .recordSaved(failure: nil)
             }
         }
         return nil
@@ -98,9 +156,14 @@ package struct PeerDoors: ~Copyable {
         inputs += actions.snapshotJobs.compactMap { snapshots.start($0) }
         inputs += actions.lookups.compactMap { lookups.start($0, at: actions.names[$0] ?? "") }
         do throws(SystemError) {
-            if let record = actions.record { try disk.save(record: record) }
+            if let record = actions.record {
+                try disk.save(record: record, settingLogAside: actions.setsLogAside)
+            }
         } catch {
             inputs.append(.recordSaved(failure: "\(error)"))
+        }
+        if let id = addresses?.id, let record = actions.record.flatMap(MembershipRecord.init) {
+            addresses?.follow(recorded: record.addresses(besides: id))
         }
         if let memory = actions.memory { disk.save(memory) }
         return inputs
@@ -111,7 +174,7 @@ package struct PeerDoors: ~Copyable {
 
     /// Logs the first of several failures in a row to save the memory of the other peers.
     private mutating func noteMemory(_ failure: SystemError?) {
-        if let failure, !isMemoryUnsaved { records.append(.memoryUnsaved("\(failure)")) }
+        if let failure, !isMemoryUnsaved { lines.append(.memoryUnsaved("\(failure)")) }
         isMemoryUnsaved = failure != nil
     }
 }

@@ -30,14 +30,17 @@ package struct PeerFiles: ~Copyable {
     ) throws(HostFailure) {
         let keys = try Self.readKeys(keyFile, configuration.unsigned)
         let owner = Owner(cluster: configuration.cluster, id: id)
-        let storage = try Self.open(
-            directory, owner, patience, alone: configuration.peers.count == 1)
+        let storage = try Self.open(directory, owner, patience)
         let record = storage.record.flatMap(MembershipRecord.init)
-        guard (record == nil) == (storage.record == nil) else {
+        // A record without a disk id comes from another directory than the state does.
+        guard (record == nil) == (storage.record == nil), record == nil || storage.disk != nil
+        else {
             throw .storage(.damaged(file: "\(directory)/identity", offset: 0, .members))
         }
         // No other peer has the entries of the only member.
-        if let damage = storage.damage, record?.ids == [id] { throw .storage(damage) }
+        if let damage = storage.damage, configuration.isOnlyMember(id, in: directory) {
+            throw .storage(damage)
+        }
         self.record = record
         self.id = id
         self.configuration = configuration
@@ -49,16 +52,20 @@ package struct PeerFiles: ~Copyable {
     package var settings: ServerSettings {
         var settings = ServerSettings(
             cluster: configuration.cluster, id: id,
-            peers: configuration.peers.map(ServerSettings.Peer.init), timing: configuration.timing,
+            peers: configuration.peers.map(ClusterFile.Peer.init), timing: configuration.timing,
             isPreempting: configuration.isPreempting,
             isDrained: storage.isDrained, keys: keys)
-        if record != nil { settings.peers = configuration.listed.map(ServerSettings.Peer.init) }
+        if record != nil { settings.peers = configuration.listed.map(ClusterFile.Peer.init) }
         (settings.disk, settings.record) = (storage.disk, record)
+        settings.mayBootstrap = configuration.mayBootstrap
         settings.memory = storage.memory
         settings.promiseSpan = storage.promiseSpan
         settings.logDamage = storage.damage?.problem
         return settings
     }
+
+    /// The addresses of the other members in the record, which the file may omit.
+    fileprivate var recorded: [PeerAddress] { record?.addresses(besides: id) ?? [] }
 
     /// The facts about the start at this place, for the log.
     package func startup(at binding: borrowing Binding, warnings: [String] = []) -> Startup {
@@ -71,7 +78,9 @@ package struct PeerFiles: ~Copyable {
     /// Hands the sockets and the data directory to the doors of the running peer.
     package consuming func open(with binding: consuming Binding) throws(HostFailure) -> PeerDoors {
         let addresses = AddressWatch(
-            id: id, configuration: configuration, listening: binding.listening, place: binding.place
+            id: id, configuration: configuration, listening: binding.listening,
+            place: binding.place,
+            recorded: recorded, mistakes: configuration.objections + binding.problems
         )
         return try PeerDoors(binding.sockets, storage, watching: addresses)
     }
@@ -87,17 +96,17 @@ package struct PeerFiles: ~Copyable {
         }
     }
 
-    /// Opens the data directory; a peer that is alone has no other to replace a damaged log.
+    /// Opens the data directory; if its log is damaged, nothing is written.
     private static func open(
-        _ directory: String, _ owner: Owner, _ patience: Duration, alone: Bool
+        _ directory: String, _ owner: Owner, _ patience: Duration
     ) throws(HostFailure) -> Storage {
         do throws(StorageError) {
             return try retrying(for: patience) { error in
                 if case .locked = error { true } else { false }
             } _: { () throws(StorageError) in
                 try Storage.open(
-                    directory, of: owner, in: LocalFiles(), keepingDamagedLog: !alone,
-                    newDisk: .random(in: Standing.numbers))
+                    directory, of: owner, in: LocalFiles(), keepingDamagedLog: true,
+                    newDisk: .random(in: MembershipRecord.numbers))
             }
         } catch {
             throw .storage(error)
@@ -117,25 +126,19 @@ package struct Binding: ~Copyable {
     /// - Parameters:
     ///   - files: The peer's files.
     ///   - listening: Where the operator wants it to listen; `nil` for its configured address.
-    ///   - known: The place, if an earlier search has found it.
     ///   - patience: How long to wait if another process has the address.
     ///   - isStopped: Whether the peer was asked to stop.
     /// - Returns: `nil` if the peer is asked to stop while its name is looked up.
     /// - Throws: if the name has no address, or the system refuses the address.
     package static func bind(
         _ files: borrowing PeerFiles, listening: PeerAddress? = nil,
-        at known: ListeningPlace? = nil,
         patience: Duration, unless isStopped: () -> Bool
     ) throws(HostFailure) -> Binding? {
-        var found = known.map { AddressSearch.Outcome(place: $0, problems: []) }
-        if found == nil {
-            let (id, configuration) = (files.id, files.configuration)
-            var search = try HostFailure.calling { () throws(SystemError) in
-                try AddressSearch(id, of: configuration, listening: listening)
-            }
-            found = try search.wait(unless: isStopped)
+        let (id, configuration, recorded) = (files.id, files.configuration, files.recorded)
+        var search = try HostFailure.calling { () throws(SystemError) in
+            try AddressSearch(id, of: configuration, and: recorded, listening: listening)
         }
-        guard let found else { return nil }
+        guard let found = try search.wait(unless: isStopped) else { return nil }
         // The wildcard address is bound first and alone, so that the system refuses it if another
         // process has the port at any address.
         let first = found.place.shown[0]

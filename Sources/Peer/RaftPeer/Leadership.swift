@@ -3,7 +3,7 @@ internal import RaftPOSIX
 
 /// One call of `lead`: waits for the lease, and cancels the work before that lease can end.
 ///
-/// The watchdog has a thread of its own. The peer's thread may be stuck in a slow `apply`, and the
+/// The watchdog has a thread of its own. The peer's thread may be stuck in a slow `log`, and the
 /// work may occupy every thread of the cooperative pool.
 final class Leadership: Sendable {
     private struct State {
@@ -18,9 +18,7 @@ final class Leadership: Sendable {
     let term = Promise<Term>()
 
     private let state = Locked(State())
-    private let bell: Bell
-
-    init() throws { bell = try Bell() }
+    private let wakeup = Wakeup()
 
     /// Sets when to cancel the work.
     func cancel(at instant: Instant) {
@@ -28,7 +26,7 @@ final class Leadership: Sendable {
             defer { state.cancelAt = instant }
             return instant < state.cancelAt
         }
-        if isEarlier { bell.ring() }
+        if isEarlier { wakeup.ring() }
     }
 
     /// Starts the watchdog; false if the work would have to be cancelled at once.
@@ -49,8 +47,7 @@ final class Leadership: Sendable {
 
     private func watch() {
         while case let end = state.withLock({ $0.cancelAt }), Instant.now < end {
-            guard (try? Poll.wait(for: [bell.descriptor], until: end)) != nil else { break }
-            bell.reset()
+            wakeup.wait(until: end)
         }
         let cancel = state.withLock { state in
             state.isOver = true

@@ -1,45 +1,56 @@
 internal import Raft
+internal import RaftAuthentication
+internal import RaftConfiguration
 internal import RaftHost
 internal import RaftPOSIX
 internal import RaftServer
 internal import RaftStorage
 
-/// A request of a task to the peer's thread.
-enum Request<Machine: StateMachine>: Sendable {
-    case propose([UInt8], Promise<[UInt8]>)
-    case read(@Sendable (Result<Machine, PeerError>) -> Void)
-    case readLocally(@Sendable (Machine) -> Void)
+/// The server of the library, whose state machine has a thread of its own.
+typealias LibraryServer = EmbeddedServer<DetachedMachine>
+
+/// A request to the peer's thread, of a task or of the state machine's thread.
+enum Request: Sendable {
+    case propose(Proposal)
+    case read(MachineThread.Reader)
     case lead(Leadership)
     /// The work has returned, or no longer waits.
     case release(Leadership)
-    case reload([ServerInput])
-    case stop
+    case reload(ReloadedFiles)
+    case input(LibraryServer.Input)
+    /// The peer cannot go on.
+    case fail(PeerError)
 
-    /// Answers the request after the peer has stopped with this state machine.
-    func refuse(with machine: Machine) {
+    /// Answers the request after the peer has stopped.
+    func refuse() {
         switch self {
-        case .propose(_, let response): response.fail(PeerError.stopped)
+        case .propose(let proposal): proposal.response.fail(PeerError.stopped)
         case .read(let reader): reader(.failure(.stopped))
-        case .readLocally(let reader): reader(machine)
         case .lead(let leadership): leadership.term.fail(PeerError.stopped)
-        case .release, .reload, .stop: break
+        case .release, .reload, .input, .fail: break
         }
     }
 }
 
+/// What `reload` has read.
+struct ReloadedFiles: Sendable {
+    let configuration: ClusterConfiguration
+    var change: ConfigurationChange
+    let keys: KeyRing?
+
+    var inputs: [ServerInput] {
+        [.configurationRead(change)] + (keys.map { [.keysRead($0)] } ?? [])
+    }
+}
+
 /// Everything that the tasks share with the peer's thread.
-final class Mailbox<Machine: StateMachine>: Sendable {
+final class Mailbox: Sendable {
     private enum Phase { case prepared, running, stopped }
 
     private struct State {
         var phase = Phase.prepared
-
-        /// The initial state machine, and after the stop the last one.
-        ///
-        /// A current copy would make the next `apply` copy the whole state.
-        var machine: Machine
         var status: PeerStatus
-        var requests: [Request<Machine>] = []
+        var requests: [Request] = []
         var observers: [Int: AsyncStream<PeerStatus>.Continuation] = [:]
         var lastObserver = 0
     }
@@ -48,10 +59,10 @@ final class Mailbox<Machine: StateMachine>: Sendable {
     private let files: Locked<PeerFiles?>
     private let bell: Bell
 
-    init(_ machine: Machine, _ files: consuming PeerFiles) throws {
+    init(_ files: consuming PeerFiles) throws {
         let status = PeerStatus(term: files.storage.state.term)
         bell = try Bell()
-        state = Locked(State(machine: machine, status: status))
+        state = Locked(State(status: status))
         self.files = Locked(files)
     }
 
@@ -69,10 +80,10 @@ final class Mailbox<Machine: StateMachine>: Sendable {
     }
 
     /// Posts a request that may wait for `run`; false if the peer has stopped.
-    func post(_ request: Request<Machine>) -> Bool { post(request, mayWait: true) != .stopped }
+    func post(_ request: Request) -> Bool { post(request, mayWait: true) != .stopped }
 
     /// Posts a request that only a running peer takes.
-    func ask(_ request: Request<Machine>) throws {
+    func ask(_ request: Request) throws {
         switch post(request, mayWait: false) {
         case .prepared: throw PeerError.notLeader(nil)
         case .running: break
@@ -80,11 +91,7 @@ final class Mailbox<Machine: StateMachine>: Sendable {
         }
     }
 
-    func readLocally(_ reader: @escaping @Sendable (Machine) -> Void) {
-        if post(.readLocally(reader), mayWait: false) != .running { reader(machine) }
-    }
-
-    private func post(_ request: Request<Machine>, mayWait: Bool) -> Phase {
+    private func post(_ request: Request, mayWait: Bool) -> Phase {
         let (phase, isFirst) = state.withLock { state in
             guard state.phase == .running || state.phase == .prepared && mayWait else {
                 return (state.phase, false)
@@ -122,16 +129,16 @@ final class Mailbox<Machine: StateMachine>: Sendable {
     /// The descriptor to wait on: readable when there are requests.
     var descriptor: CInt { bell.descriptor }
 
-    var machine: Machine { state.withLock { $0.machine } }
-
     /// Whether `run` was cancelled, if the requests were not taken yet.
     var isAskedToStop: Bool {
-        state.withLock { $0.requests.contains { if case .stop = $0 { true } else { false } } }
+        state.withLock {
+            $0.requests.contains { if case .input(.stop) = $0 { true } else { false } }
+        }
     }
 
     func takeFiles() -> PeerFiles? { files.withLock { $0.take() } }
 
-    func takeRequests() -> [Request<Machine>] {
+    func takeRequests() -> [Request] {
         bell.reset()
         return state.withLock { state in
             defer { state.requests = [] }
@@ -147,18 +154,18 @@ final class Mailbox<Machine: StateMachine>: Sendable {
         for observer in observers { observer.yield(status) }
     }
 
-    /// Refuses all present and later requests, and keeps the last state machine, if there is one.
-    func close(with machine: Machine?) {
+    /// Refuses all present and later requests.
+    func close() {
         _ = takeFiles()
         var last = status
         (last.leader, last.isLeader) = (nil, false)
         publish(last)
-        let (left, machine, observers) = state.withLock { state in
-            (state.phase, state.machine) = (.stopped, machine ?? state.machine)
+        let (left, observers) = state.withLock { state in
+            state.phase = .stopped
             defer { (state.requests, state.observers) = ([], [:]) }
-            return (state.requests, state.machine, state.observers.values)
+            return (state.requests, state.observers.values)
         }
-        for request in left { request.refuse(with: machine) }
+        for request in left { request.refuse() }
         for observer in observers { observer.finish() }
     }
 }

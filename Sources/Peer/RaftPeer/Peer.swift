@@ -8,31 +8,38 @@ internal import RaftConfiguration
 internal import RaftHost
 internal import RaftPOSIX
 internal import RaftServer
+internal import RaftStorage
 
 /// One peer of a Raft cluster, with UDP, disk and keys, inside this process.
 ///
-/// It is the peer that `raftd` runs, on a thread of its own. It starts no process, takes no signal,
-/// and writes to no stream. Several peers can live in one process.
+/// It is the peer that `raftd` runs, on a thread of its own; the state machine has another one. It
+/// starts no process, takes no signal, and writes to no stream. Several peers can live in one process.
 public final class Peer<Machine: StateMachine>: Sendable {
-    private let mailbox: Mailbox<Machine>
+    private let mailbox: Mailbox
+    private let machine: MachineThread
+    private let listening: PeerAddress?
     private let log: (@Sendable (String) -> Void)?
-    private let readFiles: @Sendable () throws -> [ServerInput]
+    private let readFiles: @Sendable () throws -> ReloadedFiles
 
     /// Reads the configuration and the keys, and locks and reads the data directory.
     ///
     /// - Parameters:
-    ///   - machine: The state machine in its initial state, which is the same on all peers.
+    ///   - machine: The state machine in its initial state, which is the same on all peers. If it is
+    ///     a class or holds one, give each `Peer` a new instance.
     ///   - configuration: The path of `cluster.json`.
     ///   - id: The id of this peer in that file.
     ///   - dataDirectory: The directory for the peer's durable state, created if it is missing.
     ///     If the path is relative, the working directory must not change while the peer runs.
+    ///   - listen: Where to listen, such as `0.0.0.0:7001` in a container with a published port; by
+    ///     default, at this peer's address in the configuration.
     ///   - keyFile: The path of the key file; by default, the `keyFile` of the configuration.
     ///   - log: Receives the lines of the peer's log, on the peer's thread. It must not block.
-    /// - Throws: ``PeerError/failed(_:)``, if a file cannot be used.
+    /// - Throws: ``PeerError/failed(_:)``, if a file cannot be used, or `listen` is no address.
     public init(
         _ machine: Machine, configuration: String, id: NodeID, dataDirectory: String,
-        keyFile: String? = nil, log: (@Sendable (String) -> Void)? = nil
+        listen: String? = nil, keyFile: String? = nil, log: (@Sendable (String) -> Void)? = nil
     ) throws {
+        listening = try listen.map(Self.address)
         let cluster = try PeerError.describing {
             let file = try ClusterConfiguration.load(configuration)
             return file.includingOwner(of: dataDirectory)?.file ?? file
@@ -44,36 +51,52 @@ public final class Peer<Machine: StateMachine>: Sendable {
         readFiles = {
             let file = try ClusterConfiguration.load(configuration)
             let keys = try (keyFile ?? cluster.keyFile).map { try KeyFile.load($0) }
-            return [.configurationRead(cluster.change(to: file, for: id))]
-                + (keys.map { [.keysRead($0)] } ?? [])
+            return ReloadedFiles(
+                configuration: file, change: cluster.change(to: file, for: id), keys: keys)
         }
-        mailbox = try PeerError.describing {
+        (mailbox, self.machine) = try PeerError.describing {
             let files = try PeerFiles(
                 id, of: cluster, directory: dataDirectory, keyFile: keyFile ?? cluster.keyFile,
                 patience: .zero)
-            return try Mailbox(machine, files)
+            let snapshot = files.storage.snapshot
+            let mailbox = try Mailbox(files)
+            // The directory must be free as soon as this peer is released.
+            let thread = try MachineThread(machine, restoring: snapshot) { [weak mailbox] in
+                _ = mailbox?.post($0)
+            }
+            return (mailbox, thread)
+        }
+    }
+
+    private static func address(_ text: String) throws -> PeerAddress {
+        do { return try PeerAddress(listeningOn: text) } catch {
+            throw PeerError.failed("listen: must be \(error.expected), not \"\(text)\"")
         }
     }
 
     /// Runs the peer until the task is cancelled.
     ///
-    /// Then a leader hands over. When this returns or throws, the port and the directory are free.
+    /// Then a leader hands over. When this returns or throws, the port and the directory are free,
+    /// and the state machine gets no further command.
     ///
     /// - Throws: ``PeerError/failed(_:)`` if the port is in use, the disk fails, or the state machine
     ///   refuses a snapshot. A second call throws ``PeerError/alreadyRunning`` or
     ///   ``PeerError/stopped``.
     public func run() async throws {
         try mailbox.start()
-        let (end, mailbox, log) = (Promise<Void>(), mailbox, log)
+        let (end, mailbox) = (Promise<Void>(), mailbox)
         do {
-            try SystemThread.startWithoutSignals {
-                end.resolve(Result { try PeerThread.run(mailbox, log: log) })
+            try SystemThread.startWithoutSignals { [machine, listening, log] in
+                let result = Result {
+                    try PeerThread.run(mailbox, machine, listening: listening, log: log)
+                }
+                machine.stop { end.resolve(result) }
             }
         } catch {
-            mailbox.close(with: nil)
+            mailbox.close()
             throw PeerError.failed("\(error)")
         }
-        try await end.value { _ = mailbox.post(.stop) }
+        try await end.value { _ = mailbox.post(.input(.stop)) }
     }
 
     /// Reads the configuration and the keys again, as `raftd` does after SIGHUP.
@@ -84,8 +107,8 @@ public final class Peer<Machine: StateMachine>: Sendable {
     /// - Throws: ``PeerError/failed(_:)`` if a file cannot be used, and then nothing changes; or
     ///   ``PeerError/stopped``.
     public func reload() throws {
-        let inputs = try PeerError.describing(readFiles)
-        guard mailbox.post(.reload(inputs)) else { throw PeerError.stopped }
+        let files = try PeerError.describing(readFiles)
+        guard mailbox.post(.reload(files)) else { throw PeerError.stopped }
     }
 
     /// Appends a command to the log, and returns the response of the state machine when the command
@@ -95,15 +118,15 @@ public final class Peer<Machine: StateMachine>: Sendable {
     ///   is cancelled. After any other ``PeerError``, nothing was done.
     @discardableResult
     public func propose(_ command: [UInt8]) async throws -> [UInt8] {
-        let response = Promise<[UInt8]>()
-        if Task.isCancelled { response.fail(PeerError.outcomeUnknown) }
-        try mailbox.ask(.propose(command, response))
-        return try await response.value { response.fail(PeerError.outcomeUnknown) }
+        let proposal = Proposal(command)
+        if Task.isCancelled { proposal.cancel() }
+        try mailbox.ask(.propose(proposal))
+        return try await proposal.response.value { proposal.cancel() }
     }
 
     /// Reads the state machine of the leader, with every command that was confirmed before the call.
     ///
-    /// `body` runs on the peer's thread, so keep it short. For long work, return a copy: `{ $0 }`.
+    /// `body` runs on the state machine's thread, so commands and other reads wait for it.
     ///
     /// - Throws: ``PeerError/notLeader(_:)``, ``PeerError/stopped``, `CancellationError`, or the error
     ///   of `body`.
@@ -111,19 +134,32 @@ public final class Peer<Machine: StateMachine>: Sendable {
         _ body: @escaping @Sendable (Machine) throws -> Value
     ) async throws -> Value {
         let result = Promise<Value>()
-        try mailbox.ask(.read { machine in result.resolve(Result { try body(machine.get()) }) })
+        try mailbox.ask(
+            .read { machine in
+                if !result.isResolved {
+                    result.resolve(Result { try body(Self.own(machine.get())) })
+                }
+            })
         return try await result.value { result.fail(CancellationError()) }
     }
 
     /// Reads this peer's copy of the state machine, which may be old.
     ///
-    /// It works on any peer, even before and after ``run()``. As in ``read(_:)``, keep `body` short.
+    /// It works on any peer, even before and after ``run()``. It waits for the command or the
+    /// snapshot that the state machine is busy with, but not for the commands after that.
     public func readLocally<Value: Sendable>(
         _ body: @escaping @Sendable (Machine) -> Value
     ) async -> Value {
         await withCheckedContinuation { continuation in
-            mailbox.readLocally { continuation.resume(returning: body($0)) }
+            machine.readLocally { continuation.resume(returning: body(Self.own($0))) }
         }
+    }
+
+    private static func own(_ machine: any StateMachine) -> Machine {
+        guard let machine = machine as? Machine else {
+            preconditionFailure("a state machine keeps its type")
+        }
+        return machine
     }
 
     /// The term and the leader, as far as this peer knows them.
@@ -133,6 +169,8 @@ public final class Peer<Machine: StateMachine>: Sendable {
     public var statuses: AsyncStream<PeerStatus> { mailbox.observe() }
 
     /// Waits until this peer holds the lease, and runs the work once, with the term of that lease.
+    ///
+    /// The work starts only when the state machine has applied every confirmed command.
     ///
     /// The work is cancelled 50 ms before the lease can end, before a hand-over, and with the calling
     /// task. A hand-over waits until the work has returned, but at most 10 s. A second call waits
@@ -162,7 +200,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
     /// Waits for a lease that is still valid when this task gets a processor.
     private func waitForLease() async throws -> (Leadership, Term) {
         while true {
-            let leadership = try PeerError.describing { try Leadership() }
+            let leadership = Leadership()
             guard mailbox.post(.lead(leadership)) else { throw PeerError.stopped }
             var isKept = false
             defer { if !isKept { _ = mailbox.post(.release(leadership)) } }

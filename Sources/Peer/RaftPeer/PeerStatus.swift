@@ -14,6 +14,14 @@ public struct PeerStatus: Hashable, Sendable {
     /// that must run only once.
     public internal(set) var isLeader = false
 
+    /// Whether the state machine has applied what was committed when this peer first heard a leader.
+    ///
+    /// It stays true from then on, although ``Peer/readLocally(_:)`` can still see an old state.
+    public internal(set) var isCaughtUp = false
+
+    /// Whether this peer is no longer a member, so that it can be stopped.
+    public internal(set) var isRemoved = false
+
     /// Whether the log keeps growing, because the last snapshot had more than 64 MiB and so could
     /// not be sent to another peer.
     public internal(set) var isSnapshotTooLarge = false
@@ -54,6 +62,13 @@ public enum PeerError: Error, Hashable, CustomStringConvertible {
 
     /// Converts the errors of the other modules, whose types are not public.
     static func describing<Value>(_ body: () throws -> Value) throws -> Value {
-        do { return try body() } catch { throw error as? PeerError ?? .failed("\(error)") }
+        do { return try body() } catch {
+            throw error as? PeerError ?? .failed("\(error)".forLibrary)
+        }
     }
+}
+
+extension String {
+    /// This advice for the operator of `raftd`, with the library's argument in place of the flag.
+    var forLibrary: String { replacing("--listen", with: "the argument listen:") }
 }

@@ -6,40 +6,45 @@ internal import RaftServer
 internal import RaftStorage
 
 /// The host of a peer in the user's process: the peer's doors, and the mailbox of its tasks.
-struct PeerThread<Machine: StateMachine>: Host, ~Copyable {
-    typealias Composition = EmbeddedServer<Machine>
+struct PeerThread: Host, ~Copyable {
+    typealias Composition = LibraryServer
+    typealias Log = @Sendable (String) -> Void
 
     private var doors: PeerDoors
-    private let mailbox: Mailbox<Machine>
-    private let log: (LogRecord) -> Void
-    private var callers = Callers<Machine>()
+    private let mailbox: Mailbox
+    private let machine: MachineThread
+    private let id: NodeID
+    private let log: Log?
 
-    /// Whether the state machine has refused the leader's snapshot.
-    private var hasLostMachine = false
+    /// The level in use, and the level of the file that was read last.
+    private var logLevel, wantedLogLevel: LogLevel
+    private var callers = Callers()
 
     /// Runs a peer until it is asked to stop, frees its port and directory, and closes the mailbox.
-    static func run(_ mailbox: Mailbox<Machine>, log: (@Sendable (String) -> Void)?) throws {
-        var (machine, callers) = (Machine?.none, Callers<Machine>())
+    static func run(
+        _ mailbox: Mailbox, _ machine: MachineThread, listening: PeerAddress?,
+        log: Log?
+    ) throws {
+        var callers = Callers()
         defer {
-            mailbox.close(with: machine)
+            mailbox.close()
             callers.end()
         }
-        guard let files = mailbox.takeFiles() else { return }
-        do {
-            try run(files, mailbox, log, leaving: &machine, &callers)
-        } catch {
-            throw error as? PeerError ?? .failed("\(error)")
+        try PeerError.describing {
+            guard let files = mailbox.takeFiles() else { return }
+            try run(files, mailbox, machine, listening, log, leaving: &callers)
         }
+        if let failure = callers.failure { throw failure }
     }
 
     private static func run(
-        _ files: consuming PeerFiles, _ mailbox: Mailbox<Machine>,
-        _ log: (@Sendable (String) -> Void)?, leaving machine: inout Machine?,
-        _ callers: inout Callers<Machine>
+        _ files: consuming PeerFiles, _ mailbox: Mailbox,
+        _ machine: MachineThread, _ listening: PeerAddress?, _ log: Log?,
+        leaving callers: inout Callers
     ) throws {
         guard
             let binding = try Binding.bind(
-                files, patience: .zero, unless: { mailbox.isAskedToStop })
+                files, listening: listening, patience: .zero, unless: { mailbox.isAskedToStop })
         else { return }
         var (settings, generator) = (files.settings, SystemGenerator())
         settings.timing.leaseNotice = LeaseOrder.notice
@@ -47,36 +52,33 @@ struct PeerThread<Machine: StateMachine>: Host, ~Copyable {
             EmbeddedServer(
                 RaftServer(
                     settings, restoring: files.storage.state, log: files.storage.log,
-                    snapshot: files.storage.snapshot, machine: mailbox.machine,
+                    snapshot: files.storage.snapshot, machine: DetachedMachine(),
                     reaching: binding.place.family, at: .now, using: &generator)))
-        guard loop.server.peer.machine != nil else {
-            throw refusedSnapshot("in the data directory")
-        }
         loop.add(.started(files.startup(at: binding)))
         let (id, level) = (files.id, files.configuration.logLevel ?? .info)
-        var thread = PeerThread(doors: try files.open(with: binding), mailbox: mailbox) { record in
-            guard let log, record.level <= level else { return }
-            log("\(record.level.rawValue) peer \(id): \(record.message)")
-        }
+        var thread = PeerThread(
+            doors: try files.open(with: binding), mailbox: mailbox, machine: machine, id: id,
+            log: log, logLevel: level, wantedLogLevel: level)
         defer {
             thread.callers.cancelWork()
-            (machine, callers) = (loop.server.peer.machine, thread.callers)
+            thread.flushJobs()
+            callers = thread.callers
             thread.doors.closeDisk()
         }
         _ = try thread.turn(&loop, using: &generator)
-        if thread.hasLostMachine { throw refusedSnapshot("of the leader") }
-    }
-
-    private static func refusedSnapshot(_ origin: String) -> PeerError {
-        .failed(
-            "\(Machine.self) refuses the snapshot \(origin); run the same state machine on all peers, "
-                + "and let it read the snapshots of its earlier versions")
     }
 
     var now: Instant { .now }
 
     mutating func wait(until deadline: Instant) throws(HostFailure) {
+        flushJobs()
         try doors.wait(for: [mailbox.descriptor], until: deadline)
+    }
+
+    /// Wakes the state machine's thread once in a turn, after the datagrams and the save have left.
+    private mutating func flushJobs() {
+        let jobs = callers.takeJobs()
+        if !jobs.isEmpty { machine.add(jobs) }
     }
 
     mutating func nextFromNetwork() throws(HostFailure) -> ServerInput? {
@@ -86,13 +88,25 @@ struct PeerThread<Machine: StateMachine>: Host, ~Copyable {
     mutating func takeFromElsewhere(for server: Composition) throws(HostFailure) -> [Composition
         .Input]
     {
-        defer { write(doors.takeRecords()) }
-        var inputs = try doors.takeResults().map(Composition.input)
+        defer { write(doors.takeLines()) }
+        var inputs = doors.takeResults().map(Composition.input)
         guard doors.isReady(mailbox.descriptor) else { return inputs }
-        for request in mailbox.takeRequests() {
-            inputs += callers.take(request, with: server.peer.machine ?? mailbox.machine)
+        for var request in mailbox.takeRequests() {
+            if case .reload(let files) = request { request = .reload(follow(files)) }
+            inputs += callers.take(request)
         }
         return inputs
+    }
+
+    /// Follows reloaded files, and adds their log level to the change if it is a new one.
+    ///
+    /// A lower level waits for the server's action, so that the log still reports the change.
+    private mutating func follow(_ files: consuming ReloadedFiles) -> ReloadedFiles {
+        doors.follow(files.configuration)
+        let level = files.configuration.logLevel ?? .info
+        files.change.logLevel = level == wantedLogLevel ? nil : level
+        (wantedLogLevel, logLevel) = (level, max(logLevel, level))
+        return files
     }
 
     mutating func send(_ datagrams: [OutgoingDatagram]) -> [ServerInput] { doors.send(datagrams) }
@@ -105,19 +119,24 @@ struct PeerThread<Machine: StateMachine>: Host, ~Copyable {
         _ actions: Composition.Actions, of server: Composition
     ) -> [Composition.Input] {
         let results = doors.perform(actions.peer).map(Composition.input)
-        guard let machine = server.peer.machine else {
-            hasLostMachine = true
-            return []
-        }
+        if let level = actions.peer.logLevel { logLevel = level }
         let node = server.peer.node
         mailbox.publish(
             PeerStatus(
                 term: node.durable.term, leader: node.leader, isLeader: node.isLeader,
+                isCaughtUp: server.peer.hasCaughtUp, isRemoved: server.peer.isRemoved,
                 isSnapshotTooLarge: server.peer.isSnapshotTooLarge))
-        return results + callers.serve(actions, from: machine)
+        return results + callers.serve(actions)
     }
 
-    mutating func write(_ records: [LogRecord]) { records.forEach(log) }
+    mutating func write(_ lines: [LogLine]) {
+        guard let log else { return }
+        for line in lines where line.level <= logLevel {
+            log("\(line.level.rawValue) peer \(id): \(line.message.forLibrary)")
+        }
+    }
 
-    func isLast(_ actions: Composition.Actions) -> Bool { actions.hasStopped || hasLostMachine }
+    func isLast(_ actions: Composition.Actions) -> Bool {
+        actions.hasStopped || callers.failure != nil
+    }
 }

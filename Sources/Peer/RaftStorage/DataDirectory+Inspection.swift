@@ -44,7 +44,7 @@ extension DataDirectory {
     /// cost. The loss of another file counts as one that has come just after the save.
     mutating func restoreFiles(afterAppending: Bool = false) {
         if afterAppending, let logFile,
-            (try? isInPlace(.log, logFile.handle, logFile.capacity)) == true
+            (try? isInPlace(.log, logFile.handle, logFile.capacity, logFile.watch)) == true
         {
             return
         }
@@ -66,15 +66,19 @@ extension DataDirectory {
         if try status(of: .identity)?.size != IdentityImage.size(with: record) {
             lost.append(.identity)
         }
-        if try !isInPlace(.state, stateFile.handle, StateImage.size) { lost.append(.state) }
-        if let logFile, try !isInPlace(.log, logFile.handle, logFile.capacity) { lost.append(.log) }
+        if try !isInPlace(.state, stateFile.handle, StateImage.size, stateFile.watch) {
+            lost.append(.state)
+        }
+        if let logFile, try !isInPlace(.log, logFile.handle, logFile.capacity, logFile.watch) {
+            lost.append(.log)
+        }
         return lost
     }
 
     private func isInPlace(
-        _ name: FileName, _ file: OpenFile, _ size: Int
+        _ name: FileName, _ file: OpenFile, _ size: Int, _ watch: CutWatch
     ) throws(SystemError) -> Bool {
-        guard let found = try status(of: name) else { return false }
+        guard !watch.wasCut, let found = try status(of: name) else { return false }
         return try found.id == file.status().id && found.size >= size
     }
 

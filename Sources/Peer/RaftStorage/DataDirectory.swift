@@ -9,14 +9,14 @@ extension Storage {
     package var lockDescriptor: CInt { firstDirectory.lockDescriptor }
 }
 
-/// The durable state of one peer on a disk (see "Data files" in the manual).
+/// The durable state of one peer on a disk (see the article "Data files").
 package struct DataDirectory<Files: FileSystem>: ~Copyable {
     typealias OpenFile = Files.OpenDirectory.OpenFile
 
     package var snapshot: Snapshot? { logFile?.snapshot }
 
     /// The size of the entries after the snapshot, in bytes, including replaced entries.
-    package var logBytes: Int { logFile?.recordBytes ?? 0 }
+    package var logBytes: Int { logFile?.batchBytes ?? 0 }
 
     /// The size of the file `log` with its spare room, in bytes.
     package var logCapacity: Int { logFile?.capacity ?? 0 }
@@ -131,17 +131,25 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     }
 
     /// Saves the membership record; after a failure, the disk has the old one or the new one.
-    package mutating func save(record: [UInt8]) throws(StorageError) {
+    ///
+    /// - Returns: The path of the copy of the log, which is on the disk before the record is; `nil`
+    ///   unless the log is set aside and has entries.
+    @discardableResult
+    package mutating func save(
+        record: [UInt8], settingLogAside: Bool = false
+    ) throws(StorageError) -> String? {
         if let obstacle { throw obstacle }
+        let copy = settingLogAside ? try copyLog() : nil
         let bytes = IdentityImage(owner: place.owner).encoded(with: record)
         try asking { () throws(SystemError) in _ = try replace(.identity, by: bytes) }
         self.record = record
+        return copy
     }
 
     /// Notes that a write has failed, so that the contents of the files are unknown.
     private mutating func note(_ error: SystemError) -> StorageError {
         let failure = StorageError.failed(error)
-        if error.isDenial {
+        if error.isDenial || error.isOutOfDescriptors {
             stale.formUnion([.state, .log])
             obstacle = failure
         } else {
@@ -162,7 +170,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         if state != self.state || isDrained != self.isDrained || span != nil || isRepair {
             try stateFile.write(state, isDrained: isDrained, promiseSpan: span, log: extent)
         }
-        if isRepair { try setLogAside() }
+        if isRepair { try setDamagedLogAside() }
         let lackOfRoom = try writeLog(durableChange)
         try promiseLog()
         return lackOfRoom
@@ -181,16 +189,16 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// How much of the log is on the disk, or was there before it was damaged.
     var extent: LogExtent { logFile?.extent ?? stateFile.newest.log }
 
-    /// Saves the size of the log file if its records have passed the last size that was saved.
+    /// Saves the size of the log file if its batches have passed the last size that was saved.
     ///
-    /// So a file that has lost any acknowledged record with its tail is shorter than `state` says.
+    /// So a file that has lost any acknowledged batch with its tail is shorter than `state` says.
     mutating func promiseLog() throws(SystemError) {
         guard extent.end > stateFile.newest.log.size else { return }
         try stateFile.write(state, isDrained: isDrained, log: extent)
     }
 
     /// Renames the damaged log; after a crash, the missing log counts as damage too.
-    private mutating func setLogAside() throws(SystemError) {
+    private mutating func setDamagedLogAside() throws(SystemError) {
         if try place.directory.open(FileName.log.rawValue) != nil {
             try place.directory.rename(FileName.log.rawValue, to: FileName.damagedLog.rawValue)
         }
@@ -200,7 +208,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
 
     /// Replaces the log file when the new one is on the disk.
     ///
-    /// Returns `nil`, or why the disk has no room for the new one.
+    /// Returns `nil`, or why there is no room or no descriptor for the new one.
     mutating func replaceLog(
         with snapshot: Snapshot?, _ log: Log
     ) throws(SystemError) -> SystemError? {
@@ -211,7 +219,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
                 filling: directory.create(FileName.log.unfinished), with: snapshot, log,
                 after: extent.size, of: place.owner, freeBytes: directory.freeBytes)
         } catch {
-            guard error.isOutOfSpace else { throw error }
+            guard error.isOutOfSpace || error.isOutOfDescriptors else { throw error }
             // Nobody reads this file, so it is enough to give its room back.
             try? directory.open(FileName.log.unfinished)?.truncate(to: 0)
             return error

@@ -3,7 +3,7 @@ import Raft
 
 /// How much of the log is on the disk, in bytes, including the files that the present one replaced.
 struct LogExtent: Hashable {
-    /// Where the last record ends.
+    /// Where the last batch ends.
     let end: Int
 
     /// Where the spare room after it ends.
@@ -16,11 +16,13 @@ struct LogFile<Handle: File> {
     let snapshot: Snapshot?
     private(set) var log: Log
 
-    /// Where the last record ends, and where the spare room after it ends.
+    /// Where the last batch ends, and where the spare room after it ends.
     private(set) var size: Int
     private(set) var capacity: Int
 
-    var recordBytes: Int { size - layout.start }
+    private(set) var watch = CutWatch()
+
+    var batchBytes: Int { size - layout.start }
 
     var extent: LogExtent {
         LogExtent(end: layout.precedingBytes + size, size: layout.precedingBytes + capacity)
@@ -50,9 +52,7 @@ struct LogFile<Handle: File> {
             log.last == .zero && precedingBytes <= FileHeader.size
             ? (LogImage(owner: owner).blank, LogLayout(original: owner))
             : LogLayout.encode(snapshot, after: precedingBytes, of: owner)
-        for change in LogRecord.changes(making: log.entries) {
-            bytes += LogRecord.encode(change, at: bytes.count, layout)
-        }
+        LogBatch.append(log.entries, to: &bytes, layout)
         size = bytes.count
         capacity = size
         if layout.hasRoom { capacity += Self.room(behind: size, (freeBytes ?? .max) - size) }
@@ -68,8 +68,8 @@ struct LogFile<Handle: File> {
         max(min(size / 4, 1 << 20, freeBytes / 16), 1 << 12)
     }
 
-    /// From this size on, a record gains less from written room than the writing costs, in bytes.
-    private static var largeRecord: Int { 1 << 15 }
+    /// From this size on, a batch gains less from written room than the writing costs, in bytes.
+    private static var largeBatch: Int { 1 << 15 }
 
     /// Whether this change needs a new file: a file of version 1 has no room for entries, and no
     /// file has room for a second snapshot.
@@ -77,31 +77,36 @@ struct LogFile<Handle: File> {
         change.snapshot != nil || !layout.hasRoom && change.log?.entries.isEmpty == false
     }
 
-    /// Appends a record, and returns when it is on the disk.
+    /// Appends a batch, and returns when it is on the disk.
     ///
-    /// - Returns: `nil`, or why the disk has no room for the record; then the file is as before.
+    /// - Returns: `nil`, or why the disk has no room for the batch; then the file is as before.
     mutating func append(
         _ change: LogChange, in directory: some Directory
     ) throws(SystemError) -> SystemError? {
         guard !(change.entries.isEmpty && change.start > log.last.index) else { return nil }
-        var bytes = LogRecord.encode(change, at: size, layout)
+        let bytes = LogBatch.encode(change, at: size, layout)
         let end = size + bytes.count
         var extent = end
         if layout.hasRoom, end > capacity {
-            // A short log of large records would otherwise grow with each of them.
-            let room = Self.room(
+            // A short log of large batches would otherwise grow with each of them.
+            extent += Self.room(
                 behind: max(end, 64 * bytes.count), (directory.freeBytes ?? .max) - bytes.count)
-            extent += room
-            // Zeros would double what a stream of large records writes.
-            if bytes.count < Self.largeRecord || !handle.reserve(upTo: extent) {
-                bytes.pad(to: bytes.count + room)
-            }
         }
+        var watch = watch
+        defer { self.watch = watch }
         do throws(SystemError) {
-            try handle.write(bytes, at: size)
+            if end < capacity {
+                try handle.write(bytes, at: size)
+            } else {
+                try watch.around(handle, of: capacity) { () throws(SystemError) in
+                    try grow(to: extent, with: bytes)
+                }
+            }
         } catch {
             guard error.isOutOfSpace else { throw error }
-            try removeRest(of: bytes.count)
+            try watch.around(handle, of: capacity) { () throws(SystemError) in
+                try removeRest(of: extent - size)
+            }
             return error
         }
         try handle.flush()
@@ -111,10 +116,31 @@ struct LogFile<Handle: File> {
         return nil
     }
 
-    /// Removes what was written of this many bytes, so that a shorter record can follow.
+    /// Writes a batch, and spare room after it up to this size of the file.
+    private func grow(to extent: Int, with batch: [UInt8]) throws(SystemError) {
+        // Zeros would double what a stream of large batches writes.
+        guard batch.count >= Self.largeBatch, extent > size + batch.count,
+            handle.reserve(upTo: extent)
+        else {
+            var bytes = batch
+            bytes.pad(to: extent - size)
+            return try handle.write(bytes, at: size)
+        }
+        try handle.write(batch, at: size)
+        try handle.writeSize(extent)
+    }
+
+    /// Removes what was written of this many bytes, so that a shorter batch can follow.
     private func removeRest(of count: Int) throws(SystemError) {
         try handle.truncate(to: capacity)
         try handle.write([UInt8](repeating: 0, count: min(count, capacity - size)), at: size)
         try handle.flush()
     }
+}
+
+extension File {
+    /// Writes the last zero of a log's spare room, so that the next flush saves the file's size.
+    ///
+    /// Many releases of ZFS do not save a size that only `fallocate` has set.
+    func writeSize(_ size: Int) throws(SystemError) { try write([0], at: size - 1) }
 }

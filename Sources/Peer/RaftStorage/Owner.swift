@@ -1,6 +1,6 @@
 package import Raft
 
-/// The peer that owns a data directory, and is named in every record on the disk.
+/// The peer that owns a data directory, and is named in every file.
 package struct Owner: Hashable, Sendable, CustomStringConvertible {
     /// The name of the cluster, from 1 to 64 bytes of UTF-8.
     package let cluster: String

@@ -7,8 +7,8 @@ struct PeersFile<Folder: Directory> {
     private let image: PeersImage
     private var handle: Folder.OpenFile?
 
-    /// The last record that was written.
-    private(set) var newest: PeersImage.Record
+    /// The last revision that was written.
+    private(set) var newest: PeersImage.Revision
 
     /// Opens the file in this directory; a file that cannot be read counts as empty.
     init(in directory: Folder, of owner: Owner) {
@@ -19,7 +19,7 @@ struct PeersFile<Folder: Directory> {
         newest = image.newest(in: bytes) ?? .init(sequence: 0, memory: ClusterMemory())
     }
 
-    /// Writes the memory over the older of the two records.
+    /// Writes the memory over the older of the two revisions.
     ///
     /// If the set of peers is new, it is on the disk when this returns. Any other change is lost
     /// only if this machine loses power a moment later.
@@ -27,7 +27,7 @@ struct PeersFile<Folder: Directory> {
         let isNew = handle == nil
         if isNew { handle = try directory.create(FileName.peers.rawValue) }
         guard let file = handle else { return }
-        let next = PeersImage.Record(sequence: newest.sequence + 1, memory: memory)
+        let next = PeersImage.Revision(sequence: newest.sequence + 1, memory: memory)
         try file.write(image.slot(with: next), at: PeersImage.offset(of: next))
         if memory.members != newest.memory.members { try file.flush() }
         if isNew { try directory.flush() }
@@ -45,17 +45,17 @@ struct PeersImage {
 
     let owner: Owner
 
-    struct Record: Hashable {
+    struct Revision: Hashable {
         let sequence: UInt64
         let memory: ClusterMemory
     }
 
-    static func offset(of record: Record) -> Int { Int(record.sequence % 2) * slotSize }
+    static func offset(of revision: Revision) -> Int { Int(revision.sequence % 2) * slotSize }
 
-    func slot(with record: Record) -> [UInt8] {
-        let memory = record.memory
+    func slot(with revision: Revision) -> [UInt8] {
+        let memory = revision.memory
         var bytes = FileHeader(kind: .peers, owner: owner).encoded
-        bytes.append(number: record.sequence)
+        bytes.append(number: revision.sequence)
         bytes.append(number: memory.leadership?.term.number ?? 0)
         bytes.append(number: memory.leadership?.leader.number ?? 0)
         bytes.append(number: memory.leadership?.sequence ?? 0)
@@ -71,20 +71,24 @@ struct PeersImage {
         return bytes
     }
 
-    /// The newest record that can be read; `nil` if there is none.
-    func newest(in bytes: [UInt8]) -> Record? {
+    /// The newest revision that can be read; `nil` if there is none.
+    func newest(in bytes: [UInt8]) -> Revision? {
         let slots = [bytes.prefix(Self.slotSize), bytes.dropFirst(Self.slotSize)]
-        return slots.compactMap(record).max { $0.sequence < $1.sequence }
+        return slots.compactMap(revision).max { $0.sequence < $1.sequence }
     }
 
-    private func record(in slot: ArraySlice<UInt8>) -> Record? {
+    private func revision(in slot: ArraySlice<UInt8>) -> Revision? {
         guard slot.count >= Self.headSize,
             slot.starts(with: FileHeader(kind: .peers, owner: owner).encoded)
         else { return nil }
         let members = Int(slot.number(at: 128) as UInt32)
         let answers = Int(slot.number(at: 132) as UInt32)
         let end = Self.headSize + 8 * members + 16 * answers
-        guard end + 4 <= slot.count, slot.prefix(end + 4).hasValidChecksum else { return nil }
+        guard end + 4 <= slot.count, slot.prefix(end + 4).hasValidChecksum,
+            slot.number(at: 96) <= FormatLimits.position,
+            ([104, 112, 120] + stride(from: Self.headSize, to: end, by: 8))
+                .allSatisfy({ slot.number(at: $0) <= FormatLimits.number })
+        else { return nil }
         func id(_ offset: Int) -> NodeID { NodeID(slot.number(at: offset)) }
         let answersStart = Self.headSize + 8 * members
         let memory = ClusterMemory(
@@ -93,7 +97,7 @@ struct PeersImage {
                 let offset = answersStart + 16 * index
                 return .init(id(offset), in: Term(slot.number(at: offset + 8)))
             }, leadership: leadership(in: slot))
-        return Record(sequence: slot.number(at: 96), memory: memory)
+        return Revision(sequence: slot.number(at: 96), memory: memory)
     }
 
     private func leadership(in slot: ArraySlice<UInt8>) -> ClusterMemory.Leadership? {

@@ -5,37 +5,46 @@ struct StateFile<Handle: File> {
     let handle: Handle
     let image: StateImage
 
-    /// The last record that was written.
-    private(set) var newest: StateRecord
+    /// The last revision that was written.
+    private(set) var newest: StateRevision
 
-    /// Writes a record over the older of the two, and returns when it is on the disk.
+    var watch = CutWatch()
+
+    /// Writes a revision over the older of the two, and returns when it is on the disk.
     ///
-    /// The record keeps the span of the promises, unless there is a new one. It takes `newDisk` only
-    /// if it has no disk id yet.
+    /// The revision keeps the span of the promises, unless there is a new one. It takes `newDisk`
+    /// only if it has no disk id yet.
     mutating func write(
         _ state: DurableState, isDrained: Bool, promiseSpan: Duration? = nil,
         newDisk: UInt64? = nil,
         log: LogExtent
     ) throws(SystemError) {
-        var next = StateRecord(
+        var next = StateRevision(
             sequence: newest.sequence + 1, state: state, isDrained: isDrained, logEnd: log.end)
         next.promiseSpan = promiseSpan ?? newest.promiseSpan
         next.logSize = log.size
         next.disk = newest.disk ?? newDisk
-        try handle.write(image.slot(with: next), at: StateImage.offset(of: next))
+        let (slot, offset) = (image.slot(with: next), StateImage.offset(of: next))
+        if offset + slot.count < StateImage.size {
+            try handle.write(slot, at: offset)
+        } else {
+            try watch.around(handle, of: StateImage.size) { [handle] () throws(SystemError) in
+                try handle.write(slot, at: offset)
+            }
+        }
         try handle.flush()
         newest = next
     }
 }
 
-/// A record of the file `state`: the term, the vote and the voting rights, saved as a whole.
-struct StateRecord: Hashable {
+/// A revision of the file `state`: the term, the vote and the voting rights, saved as a whole.
+struct StateRevision: Hashable {
     static let size = 184
 
     /// The size of the part that earlier programs read and write; they fill the rest with zeros.
     private static let originalSize = 160
 
-    /// How many records were written before this one.
+    /// How many revisions were written before this one.
     var sequence: UInt64
 
     let state: DurableState
@@ -87,7 +96,7 @@ struct StateRecord: Hashable {
         return bytes
     }
 
-    /// Reads a copy; `nil` if it is damaged, or if no other record can follow it.
+    /// Reads a copy; `nil` if it is damaged, or has a number that no peer can have written.
     init?(copy: ArraySlice<UInt8>) {
         let additions = [0, 12].map { copy.dropFirst(Self.originalSize + $0).prefix(12) }
         guard copy.count == Self.size, copy.prefix(Self.originalSize).hasValidChecksum,
@@ -97,7 +106,11 @@ struct StateRecord: Hashable {
         let disk: UInt64 = additions[1].number(at: 0)
         self.disk = disk == 0 ? nil : disk
         sequence = copy.number(at: 96)
-        guard sequence < .max else { return nil }
+        let numbers: [UInt64] = [104, 112, 120, 128, 136].map(copy.number) + [disk]
+        let positions: [UInt64] = [sequence, copy.number(at: 144), UInt64(logSize)]
+        guard numbers.allSatisfy({ $0 <= FormatLimits.number }),
+            positions.allSatisfy({ $0 <= FormatLimits.position })
+        else { return nil }
         let flags: UInt16 = copy.number(at: 152)
         let position = LogPosition(
             term: Term(copy.number(at: 128)), index: LogIndex(copy.number(at: 136)))
@@ -114,7 +127,7 @@ struct StateRecord: Hashable {
 }
 
 /// The file `state` as bytes: two slots that are written in turn, each with two copies of its
-/// record.
+/// revision.
 ///
 /// Because of the two slots, one of them is always whole. The two copies tell damage from an
 /// interrupted write. A sector is written as a whole or not at all, so an interrupted write leaves
@@ -135,37 +148,38 @@ struct StateImage {
     /// The state of a peer that has never run, in both slots.
     var blank: [UInt8] {
         [0, 1].flatMap { sequence in
-            slot(with: StateRecord(sequence: sequence, state: .empty, logEnd: FileHeader.size))
+            slot(with: StateRevision(sequence: sequence, state: .empty, logEnd: FileHeader.size))
         }
     }
 
-    /// A whole file with this record, and with the same contents as the record before it.
-    func file(with record: StateRecord) -> [UInt8] {
-        var earlier = record
+    /// A whole file with this revision, and with the same contents as the revision before it.
+    func file(with revision: StateRevision) -> [UInt8] {
+        var earlier = revision
         earlier.sequence -= 1
-        return [earlier, record].sorted { Self.offset(of: $0) < Self.offset(of: $1) }.flatMap(slot)
+        return [earlier, revision].sorted { Self.offset(of: $0) < Self.offset(of: $1) }.flatMap(
+            slot)
     }
 
-    func slot(with record: StateRecord) -> [UInt8] {
-        var copy = record.encoded(for: owner)
+    func slot(with revision: StateRevision) -> [UInt8] {
+        var copy = revision.encoded(for: owner)
         copy.pad(to: Self.copySpacing)
         return copy + copy
     }
 
-    static func offset(of record: StateRecord) -> Int { Int(record.sequence % 2) * slotSize }
+    static func offset(of revision: StateRevision) -> Int { Int(revision.sequence % 2) * slotSize }
 
-    /// The newest record, and the offsets of the copies that cannot be read.
+    /// The newest revision, and the offsets of the copies that cannot be read.
     ///
     /// - Throws: ``StorageError`` if a slot has no readable copy, or if it is not this owner's.
     func recover(
         _ bytes: [UInt8], of file: String
-    ) throws(StorageError) -> (newest: StateRecord, unreadable: [Int]) {
+    ) throws(StorageError) -> (newest: StateRevision, unreadable: [Int]) {
         guard bytes.count == Self.size else {
             throw .damaged(file: file, offset: 0, .size(bytes.count))
         }
-        var (slots, unreadable) = ([StateRecord](), [Int]())
+        var (slots, unreadable) = ([StateRevision](), [Int]())
         for start in [0, Self.slotSize] {
-            var copies: [StateRecord] = []
+            var copies: [StateRevision] = []
             for offset in [start, start + Self.copySpacing] {
                 if let copy = try readCopy(at: offset, of: bytes, file) {
                     copies.append(copy)
@@ -174,7 +188,7 @@ struct StateImage {
                 }
             }
             guard let newest = copies.max(by: { $0.sequence < $1.sequence }) else {
-                throw .damaged(file: file, offset: start, .record)
+                throw .damaged(file: file, offset: start, .revision)
             }
             slots.append(newest)
         }
@@ -184,20 +198,20 @@ struct StateImage {
     /// Whether any readable copy shows that the peer has promised something.
     func holdsPromises(_ bytes: [UInt8], of file: String) throws(StorageError) -> Bool {
         for offset in stride(from: 0, to: bytes.count, by: Self.copySpacing) {
-            let record = try readCopy(at: offset, of: bytes, file)
-            if let record, record.state != .empty { return true }
+            let revision = try readCopy(at: offset, of: bytes, file)
+            if let revision, revision.state != .empty { return true }
         }
         return false
     }
 
     private func readCopy(
         at offset: Int, of bytes: [UInt8], _ file: String
-    ) throws(StorageError) -> StateRecord? {
-        let copy = bytes[offset...].prefix(StateRecord.size)
+    ) throws(StorageError) -> StateRevision? {
+        let copy = bytes[offset...].prefix(StateRevision.size)
         guard try FileHeader(kind: .state, owner: owner).isWhole(in: copy, of: file),
-            let record = StateRecord(copy: copy),
-            Self.offset(of: record) == offset / Self.slotSize * Self.slotSize
+            let revision = StateRevision(copy: copy),
+            Self.offset(of: revision) == offset / Self.slotSize * Self.slotSize
         else { return nil }
-        return record
+        return revision
     }
 }

@@ -25,8 +25,8 @@ package enum StorageError: Error, Hashable, Sendable {
         /// The beginning of the file cannot be read.
         case header
 
-        /// No copy of the record can be read.
-        case record
+        /// No copy of a revision can be read.
+        case revision
 
         /// The membership record cannot be read.
         case members
@@ -84,6 +84,8 @@ extension StorageError: CustomStringConvertible {
         case .damaged:
             "move the data directory away and start again (the peer then asks the others before it "
                 + "votes); never restore an old copy"
+        case .foreign(_, let owner, let expected) where owner.cluster == expected.cluster:
+            "a peer keeps its id, and needs a data directory of its own"
         case .foreign: "give each peer a data directory of its own"
         case .newer: "start the newer program"
         case .locked: "stop that one first, or give this peer another data directory"
@@ -112,7 +114,7 @@ extension StorageError.Damage: CustomStringConvertible {
         case .missing: "the file is missing"
         case .size(let size): "the file has a wrong size, \(size) bytes"
         case .header: "the beginning of the file is damaged"
-        case .record: "both copies of the record are damaged"
+        case .revision: "both copies of the record are damaged"
         case .members: "the list of members is damaged"
         case .snapshot: "the snapshot is damaged"
         case .entries: "the entries are damaged"
@@ -125,6 +127,11 @@ extension StorageError.Damage: CustomStringConvertible {
 extension SystemError {
     /// Whether the disk is full, or this user's share of it.
     var isOutOfSpace: Bool { number == .noSpace || number == .quotaExceeded }
+
+    /// Whether no file can be opened until another one is closed.
+    var isOutOfDescriptors: Bool {
+        number == .tooManyOpenFiles || number == .tooManyOpenFilesInSystem
+    }
 
     /// Whether a person has taken the files or the right to write away, and can give them back.
     var isDenial: Bool {

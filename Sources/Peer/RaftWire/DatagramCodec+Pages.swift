@@ -14,17 +14,17 @@ extension DatagramCodec {
     package func encode(
         _ changes: [LeaderChange], from: NodeID, sequence: UInt64, maximumBytes: Int
     ) throws(WireError) -> [UInt8] {
-        func reply(_ page: HistoryPage) -> Datagram {
+        func reply(_ page: LeaderChangePage) -> Datagram {
             .reply(.history(page), from: from, sequence: sequence)
         }
-        let frame = try bytes(of: reply(HistoryPage(changes: [], hasMore: false)))
+        let frame = try bytes(of: reply(LeaderChangePage(changes: [], hasMore: false)))
         let count = try fitting(changes[...], in: maximumBytes - frame.count) {
             change throws(WireError) in
             var fields = FieldWriter()
             try change.write(to: &fields)
             return fields.finish().count + ",".utf8.count
         }
-        let page = HistoryPage(
+        let page = LeaderChangePage(
             changes: Array(changes.prefix(count)), hasMore: count < changes.count)
         return try encode(reply(page), maximumBytes: maximumBytes)
     }

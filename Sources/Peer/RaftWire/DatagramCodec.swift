@@ -2,7 +2,7 @@ package import Raft
 
 /// Encodes and decodes the datagrams between the peers and the clients of one cluster.
 ///
-/// "Wire protocol" in the manual describes the format.
+/// The article "Wire protocol" describes the format.
 package struct DatagramCodec: Hashable, Sendable {
     /// The name of the cluster, which every datagram carries.
     package let cluster: String

@@ -40,6 +40,12 @@ package enum Limits {
     /// signature.
     static let otherBytes = 560
 
+    /// The size limit of an answer about the store, in bytes: twice that of the whole store.
+    package static let answerBytes = 8 << 20
+
+    /// The most pages of one reply: many times the metrics or the history of the largest cluster.
+    package static let pages = 4_096
+
     /// The size limit of a snapshot, in bytes, so that a wrong number costs no memory.
     package static let snapshotBytes: UInt64 = 1 << 26
 

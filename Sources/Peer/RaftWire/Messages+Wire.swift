@@ -171,6 +171,7 @@ extension TimeoutNow: WireObject {
             term: try fields.number("term"), leader: try fields.number("leaderId"),
             lease: isLeaseFree ? .zero : lease,
             isLeaderDead: try fields.flagIfPresent("leaderDead"))
+        isLeaderDeaf = try fields.flagIfPresent("leaderDeaf")
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -179,6 +180,7 @@ extension TimeoutNow: WireObject {
         fields.write(isLeaseFree, "leaseFree")
         try fields.writeIfPresent(isLeaseFree ? nil : lease, "leaseMilliseconds")
         fields.writeIfSet(isLeaderDead, "leaderDead")
+        fields.writeIfSet(isLeaderDeaf, "leaderDeaf")
     }
 }
 
@@ -201,6 +203,7 @@ extension Probe: WireObject {
         self.init(
             term: try fields.number("term"), isLeaderLate: try fields.flagIfPresent("leaderLate"))
         isLogDamaged = try fields.flagIfPresent("logDamaged")
+        hasCommand = try fields.flagIfPresent("hasCommand")
         rememberedTerm = try fields.numberIfPresent("remembered")
     }
 
@@ -208,6 +211,7 @@ extension Probe: WireObject {
         try fields.write(term, "term")
         fields.writeIfSet(isLeaderLate, "leaderLate")
         fields.writeIfSet(isLogDamaged, "logDamaged")
+        fields.writeIfSet(hasCommand, "hasCommand")
         try fields.writeIfPresent(rememberedTerm, "remembered")
     }
 }
@@ -223,6 +227,9 @@ extension Probe.Reply: WireObject {
         rememberedTerm = try fields.numberIfPresent("remembered")
         rememberedSpan = try fields.millisecondsIfPresent("rememberedMilliseconds") ?? .zero
         hasWholeLog = try fields.contains("wholeLog") ? fields.flag("wholeLog") : nil
+        opposesRecovery = try fields.flagIfPresent("opposesRecovery")
+        hasCommand = try fields.flagIfPresent("hasCommand")
+        ledTerm = try fields.numberIfPresent("led")
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -234,5 +241,8 @@ extension Probe.Reply: WireObject {
         try fields.writeIfPresent(rememberedTerm, "remembered")
         if rememberedSpan > .zero { try fields.write(rememberedSpan, "rememberedMilliseconds") }
         if let hasWholeLog { fields.write(hasWholeLog, "wholeLog") }
+        fields.writeIfSet(opposesRecovery, "opposesRecovery")
+        fields.writeIfSet(hasCommand, "hasCommand")
+        try fields.writeIfPresent(ledTerm, "led")
     }
 }

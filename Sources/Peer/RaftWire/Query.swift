@@ -10,6 +10,9 @@ package enum Query: Hashable, Sendable {
     /// A leader that was asked does not hand over before that time has passed.
     case lease
 
+    /// Asks as ``state`` does, and makes the peer try its paths to the others (`GetState` with `paths`).
+    case paths
+
     /// Asks the leader to hand over, to this peer or to the best one (`Transfer`).
     case transfer(to: NodeID?)
 
@@ -53,6 +56,11 @@ package enum Query: Hashable, Sendable {
     /// data.
     package var changesSomething: Bool { rpc.changesSomething }
 
+    /// Whether it changes the very peer that gets it; the store is the same at whichever peer leads.
+    package var changesReceiver: Bool {
+        if case .store = self { false } else { changesSomething }
+    }
+
     var rpc: RPC { wire.rpc }
 
     func write(to fields: inout FieldWriter) throws(WireError) { try wire.arguments?(&fields) }
@@ -64,6 +72,14 @@ package enum Query: Hashable, Sendable {
         case .state: (.getState, { $0.write(false, "lease") })
         // This is also the meaning without the argument, but not for peers of every version.
         case .lease: (.getState, { $0.write(true, "lease") })
+        case .paths:
+            (
+                .getState,
+                { fields in
+                    fields.write(false, "lease")
+                    fields.write(true, "paths")
+                }
+            )
         case .transfer(let to):
             (.transfer, { fields throws(WireError) in try fields.writeIfPresent(to, "to") })
         case .drain: (.drain, nil)

@@ -24,7 +24,7 @@ package enum Reply: Hashable, Sendable {
     case recover(TransferReport)
 
     /// The reply to ``Query/history(after:)``.
-    case history(HistoryPage)
+    case history(LeaderChangePage)
 
     /// The reply to ``Query/metrics(after:)``.
     case metrics(MetricsPage)

@@ -57,6 +57,42 @@ package struct Page: Sendable {
     }
 }
 
+/// A page in the same style that shows what the server has written, and reloads every 5 s.
+package struct StillPage: Sendable {
+    /// Takes the theme that was chosen on a live page, or else the system's.
+    private static let script = """
+        const dark = matchMedia("(prefers-color-scheme: dark)").matches;
+        document.documentElement.dataset.theme = dark ? "dark" : "light";
+        try { if (localStorage.theme) document.documentElement.dataset.theme = localStorage.theme; } catch {}
+        """
+
+    /// The whole file.
+    package let html: String
+
+    /// Makes a page of a title and a body, both in HTML.
+    package init(title: String, body: String) {
+        html = """
+            <!doctype html>
+            <html lang="en">
+            <meta charset="utf-8">
+            <meta name="viewport" content="width=device-width, initial-scale=1">
+            <meta http-equiv="refresh" content="5">
+            <link rel="icon" href="data:,">
+            <title>\(title)</title>
+            <style>\(Source.style)</style>
+            <script>\(Self.script)</script>
+            \(body)
+
+            """
+    }
+
+    /// The content security policy that a server should send with it.
+    package var policy: String {
+        "default-src 'none'; script-src \(Self.script.asSource); "
+            + "style-src \(Source.style.asSource); img-src data:"
+    }
+}
+
 /// The files, as they stand in the page.
 private enum Source {
     static let files = (0..<page_file_count()).map { place in

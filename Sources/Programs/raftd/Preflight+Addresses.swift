@@ -28,7 +28,9 @@ extension Preflight {
 
     private mutating func checkPlace(isRunning: Bool) throws(SystemError) {
         let place = try ListeningPlace(
-            of: run.id, in: run.configuration, listening: run.options.listening, lookUp: lookUp)
+            of: run.id, in: run.configuration,
+            and: ClusterConfiguration.recordedPeers(in: run.options.directory),
+            listening: run.options.listening, lookUp: lookUp)
         guard let place else {
             if let listening = run.options.listening {
                 checklist.add(.bad, "--listen \(listening): this name has no address")

@@ -8,23 +8,43 @@ import RaftStorage
 /// Checks things that root can see, but `raftd@.service` cannot: the unit runs as the user `raft`.
 extension Preflight {
     mutating func checkUnit() {
-        checkAccess("read", "-r", run.path)
-        if let path = run.options.keyFile { checkAccess("read", "-r", path) }
+        if !run.isBeforeSetup {
+            checkAccess("read", "-r", run.path)
+            if let path = run.options.keyFile { checkAccess("read", "-r", path) }
+        }
         if let name = run.options.guarding.command.first, let path = Launch.path(ofProgram: name) {
             checkAccess("run", "-x", path)
         }
         checkOtherDirectories()
+        if !ThisProcess.mayStartUnkillable, shell(Self.lacksKill, run.path) {
+            checklist.add(.doubtful, "the unit \(RunOptions.escape)")
+        }
     }
+
+    /// Root has its whole bounding set, and another user only the ambient capabilities in that set.
+    private static let lacksKill = #"""
+        show() { systemctl show --value --property="$1" "$unit"; }
+        has() { show CapabilityBoundingSet | grep -qw "$1" && show "$set" | grep -qw "$1"; }
+        unit=raftd@$(basename "$1" .json)
+        case $(show User) in '' | root | 0) set=CapabilityBoundingSet ;; *) set=AmbientCapabilities ;; esac
+        has cap_setuid && ! has cap_kill
+        """#
 
     /// Tests the access as the user of the unit; if there is no such user yet, as a member of the
     /// file's group.
     private static let access = #"""
         command -v setpriv || exit 0
         case $(realpath "$1") in /tmp/* | /var/tmp/*) exit 1 ;; esac
-        user=$(systemctl show --value --property=User "raftd@$(basename "$2" .json)")
+        unit=raftd@$(basename "$2" .json)
+        show() { systemctl show --value --property="$1" "$unit"; }
+        user=$(show User)
         user=${user:-raft}
         if id "$user"; then
-            who="--reuid=$user --regid=$(id -g "$user") --init-groups"
+            groups=$(id -G "$user")
+            for name in $(show SupplementaryGroups); do
+                groups="$groups $(getent group "$name" | cut -d: -f3)"
+            done
+            who="--reuid=$user --regid=$(id -g "$user") --groups=$(echo $groups | tr ' ' ,)"
         else
             who="--reuid=65534 --regid=$(stat -L -c %g "$1") --clear-groups"
         fi
@@ -34,7 +54,7 @@ extension Preflight {
     private mutating func checkAccess(_ act: String, _ test: String, _ path: String) {
         guard WholeFile.exists(path), !shell(Self.access, path, run.path, test) else { return }
         checklist.add(
-            .doubtful,
+            run.isBeforeSetup ? .bad : .doubtful,
             "\(path.printable): the unit cannot \(act) it. It runs as user raft, unless a drop-in "
                 + "names another one, and has its own /tmp")
     }

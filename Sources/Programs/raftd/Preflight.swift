@@ -13,6 +13,9 @@ struct Preflight {
     let run: RunOptions
     var checklist = Checklist()
 
+    /// The text that follows the list: the drop-ins that are missing.
+    var appendix = ""
+
     /// The addresses of the peers that have a name.
     var resolved: [PeerAddress: [SocketAddress]] = [:]
 
@@ -28,10 +31,11 @@ struct Preflight {
         let isRunning = checkDirectory()
         checkRoom()
         checkAddresses(isRunning: isRunning)
-        if let name = service.command.first {
-            addProgram(name, called: "command")
-            checkTiming()
-        }
+        if let name = service.command.first { addProgram(name, called: "command") }
+        checkFloatingAddresses()
+        let units = checkServiceUnits()
+        if !run.isBeforeSetup { checkGates(of: units) }
+        if service.hasService || !units.isEmpty { checkTiming() }
         checkShell("--cleanup", service.cleanup)
         checkShell("--check-command", service.check)
         checkShell("--on-change", run.options.onChange)
@@ -114,14 +118,15 @@ struct Preflight {
             checkMembers(Storage.examineMemory(path, of: owner, in: LocalFiles()))
             return occupancy == .inUse
         } catch {
-            let isRepairable = error.isLogDamage && run.configuration.peers.count > 1
+            let isRepairable =
+                error.isLogDamage && !run.configuration.isOnlyMember(run.id, in: path)
             let repair = "\(error.problem); start the peer, and it gets a new log from the others"
             checklist.add(.bad, "data directory \((isRepairable ? repair : "\(error)").printable)")
             return false
         }
     }
 
-    /// The room that a full store can take, in MiB (see "Data files" in the manual).
+    /// The room that a full store can take, in MiB (see the article "Data files").
     private static let mebibytesNeeded = 48
 
     private mutating func checkRoom() {

@@ -1,5 +1,5 @@
 import RaftCommandLine
-import RaftService
+import RaftResources
 import RaftPOSIX
 import Raft
 import RaftConfiguration
@@ -15,6 +15,13 @@ struct RunOptions {
 
     let configuration: ClusterConfiguration
     let id: NodeID
+
+    /// Whether the files are drafts for `raftd@NAME`, whose drop-ins are not written yet.
+    let isBeforeSetup: Bool
+
+    let service: ServiceOptions
+
+    /// The options of the peer, without its units: systemd has to find them first.
     let options: DaemonOptions
 
     /// Mistakes with which the peer can start, so that a cluster that has them starts after an
@@ -24,34 +31,41 @@ struct RunOptions {
     /// Settings that have no effect, or another one than people expect.
     let doubts: [String]
 
+    /// The end of the warning about a command that cannot always be ended.
+    static let escape =
+        "has CAP_SETUID without CAP_KILL, so workers of another user would outlive the lease: add "
+        + "CAP_KILL to AmbientCapabilities= and CapabilityBoundingSet="
+
     /// Reads the options from the arguments; all flags are checked before any file is read.
     ///
     /// - Throws: `UsageError` or `ConfigurationError`, which names the first mistake.
     init(_ arguments: ParsedArguments) throws {
+        isBeforeSetup = arguments.has(.beforeSetup)
         let given = try arguments.number(.id, in: 0...Term.last.number).map { NodeID($0) }
         var options = DaemonOptions.defaults
         options.listening = try arguments.address(.listen)
-        try options.guarding.read(arguments)
-        options.isStandby = arguments.has(.standby)
-        guard !options.isStandby || !options.guarding.command.isEmpty else {
-            throw UsageError("--standby needs a command: raftd --standby -- COMMAND")
-        }
-        options.exitPolicy = try arguments.choice(.onExit) ?? options.exitPolicy
-        options.onChange = arguments.shellCommand(.onChange)
+        service = try ServiceOptions(arguments)
+        options.guarding = GuardOptions(service)
+        options.isStandby = service.isStandby
+        options.exitPolicy = service.exitPolicy
+        options.onChange = service.onChange
         options.logLevel = try arguments.choice(.logLevel)
         options.logFormat = try arguments.choice(.logFormat) ?? options.logFormat
         options.version = ProgramSyntax.version
         path = ClusterConfiguration.path(given: arguments.value(.configuration))
         let file = try ClusterConfiguration.load(path)
-        let directory = arguments.value(.directory) ?? Self.directory(file, given)
+        let chosen =
+            arguments.value(.directory) ?? (arguments.has(.check) ? Self.unitDirectory(path) : nil)
+        let directory = chosen ?? Self.directory(file, given)
         if let leaver = file.includingOwner(of: directory), given ?? leaver.id == leaver.id {
             (id, configuration) = leaver
         } else {
-            (id, configuration) = (try given ?? file.onlyPeerHere(named: path), file)
+            id = try given ?? file.ownPeer(named: path, owner: file.owner(of: directory))
+            configuration = file
         }
         options.configurationPath = path
         options.watchesConfiguration = arguments.has(.watchConfiguration)
-        options.directory = arguments.value(.directory) ?? Self.directory(configuration, id)
+        options.directory = chosen ?? Self.directory(configuration, id)
         options.keyFile = arguments.value(.keyFile) ?? configuration.keyFile
         if let mistake = options.directory.pathMistake, !WholeFile.exists(options.directory) {
             throw UsageError("--data-dir \(options.directory.printable): \(mistake)")
@@ -61,11 +75,26 @@ struct RunOptions {
             + [path, options.directory, options.keyFile].compactMap(\.self).compactMap { path in
                 path.pathMistake.map { "\(path.printable): \($0)" }
             }
+        let mayEscape = !options.guarding.command.isEmpty && ThisProcess.mayStartUnkillable
+        let escape = mayEscape ? "raftd \(Self.escape)" : nil
         doubts =
-            [configuration.unsignedAdvice(keyFile: options.keyFile)].compactMap(\.self)
-            + arguments.conflicts().map { "\($0); the last one counts" }
+            [configuration.unsignedAdvice(keyFile: options.keyFile), escape].compactMap(\.self)
+            + arguments.conflicts(except: ServiceOptions.repeatable).map {
+                "\($0); the last one counts"
+            }
         options.warnings = objections + doubts
         self.options = options
+    }
+
+    /// The data directory of the unit that has this configuration; `nil` if no such unit has run.
+    ///
+    /// A check that is typed in a shell is about that peer, whose address is not free while it runs.
+    private static func unitDirectory(_ path: String) -> String? {
+        guard Environment.inherited["STATE_DIRECTORY"] == nil else { return nil }
+        let (directory, file) = (ClusterConfiguration.systemDirectory, WholeFile.resolved(path))
+        return ((try? WholeFile.names(in: directory)) ?? []).sorted()
+            .filter { $0.hasSuffix(".json") && WholeFile.resolved("\(directory)/\($0)") == file }
+            .map { "/var/lib/raft/\($0.dropLast(".json".count))" }.first { WholeFile.exists($0) }
     }
 
     /// The data directory if none is given: the one that systemd has made for the unit
@@ -80,45 +109,7 @@ struct RunOptions {
     }
 }
 
-extension GuardOptions {
-    /// Replaces the defaults by the flags that are given.
-    fileprivate mutating func read(_ arguments: ParsedArguments) throws(UsageError) {
-        command = arguments.rest ?? []
-        cleanup = arguments.shellCommand(.cleanup)
-        check = arguments.shellCommand(.checkCommand)
-        checkPlan = try CheckPlan(
-            interval: arguments.time(.checkInterval, atLeast: .seconds(1)) ?? checkPlan.interval,
-            timeout: arguments.time(.checkTimeout, atLeast: .seconds(1)) ?? checkPlan.timeout,
-            failures: arguments.number(.checkFailures, in: 1...1_000).map { UInt32($0) }
-                ?? checkPlan.failures,
-            grace: arguments.time(.checkGrace) ?? checkPlan.grace)
-        grace = try arguments.time(.grace) ?? grace
-        stopSignal = try arguments.stopSignal() ?? stopSignal
-        stopsMainFirst = arguments.has(.stopMainFirst)
-    }
-}
-
 extension ParsedArguments {
-    /// The value of the flag as a time, up to a day; a number alone is in seconds.
-    fileprivate func time(
-        _ flag: Flag, atLeast least: Duration = .zero
-    ) throws(UsageError) -> Duration? {
-        try duration(flag, in: least ... .seconds(86_400), unit: .seconds)
-    }
-
-    /// The shell command of a flag; `nil` if it is empty.
-    fileprivate func shellCommand(_ flag: Flag) -> String? {
-        value(flag).flatMap { $0.isEmpty ? nil : $0 }
-    }
-
-    fileprivate func stopSignal() throws(UsageError) -> StopSignal? {
-        guard let text = value(.stopSignal) else { return nil }
-        guard let signal = StopSignal(text) else {
-            throw refusal(.stopSignal, "a signal that ends programs, such as SIGQUIT", text)
-        }
-        return signal
-    }
-
     /// The value of the flag as an address.
     fileprivate func address(_ flag: Flag) throws(UsageError) -> PeerAddress? {
         guard let text = value(flag) else { return nil }

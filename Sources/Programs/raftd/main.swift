@@ -4,14 +4,20 @@ import RaftPOSIX
 import Raft
 import RaftConfiguration
 import RaftDaemon
+import RaftResources
 
 StandardStream.openMissing()
 
 /// Exits after a line with the problem and its remedy.
 func leave(
-    _ status: ExitStatus, _ reason: String, as format: LogFormat = .text, of run: RunOptions? = nil
+    _ status: ExitStatus, _ reason: String, as format: LogFormat = .text, of run: RunOptions? = nil,
+    appending text: String = ""
 ) -> Never {
-    let line = format.lastLine(reason.printable, of: run?.configuration.cluster, run?.id)
+    // A log in JSON has nothing but objects, so the text becomes a part of the message.
+    let message = reason.printable + (format == .text || text.isEmpty ? "" : "\n\(text)")
+    let line =
+        format.lastLine(message, of: run?.configuration.cluster, run?.id)
+        + (format == .text ? text : "")
     // Do not wait for a reader that hangs, or the service manager would not notice the end.
     _ = StandardStream.error.offer(line, for: .seconds(1))
     ThisProcess.exit(status.rawValue)
@@ -19,7 +25,8 @@ func leave(
 
 func status(after error: any Error) -> ExitStatus {
     switch error {
-    case is ConfigurationError: .badConfiguration
+    case is ConfigurationError, is MissingGates: .badConfiguration
+    case let error as ResourceProblem: error.mayPass ? .systemCallFailed : .badConfiguration
     case let error as UnclearPeer: error.exitStatus
     case let error as HostFailure: error.exitStatus
     case _: .systemCallFailed
@@ -57,7 +64,8 @@ func start(_ arguments: ParsedArguments) throws -> Never {
     } catch let error as UnclearPeer where arguments.has(.check) {
         try finish(.badConfiguration, printing: "\(Checklist.Mark.bad.rawValue) \(error)\n")
     } catch let error where !(error is UsageError) {
-        leave(status(after: error), "\(error)", as: format, of: known)
+        let dropIns = (error as? MissingGates)?.dropIns ?? ""
+        leave(status(after: error), "\(error)", as: format, of: known, appending: dropIns)
     }
 }
 
@@ -71,9 +79,10 @@ func run(_ run: RunOptions, checkOnly: Bool, _ format: LogFormat) throws -> Neve
             as: format, of: run)
     }
     if checkOnly {
-        let checklist = Preflight(run).checklist
-        let text = checklist.lines.map { $0 + "\n" }.joined()
-        try finish(checklist.isGood ? .done : .badConfiguration, printing: text)
+        let preflight = Preflight(run)
+        let text = preflight.checklist.lines.map { $0 + "\n" }.joined() + preflight.appendix
+        try finish(preflight.checklist.isGood ? .done : .badConfiguration, printing: text)
     }
-    ThisProcess.exit(try Daemon.run(run.id, of: run.configuration, run.options))
+    let (options, resources) = try run.prepareResources()
+    ThisProcess.exit(try Daemon.run(run.id, of: run.configuration, options, holding: resources))
 }

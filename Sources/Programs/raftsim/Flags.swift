@@ -31,10 +31,17 @@ extension Flag {
     static let burst = Flag(
         "--burst", .required("N"),
         "in runs without a store, propose up to N commands at once, 1 to 1024")
-    static let members = Flag(
-        "--members", .none, "give the disks ids, so that the peers record their members")
+    static let changes = Flag(
+        "--changes", .required("N"),
+        "change the members N times in each run, 1 to 100, while machines come and go")
+    static let fixed = Flag(
+        "--fixed", .none, "give the disks no ids, so that the peers never record their members")
     static let standby = Flag(
         "--standby", .none, "run a command with --standby, which asks, withdraws and freezes")
+    static let resources = Flag(
+        "--resources", .none, "hold a floating address: with a command, with a unit, or alone")
+    static let verdict = Flag(
+        "--verdict", .none, "test what raftctl check says, by killing each peer in a copy")
     static let jobs = Flag(
         "--jobs", .required("N"), "how many processes share the work of --seeds (default 1)")
     static let with = Flag(
@@ -48,6 +55,7 @@ extension Flag {
 
     /// Ignored; accepted for compatibility with earlier releases.
     static let noBytes = Flag("--no-bytes", .none, "", isHidden: true)
+    static let members = Flag("--members", .none, "", isHidden: true)
 }
 
 extension FaultKind {
@@ -71,7 +79,10 @@ let syntax = ProgramSyntax(
     flags: [],
     withoutCommand: [
         .seed, .seeds, .shrink, .stories, .speed, .peers, .seconds, .pace, .clients, .burst, .jobs,
-        .standby, .members, .with, .without, .trace, .details, .page, .picture, .worker, .noBytes,
+        .standby, .resources, .changes, .fixed, .verdict, .with, .without, .trace, .details, .page,
+        .picture,
+        .worker,
+        .noBytes, .members,
     ],
     commands: [Explore.syntax, Distance.syntax],
     sections: [
@@ -87,5 +98,6 @@ let syntax = ProgramSyntax(
     ],
     examples: [
         "raftsim --seeds 0..10000 --peers all --jobs 2",
+        "raftsim --seeds 0..1000 --peers all --changes 10",
         "raftsim --seed 42 --peers 3 --page run.html", "raftsim --shrink 42 --peers 3",
     ])

@@ -16,7 +16,10 @@ struct Options {
     /// The most commands to propose at once; `nil` proposes one at a time.
     let burst: Int?
 
-    let hasStandbys, recordsMembers: Bool
+    /// How often the members change in each run; `nil` if the machines stay the same.
+    let changes: Int?
+
+    let hasStandbys, hasResources, isFixed, checksVerdict: Bool
     let showsTrace: Bool
     let showsDetails: Bool
     let page, picture: String?
@@ -30,13 +33,22 @@ struct Options {
         clients = try arguments.count(.clients, in: 0...64)
         burst = try arguments.count(.burst, in: 1...1_024)
         hasStandbys = arguments.has(.standby)
-        recordsMembers = arguments.has(.members)
+        hasResources = arguments.has(.resources)
+        isFixed = arguments.has(.fixed)
+        checksVerdict = arguments.has(.verdict)
+        changes = try arguments.count(.changes, in: 1...100)
         showsTrace = arguments.has(.trace)
         showsDetails = arguments.has(.details)
         page = arguments.value(.page)
         picture = arguments.value(.picture)
         with = try arguments.faultKinds(.with)
         without = try arguments.faultKinds(.without)
+        let unfit: [Flag] = [
+            .fixed, .verdict, .resources, .page, .picture, .with, .burst, .pace, .seconds,
+        ]
+        if changes != nil, let flag = unfit.first(where: arguments.has) {
+            throw UsageError("\(flag.name) does not work with \(Flag.changes.name)")
+        }
     }
 }
 
@@ -91,7 +103,7 @@ extension Options {
     /// The run of a seed, with the options applied.
     func simulation(of seed: UInt64) -> Simulation {
         let peers = sizes.lowerBound + Int(seed % UInt64(sizes.count))
-        var simulation = Simulation(peers: peers, seed: seed, seconds: seconds)
+        var simulation = drawn(peers: peers, seed: seed)
         simulation.settings.pace = pace
         simulation.settings.storeClients = clients ?? simulation.settings.storeClients
         simulation.settings.keepsWholeTrace = showsTrace
@@ -99,15 +111,22 @@ extension Options {
         if let burst { simulation.settings.proposeInBursts(of: burst) }
         for kind in with { simulation.settings.require(kind) }
         if hasStandbys { simulation.settings.useStandbys() }
-        simulation.settings.recordsMembers = recordsMembers
+        if hasResources { simulation.settings.useResources() }
+        simulation.settings.recordsMembers = !isFixed
+        simulation.checksVerdict = checksVerdict
         for kind in without { simulation.settings.mix[kind] = 0 }
         return simulation
+    }
+
+    private func drawn(peers: Int, seed: UInt64) -> Simulation {
+        changes.map { Simulation(peers: peers, seed: seed, changes: $0) }
+            ?? Simulation(peers: peers, seed: seed, seconds: seconds)
     }
 
     /// The command that reproduces a run.
     func command(for simulation: Simulation) -> String {
         let peers = simulation.settings.peers
-        let drawn = Simulation(peers: peers, seed: simulation.settings.seed).settings.mix
+        let drawn = drawn(peers: peers, seed: simulation.settings.seed).settings.mix
         // The settings that `--with` enables remain even if `--without` disables the kind.
         let kinds = FaultKind.allCases.filter { drawn[$0] > 0 || with.contains($0) }
         let without = kinds.filter { simulation.settings.mix[$0] == 0 }
@@ -122,11 +141,14 @@ extension Options {
             kinds.isEmpty ? nil : kinds.map(\.rawValue).joined(separator: ",")
         }
         let values: KeyValuePairs<Flag, String?> = [
-            .peers: peers, .seconds: "\(seconds)", .pace: pace == 1 ? nil : "\(pace)",
+            .peers: peers, .seconds: changes == nil ? "\(seconds)" : nil,
+            .changes: changes?.description, .pace: pace == 1 ? nil : "\(pace)",
             .clients: clients?.description, .burst: burst?.description, .with: list(with),
             .without: list(without),
         ]
         return values.flatMap { flag, value in value.map { [flag.name, $0] } ?? [] }
-            + (hasStandbys ? [Flag.standby.name] : []) + (recordsMembers ? [Flag.members.name] : [])
+            + (hasStandbys ? [Flag.standby.name] : []) + (isFixed ? [Flag.fixed.name] : [])
+            + (checksVerdict ? [Flag.verdict.name] : [])
+            + (hasResources ? [Flag.resources.name] : [])
     }
 }

@@ -91,4 +91,10 @@ package struct ElectionChecker: Sendable {
         }
         forgotten.formUnion(votes.keys.filter { $0.voter == peer })
     }
+
+    /// Records that a peer has another disk, which the members know as another voter.
+    package mutating func noteNewVoter(_ peer: NodeID) {
+        terms[peer] = .zero
+        votes = votes.filter { $0.key.voter != peer }
+    }
 }

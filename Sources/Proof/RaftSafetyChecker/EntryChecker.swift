@@ -5,11 +5,14 @@ package struct EntryChecker: Sendable {
     /// The command of each entry that was seen, and the term of its predecessor.
     private var known: [LogPosition: (previous: Term, command: [UInt8])] = [:]
 
-    /// The committed entries, from index 1 on.
-    package private(set) var committed: [LogEntry] = []
+    /// The committed entries, and in which term each was first known to be committed.
+    private var commits: [LogIndex: (entry: LogEntry, term: Term)] = [:]
 
-    /// In which term each of them was first known to be committed.
-    private var terms: [Term] = []
+    /// The last of them.
+    package private(set) var lastCommitted: LogPosition?
+
+    /// Whether the history began with a recovery, so that a snapshot may end with an unknown entry.
+    private let isContinuation: Bool
 
     /// The last entry that each peer has applied since it started.
     private var applied: [Int: LogIndex] = [:]
@@ -17,7 +20,9 @@ package struct EntryChecker: Sendable {
     /// The highest term that was known when each peer's disk was last replaced.
     private var wipes: [NodeID: Term] = [:]
 
-    package init() {}
+    package init(isContinuation: Bool = false) { self.isContinuation = isContinuation }
+
+    package var committed: [LogEntry] { commits.values.map(\.entry).sorted { $0.index < $1.index } }
 
     /// Checks a change against Log Matching and the committed entries.
     ///
@@ -44,11 +49,11 @@ package struct EntryChecker: Sendable {
 
     /// Reports a committed entry that a change would delete from the log.
     private func deletions(_ change: LogChange, from log: Log) -> [String] {
-        let first = Int(change.start.number) - 1
-        for entry in committed.dropFirst(first).prefix(Int(log.last.index.number) - first)
-        where log[entry.index] == entry {
-            let next = change.entries.dropFirst(Int(entry.index.number) - 1 - first).first
-            guard next == entry else {
+        for number in stride(from: change.start.number, through: log.last.index.number, by: 1) {
+            guard let entry = commits[LogIndex(number)]?.entry, log[entry.index] == entry else {
+                continue
+            }
+            guard change.entries.dropFirst(Int(number - change.start.number)).first == entry else {
                 return ["it deletes \(entry.position), which is committed (§5.3)"]
             }
         }
@@ -66,7 +71,8 @@ package struct EntryChecker: Sendable {
         _ entries: [LogEntry], by index: Int, _ node: RaftNode, after base: LogPosition? = nil
     ) -> [String] {
         if let base {
-            guard committedTerm(at: base.index) == base.term else {
+            let term = committedTerm(at: base.index)
+            guard term == base.term || term == nil && isContinuation else {
                 return ["it restores a snapshot up to \(base), which is not committed (§7)"]
             }
             applied[index] = base.index
@@ -86,17 +92,17 @@ package struct EntryChecker: Sendable {
         guard entry.index == last.next else {
             return ["it applies entry \(entry.index) after entry \(last) (Figure 2)"]
         }
-        let known = committed.dropFirst(Int(last.number)).first
+        let known = commits[entry.index]?.entry
         if known == nil {
-            committed.append(entry)
-            terms.append(term)
+            commits[entry.index] = (entry, term)
+            lastCommitted = max(lastCommitted ?? .zero, entry.position)
         }
         return known == nil || known == entry
             ? [] : ["entry \(entry.index) is committed with two different contents (Figure 3)"]
     }
 
     private func committedTerm(at index: LogIndex) -> Term? {
-        index == .zero ? .zero : committed.dropFirst(Int(index.previous.number)).first?.term
+        index == .zero ? .zero : commits[index]?.entry.term
     }
 
     /// Resets a starting peer's applied index to that of its snapshot.
@@ -107,17 +113,19 @@ package struct EntryChecker: Sendable {
     /// Leader Completeness: "if a log entry is committed in a given term, then that entry will be
     /// present in the logs of the leaders for all higher-numbered terms" (Figure 3).
     package func missing(in leader: RaftNode) -> [String] {
-        for (index, entry) in committed.enumerated() where terms[index] < leader.durable.term {
-            guard entry.index <= leader.log.base.index || leader.log[entry.index] == entry else {
-                return [
-                    """
-                    it leads term \(leader.durable.term) without \(entry.position), which was \
-                    committed in term \(terms[index]) (leader completeness, Figure 3)
-                    """
-                ]
-            }
+        let lacking = commits.values.filter { entry, term in
+            term < leader.durable.term && entry.index > leader.log.base.index
+                && leader.log[entry.index] != entry
         }
-        return []
+        guard let (entry, term) = lacking.min(by: { $0.entry.index < $1.entry.index }) else {
+            return []
+        }
+        return [
+            """
+            it leads term \(leader.durable.term) without \(entry.position), which was \
+            committed in term \(term) (leader completeness, Figure 3)
+            """
+        ]
     }
 
     /// Records a disk replacement, which invalidates what leaders up to this term know of the peer.
@@ -133,7 +141,8 @@ package struct EntryChecker: Sendable {
             match < log.base.index ? committedTerm(at: match) : log.term(at: match)
         }
         guard disk.term == leader.durable.term, wipes[peer].map({ $0 < disk.term }) ?? true,
-            term(in: log) != term(in: leader.log)
+            term(in: log) != term(in: leader.log),
+            !isContinuation || term(in: leader.log) != nil && match >= log.base.index
         else { return [] }
         return ["it assumes that entry \(match) is on peer \(peer)'s disk, but it is not"]
     }

@@ -108,8 +108,8 @@ extension Cluster {
     @discardableResult
     package func wait(
         for event: String, by id: NodeID, upTo limit: Duration = .seconds(15),
-        where isWanted: (LogLine) -> Bool = { _ in true }
-    ) throws -> LogLine {
+        where isWanted: (PrintedLine) -> Bool = { _ in true }
+    ) throws -> PrintedLine {
         try wait(for: "the event \(event) of peer \(id)", upTo: limit) { _ in
             self[id].logged(event).last(where: isWanted)
         }

@@ -14,7 +14,7 @@ package final class PeerProcess {
     package private(set) var log = ""
 
     /// Its log lines since its first start.
-    package private(set) var logLines: [LogLine] = []
+    package private(set) var logLines: [PrintedLine] = []
 
     /// The bytes after the last complete line.
     private var begunLine: [UInt8] = []
@@ -98,9 +98,9 @@ package final class PeerProcess {
         var lines = (begunLine + bytes).split(
             separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
         begunLine = lines.popLast().map(Array.init) ?? []
-        logLines += lines.compactMap { LogLine($0) }
+        logLines += lines.compactMap { PrintedLine($0) }
     }
 
     /// The log lines about this event since its first start.
-    package func logged(_ event: String) -> [LogLine] { logLines.filter { $0.event == event } }
+    package func logged(_ event: String) -> [PrintedLine] { logLines.filter { $0.event == event } }
 }

@@ -5,7 +5,7 @@ import RaftPOSIX
 struct Benchmark: Sendable {
     /// The benchmarks, in the order of the help.
     static let all: [Benchmark] = [
-        .failover, .start, .rest, .calm, .service, .standby, .store, .log, .distance, .hash,
+        .failover, .start, .rest, .calm, .service, .standby, .store, .log, .library, .distance,
     ]
 
     let syntax: CommandSyntax

@@ -3,6 +3,47 @@ import RaftPOSIX
 import RaftPeer
 import RaftTesting
 import RaftClient
+import RaftCommandLine
+import RaftJSON
+
+extension Benchmark {
+    static let library = Benchmark(
+        syntax: CommandSyntax(
+            "library", "how fast proposals through RaftPeer are",
+            explanation: """
+                Measures one proposal after the other, and the rate of 64 tasks, with three peers in
+                this process and a state machine that does nothing.
+                """,
+            flags: [.rounds, .bytes, .memory], excluding: [.peers, .raftd],
+            examples: ["raftbench library --memory"]),
+        leastPeers: 3
+    ) { options, progress in
+        try options.variants.map { try measureLibrary($0, options, progress) }
+    }
+}
+
+private func measureLibrary(_ variant: Variant, _ options: Options, _ progress: Progress) throws
+    -> Report
+{
+    let library = try LibraryCluster(options.plan(variant))
+    defer { library.stop() }
+    var (spans, rates) = ([Duration](), [Int]())
+    try progress.rounds(options.rounds) {
+        spans += try library.propose(options.bytes, for: .milliseconds(100))
+        rates.append(
+            5 * (try library.propose(options.bytes, for: .milliseconds(200), tasks: 64).count))
+    }
+    let sample = Sample(spans)
+    return Report(lines: [
+        "three peers in one process\(variant.title)",
+        "  a proposal of \(options.bytes) bytes, one after the other:", "    \(sample.fineSummary)",
+        "  proposals a second, 64 at a time: \(rates.spread)",
+    ]) { json in
+        json.write(variant.isInMemory, "isInMemory")
+        json.writeObject("proposal") { sample.write(to: &$0) }
+        json.write(UInt64(rates.median), "proposalsPerSecond")
+    }
+}
 
 /// Three peers of the library in this process, on this machine's disk.
 final class LibraryCluster {
@@ -29,19 +70,26 @@ final class LibraryCluster {
         runs = peers.map { peer in Task { try await peer.run() } }
     }
 
-    /// Proposes commands of this size one after the other, and returns how long each took.
-    func propose(_ bytes: Int, for span: Duration) throws -> [Duration] {
+    /// Lets each task propose commands of this size one after the other; returns how long each took.
+    func propose(_ bytes: Int, for span: Duration, tasks: Int = 1) throws -> [Duration] {
         let leader = try cluster.waitForLeader(among: cluster.ids).leader
         let peer = peers[cluster.ids.firstIndex(of: leader) ?? 0]
         return try waiting {
             try await peer.read { _ in }
             let (end, command) = (Instant.now + span, [UInt8](repeating: 1, count: bytes))
-            var spans: [Duration] = []
-            while case let start = Instant.now, start < end {
-                try await peer.propose(command)
-                spans.append(.now - start)
+            return try await withThrowingTaskGroup(of: [Duration].self) { group in
+                for _ in 0..<tasks {
+                    group.addTask {
+                        var spans: [Duration] = []
+                        while case let start = Instant.now, start < end {
+                            try await peer.propose(command)
+                            spans.append(.now - start)
+                        }
+                        return spans
+                    }
+                }
+                return try await group.reduce(into: []) { $0 += $1 }
             }
-            return spans
         }
     }
 

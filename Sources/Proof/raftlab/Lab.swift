@@ -25,7 +25,7 @@ struct Lab: ~Copyable {
         var settings = ServerSettings(
             cluster: "lab", id: options.id,
             peers: peers.indices.map { place in
-                ServerSettings.Peer(
+                ClusterFile.Peer(
                     id: options.peers[place], address: "\(options.peers[place])",
                     endpoint: Self.endpoint(at: place))
             })

@@ -18,17 +18,17 @@ extension RaftNode {
         askForPreVotes(&step)
     }
 
-    /// Whether this peer accepts the leadership: it is neither a witness nor drained.
-    var wantsToLead: Bool { !isDrained && membership.priority(of: id) > 0 }
+    /// Whether this peer accepts the leadership: it is no witness, not drained and not unfit.
+    var wantsToLead: Bool { !isDrained && !isUnfit && membership.priority(of: id) > 0 }
 
     /// Whether this peer may stand for election, within its voting rights and the last term.
     ///
     /// It must want to lead, unless a candidate lacks entries that this peer has.
     package var mayVoteForItself: Bool {
-        guard !keepsEarlierPromise, !isBarred, membership.contains(id) else { return false }
+        guard abstention == nil else { return false }
         guard let votingRights, wantsToLead || role.follower?.isNeeded == true else { return false }
-        return durable.term >= votingRights.floor && log.last >= votingRights.log
-            && durable.term < .last
+        return durable.term >= max(votingRights.floor, recordTerm)
+            && log.last >= votingRights.log && durable.term < .last
     }
 
     /// Asks every peer that has not granted its pre-vote: a refusal may soon change.
@@ -42,7 +42,7 @@ extension RaftNode {
             at: step.now, longestPause: timing.heartbeatInterval)
         var request = RequestVote(
             term: durable.term.next, candidate: id, lastLog: log.last, isPreVote: true)
-        request.isReady = readiness == .ready
+        request.isReady = claimsReadiness
         for peer in others where isOpen || !campaign.granted.contains(peer) {
             step.send(.requestVote(request), to: peer)
         }
@@ -76,7 +76,7 @@ extension RaftNode {
             request.lastLog == log.last
             && membership.rank(of: id, after: lost)
                 < membership.rank(of: request.candidate, after: lost)
-        let isReady = readiness == .ready
+        let isReady = claimsReadiness
         let staysFirst =
             isReady == request.isReady ? isFirst : isReady && request.lastLog == log.last
         guard follower.preVote == nil || !staysFirst else { return }

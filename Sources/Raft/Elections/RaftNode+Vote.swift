@@ -21,6 +21,7 @@ extension RaftNode {
         guard durable.vote == nil else { return }
         step.observe(.voteGranted(candidate, durable.term))
         durable.cast(voteFor: candidate)
+        isVoteRepeatable = true
         role.follower?.resetTimer(timing, &step)
         role.follower?.lost.unheard = nil
     }
@@ -65,7 +66,9 @@ extension RaftNode {
     private func refusal(of request: RequestVote, at now: Instant) -> VoteRefusal? {
         guard request.term >= durable.term else { return .staleTerm(durable.term) }
         if keepsEarlierPromise { return .leaderIsAlive(nil) }
-        if request.term == durable.term, durable.vote == request.candidate { return nil }
+        if request.term == durable.term, durable.vote == request.candidate, isVoteRepeatable {
+            return nil
+        }
         if isProtected(from: request, at: now) { return .leaderIsAlive(leader) }
         if let vote = durable.vote { return .alreadyVoted(for: vote) }
         return refusalByRight(of: request)
@@ -115,10 +118,16 @@ extension RaftNode {
     /// Refuses a log that is behind this peer's own (§5.4.1), and a vote that might break a promise
     /// that this peer has forgotten (``VotingRights``).
     private func refusalByRight(of request: RequestVote) -> VoteRefusal? {
-        guard let votingRights, request.term > votingRights.floor, !isBarred else {
-            return .noVotingRights
-        }
+        guard abstention == nil, let votingRights,
+            request.term > max(votingRights.floor, recordTerm)
+        else { return .noVotingRights }
         let needed = max(log.last, votingRights.log)
         return request.lastLog >= needed ? nil : .logBehind(needed)
     }
+
+    /// The term of this peer's record; zero while its members are fixed.
+    ///
+    /// Rule 6: "A peer grants no vote in a term that is not above its record's, because the disk that
+    /// it has replaced may have voted there."
+    var recordTerm: Term { roster?.record?.version.term ?? .zero }
 }

@@ -6,12 +6,12 @@ extension RaftNode {
         }
         guard let leader = role.leader, let successor = successor(of: leader, target, step.now)
         else { return }
+        var order = TimeoutNow(
+            term: durable.term, leader: id, lease: step.now >= leader.leaseFreeFrom ? .zero : nil)
+        order.isLeaderDeaf = leader.isDeaf
         role.leader?.transfer = LeadershipTransfer(
             target: successor, isOwnChoice: target == nil, since: step.now,
-            limit: step.now + timing.transferLimit, nextRequest: step.now,
-            order: TimeoutNow(
-                term: durable.term, leader: id,
-                lease: step.now >= leader.leaseFreeFrom ? .zero : nil))
+            limit: step.now + timing.transferLimit, nextRequest: step.now, order: order)
         step.observe(.transferStarted(to: successor, durable.term))
         continueTransfer(&step)
     }

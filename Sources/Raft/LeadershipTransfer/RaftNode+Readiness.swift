@@ -35,16 +35,20 @@ extension RaftNode {
         readiness == .warming ? Timing.stagger * membership.members.count : .zero
     }
 
+    /// Whether this peer goes before candidates that are not ready.
+    ///
+    /// An earlier version does not yield to that claim. So after a lost election only the order
+    /// counts, or the two would split the votes again.
+    var claimsReadiness: Bool { readiness == .ready && failedElections == 0 }
+
     /// Whether this peer takes its turn at once, instead of answering a candidate that is not ready.
     ///
     /// That uses up the turn, so the candidate's next request gets an answer.
     func goesFirst(before request: RequestVote, at now: Instant) -> Bool {
-        guard readiness == .ready, !request.isReady, let follower = role.follower else {
-            return false
-        }
+        guard claimsReadiness, !request.isReady, let follower = role.follower else { return false }
         let hasTurn = follower.timer.turn != nil || !timing.isProbing && follower.preVote == nil
-        return hasTurn && follower.timer.yieldedUntil == nil
-            && failedElections == 0 && request.lastLog == log.last && isWilling(at: now)
+        return hasTurn && follower.timer.yieldedUntil == nil && request.lastLog == log.last
+            && isWilling(at: now)
     }
 
     /// Waits less for the lease, because the predecessor's guard says that its command has ended.

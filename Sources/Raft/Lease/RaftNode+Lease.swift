@@ -15,7 +15,9 @@ extension RaftNode {
             case .until(let end): max(.zero, end - now)
             case .unbounded: nil
             }
-        return TimeoutNow(term: transfer.order.term, leader: id, lease: lease)
+        var order = TimeoutNow(term: transfer.order.term, leader: id, lease: lease)
+        order.isLeaderDeaf = transfer.order.isLeaderDeaf
+        return order
     }
 
     /// How long a lease that this peer acknowledged may still run (see <doc:Safety>).

@@ -1,78 +1,145 @@
-/// A change of the peers around a node (§6).
+/// An order of a node's owner about the members (§6).
 ///
-/// The node counts votes by id. Its server knows disks and histories, and decides which change is
-/// safe (see <doc:Safety>).
+/// The owner decides what is wanted, and the node what is safe: an order that a rule forbids changes
+/// nothing.
 package enum Reconfiguration: Hashable, Sendable {
-    /// These peers vote from now on, and the learners get the log too.
-    case members(Membership, learners: [NodeID])
+    /// Use this record as the leader; the node sets its version.
+    case write(MembershipRecord)
 
-    /// Another disk answers under this id, so nothing that the peer has said counts any longer.
-    case diskReplaced(of: NodeID)
+    /// Use this record of another peer, or of a recovery.
+    case take(MembershipRecord)
 
+    /// This record is on the disk.
+    case saved(MembershipRecord)
+
+    /// This disk answers under this id; `nil` for an earlier version.
+    case met(NodeID, disk: UInt64?)
+
+    /// The file has these peers and priorities.
+    case file(Membership)
+
+    case storage(RaftNode.Storage)
     case probing(Bool)
 
-    /// Whether this peer must neither vote nor lead.
+    /// Whether this peer may take part in the founding of a cluster, as long as it is empty.
+    case bootstrap(Bool)
+
+    /// Whether this peer must neither vote nor lead, because its cluster may not be the only one.
     case barred(Bool)
 
-    /// This peer has joined a cluster under a new disk id, so it has forgotten no promise.
-    case joined
+    /// Whether this peer may lead a joint consensus that removes it.
+    case leadsWhileLeaving(Bool)
 
-    /// This peer is in the term of a recovery, which lies above anything that it may have promised.
-    case promisesVoid
+    /// Commit the whole log as the leader of a recovery, because every remaining peer voted for it.
+    case commitWholeLog
 
-    /// A membership of this term exists; in a new history, any lease may still run.
-    case entered(Term, isNewHistory: Bool)
+    /// Continue as the leader of a recovery after this snapshot, which lies ahead of every log.
+    case skipAhead(Snapshot)
 
-    /// This leader's log is the history, because every peer that is left after a loss voted for it.
-    case wholeLogCommitted
-
-    /// This leader continues after a snapshot that lies ahead of every log.
-    case skippedAhead(Snapshot)
+    /// Whether the order may let the node save what its record asks for.
+    ///
+    /// The other orders save nothing before the first message, so an owner can give them at once.
+    fileprivate var concernsDisk: Bool {
+        switch self {
+        case .write, .take, .saved, .storage: true
+        case .met, .file, .probing, .bootstrap, .barred, .leadsWhileLeaving, .commitWholeLog,
+            .skipAhead:
+            false
+        }
+    }
 }
 
 extension RaftNode {
+    /// Starts a peer whose disk has an id, with the record that it saved before, if any.
+    ///
+    /// - Precondition: with a record, the disk has an id; without one, the file contains the peer.
+    package init(
+        _ id: NodeID, disk: UInt64?, file: Membership, record: MembershipRecord?, timing: Timing,
+        limits: ReplicationLimits, restoring durable: DurableState, log: Log,
+        snapshot: Snapshot? = nil, at now: Instant,
+        using generator: inout some RandomNumberGenerator
+    ) {
+        precondition(record == nil || disk != nil, "a record counts disks")
+        self.init(
+            id, in: record == nil ? file : Membership([id]), timing: timing, limits: limits,
+            restoring: durable, log: log, snapshot: snapshot, at: now, using: &generator)
+        roster = disk.map { Roster(of: id, disk: $0, file: file, saved: record) }
+        guard record != nil else { return }
+        // Rule 5: a vote does not save the record under which it was cast.
+        isVoteRepeatable = false
+        // A newcomer was stopped right after it had saved its first record.
+        roster?.isJoining = durable.isEmpty
+        var step = Step(at: now, in: incarnation, timing, SplitMix64(seed: 0))
+        recount(&step)
+    }
+
     /// Takes one step, like ``handle(_:at:using:)``.
     package mutating func reconfigure(
-        _ change: Reconfiguration, at now: Instant,
+        _ order: Reconfiguration, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) -> Output {
         var step = Step(at: now, in: incarnation, timing, SplitMix64(seed: generator.next()))
         let before = durable
-        switch change {
-        case .members(let membership, let learners): adopt(membership, learners, &step)
-        case .diskReplaced(let peer):
-            restartProgress { $0 == peer }
-            recovery?.replies[peer] = nil
-            if membership.contains(peer) { restartCampaign(&step) }
+        switch order {
+        case .write(let record): write(record, &step)
+        case .take(let record): take(record, &step)
+        case .saved(let record):
+            roster?.savedHistory = record.history
+            roster?.savedVersion = record.version
+        case .met(let peer, let disk): meet(peer, disk: disk, &step)
+        case .file(let file): use(file, &step)
+        case .storage(let storage):
+            self.storage = storage
+            if storage != .writable { role.follower?.preVote = nil }
         case .probing(let isProbing): setProbing(isProbing, &step)
+        case .bootstrap(let isAllowed): allowBootstrap(isAllowed, &step)
         case .barred(let isBarred):
             self.isBarred = isBarred
             if isBarred { withdraw(&step) }
-        case .joined:
-            (recovery, isBootstrapping) = (nil, false)
-            if durable.votingRights == nil { durable.grantVotingRights(.unlimited) }
-        case .promisesVoid:
-            recovery = nil
-            durable.narrowVotingRights(to: .unlimited)
-        case .entered(let term, let isNewHistory): enter(term, isNewHistory, &step)
-        case .wholeLogCommitted:
-            if isLeader, log.last.index > commitIndex { commit(upTo: log.last.index, &step) }
-        case .skippedAhead(let snapshot):
-            precondition(isLeader && snapshot.last > log.last, "a leader skips its whole log")
+        case .leadsWhileLeaving(let leads):
+            roster?.leadsWhileLeaving = leads
+            recount(&step)
+        case .commitWholeLog:
+            if leadsRecovery, log.last.index > commitIndex { commit(upTo: log.last.index, &step) }
+        case .skipAhead(let snapshot):
+            guard leadsRecovery, snapshot.last > log.last else { break }
             install(snapshot, &step)
             restartProgress { _ in true }
         }
+        if order.concernsDisk { followRecord(&step) }
         return finish(&step, since: before)
     }
 
-    /// "Once a given server adds the new configuration entry to its log, it uses that configuration
-    /// for all future decisions" (§6).
+    private var leadsRecovery: Bool { isLeader && record?.phase == .recovering }
+
+    /// Whether a file with these peers can take effect without a restart.
+    ///
+    /// The majorities of two files may share no peer, so a fixed peer that has been in a term keeps
+    /// its ids.
+    package func accepts(_ file: Membership) -> Bool {
+        record != nil || file.members == membership.members || durable.isEmpty && file.contains(id)
+    }
+
+    private mutating func use(_ file: Membership, _ step: inout Step) {
+        guard accepts(file) else { return }
+        roster?.file = file
+        if roster == nil { adopt(file, [], &step) } else { recount(&step) }
+    }
+
+    /// Counts with the quorums that follow from the record, the file and the disks that answer.
+    mutating func recount(_ step: inout Step) {
+        guard let (next, learners) = roster?.quorums(of: id) else { return }
+        if next != membership || learners != self.learners { adopt(next, learners, &step) }
+    }
+
     private mutating func adopt(_ next: Membership, _ learners: [NodeID], _ step: inout Step) {
         let hasSameQuorums = membership.hasSameQuorums(as: next)
+        let (before, wantedToLead) = (others + self.learners, wantsToLead)
         (membership, self.learners) = (next, learners)
         others = next.members.filter { $0 != id }
         let all = others + learners
         heartbeats.adapt(followers: all.count, timing)
+        if !all.starts(with: before) { heartbeats.align() }
         if !hasSameQuorums {
             restartCampaign(&step)
             role.follower?.inquiry?.missing = others
@@ -80,9 +147,9 @@ extension RaftNode {
             if durable.isEmpty { (recovery, isBootstrapping) = (Recovery(at: step.now), false) }
         }
         if !mayVoteForItself { role.follower?.preVote = nil }
+        if wantedToLead, !wantsToLead { loseElection(&step) }
         guard var leader = role.leader else { return }
-        leader.followers.removeAll { !all.contains($0.peer) }
-        leader.followers += all.filter { leader[$0] == nil }.map(newProgress)
+        leader.followers = all.map { leader[$0] ?? newProgress(of: $0) }
         if !hasSameQuorums { leader.failureDetector = trust(from: step.now) }
         role = .leader(leader)
         guard next.contains(id), leader.transfer.map({ others.contains($0.target) }) ?? true else {
@@ -91,14 +158,14 @@ extension RaftNode {
         advanceCommit(&step)
     }
 
-    private mutating func restartProgress(of isMeant: (NodeID) -> Bool) {
+    mutating func restartProgress(of isMeant: (NodeID) -> Bool) {
         guard let followers = role.leader?.followers else { return }
         let restarted = followers.map { isMeant($0.peer) ? newProgress(of: $0.peer) : $0 }
         role.leader?.followers = restarted
     }
 
     /// Forgets the votes so far, and asks again in a moment.
-    private mutating func restartCampaign(_ step: inout Step) {
+    mutating func restartCampaign(_ step: inout Step) {
         loseElection(&step)
         guard role.follower?.preVote != nil else { return }
         let turn = turn(after: nil, &step)
@@ -114,24 +181,13 @@ extension RaftNode {
     }
 
     /// Stops leading and standing.
-    private mutating func withdraw(_ step: inout Step) {
+    mutating func withdraw(_ step: inout Step) {
         if isLeader { stepDown(.lostQuorum, &step) }
         abandonCampaign(&step)
     }
-
-    private mutating func enter(_ term: Term, _ isNewHistory: Bool, _ step: inout Step) {
-        guard term > durable.term || isNewHistory else { return }
-        withdraw(&step)
-        if term > durable.term { advance(to: term) }
-        becomeFollower(&step)
-        guard isNewHistory else { return }
-        (lastAcknowledged, failedElections) = (step.now, 0)
-        let turn = turn(after: nil, &step)
-        role.follower?.timer.turn = turn
-    }
 }
 
-// What a leader must know before it changes the members.
+// What a leader knows about a peer that is to get a vote.
 extension RaftNode {
     /// Whether a follower has answered this leader within the minimum election timeout.
     package func hears(_ peer: NodeID, at now: Instant) -> Bool {
@@ -143,17 +199,5 @@ extension RaftNode {
         guard let follower = role.leader?[peer], hears(peer, at: now) else { return false }
         return follower.match >= commitIndex
             || follower.backlog?.isMeasured == true && follower.keepsUp(at: now, timing)
-    }
-
-    /// Whether the present members carry everything that earlier members carried at `instant`, when
-    /// the log ended at `index`.
-    ///
-    /// A majority has those entries. It has also answered a later round, so its promises outlast this
-    /// leader's earlier leases. The leases of earlier leaders are over.
-    package func membersCarry(_ index: LogIndex, since instant: Instant, at now: Instant) -> Bool {
-        guard let leader = role.leader, leader.transfer == nil, now >= leader.leaseFreeFrom,
-            let answered = answeredByMajority(leader, at: now)
-        else { return false }
-        return answered >= instant && replicatedByMajority(leader) >= index
     }
 }

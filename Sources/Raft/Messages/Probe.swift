@@ -16,6 +16,9 @@ public struct Probe: Hashable, Sendable {
     /// A reply would tell that too late, because the receiver answers this probe in the new term.
     package var rememberedTerm: Term?
 
+    /// Whether the sender runs a command when it leads.
+    package var hasCommand = false
+
     /// A probe by a peer in this term.
     public init(term: Term, isLeaderLate: Bool = false) {
         self.term = term
@@ -50,8 +53,19 @@ public struct Probe: Hashable, Sendable {
 
         /// Whether that peer may vote, and its disk has every entry that it may have acknowledged.
         ///
-        /// `nil` unless the sender's log is damaged, and from an earlier version.
+        /// `nil` from an earlier version, and unless the sender's log is damaged or a recovery may
+        /// depend on the answer.
         public var hasWholeLog: Bool?
+
+        /// Whether that peer hears a missing member from an unknown address, or has not listened for long.
+        package var opposesRecovery = false
+
+        /// Whether that peer runs a command when it leads.
+        package var hasCommand = false
+
+        /// The latest term that the process of that peer has led; `nil` unless the sender's log is
+        /// damaged.
+        package var ledTerm: Term?
 
         /// A reply with these results.
         public init(

@@ -15,8 +15,13 @@ public struct TimeoutNow: Hashable, Sendable {
     /// Whether the leader's process died, and its guard sent this order instead.
     public let isLeaderDead: Bool
 
-    /// Why the follower stands for election.
-    var cause: ElectionCause { isLeaderDead ? .refused : .leadershipTransfer }
+    /// Whether the leader hands over because it hears no other peer.
+    package var isLeaderDeaf = false
+
+    /// Why the follower stands for election; only a hand-over by choice counts as planned.
+    var cause: ElectionCause {
+        isLeaderDead ? .refused : isLeaderDeaf ? .deposed : .leadershipTransfer
+    }
 
     /// A request; its lease is rounded up to whole milliseconds, so that nobody claims one too
     /// early.

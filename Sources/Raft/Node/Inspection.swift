@@ -1,7 +1,7 @@
 /// The state of a node for recordings: the "State" box of Figure 2, the timers and the votes.
 package struct Inspection: Hashable, Sendable {
     /// "Each server is in one of three states: leader, follower, or candidate" (§5.1).
-    package enum Standing: String, Hashable, Sendable { case follower, candidate, leader }
+    package enum RoleName: String, Hashable, Sendable { case follower, candidate, leader }
 
     /// How a follower judges its leader's health; `off` if there is no leader to judge.
     package enum Health: String, Hashable, Sendable { case off, trusting, probing, suspecting }
@@ -22,7 +22,7 @@ package struct Inspection: Hashable, Sendable {
         }
     }
 
-    package private(set) var standing = Standing.follower
+    package private(set) var role = RoleName.follower
 
     /// Figure 2's currentTerm and votedFor, and the leader of that term.
     package let term: Term
@@ -68,10 +68,10 @@ package struct Inspection: Hashable, Sendable {
                 case .refused, .suspecting: .suspecting
                 }
         case .candidate(let candidate):
-            standing = .candidate
+            role = .candidate
             votes = Votes(candidate.campaign)
         case .leader(let leader):
-            standing = .leader
+            role = .leader
             followers = leader.followers.map {
                 Follower(peer: $0.peer, next: $0.next, match: $0.match)
             }

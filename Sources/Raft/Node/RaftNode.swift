@@ -27,6 +27,17 @@ public struct RaftNode: Hashable, Sendable {
     /// Whether this peer neither votes nor leads, because its cluster may not be the only one.
     package internal(set) var isBarred = false
 
+    /// The disks and the record; `nil` if this peer knows its members only by their ids.
+    var roster: Roster?
+
+    /// What this peer's disk can do.
+    package internal(set) var storage = Storage.writable
+
+    /// Whether the id in this peer's vote still names the disk that got the vote.
+    ///
+    /// Under one record, an id has one disk.
+    var isVoteRepeatable = true
+
     /// "Persistent state on all servers" (Figure 2): the term and the vote.
     public internal(set) var durable: DurableState
 
@@ -61,6 +72,9 @@ public struct RaftNode: Hashable, Sendable {
     /// Whether this peer has learned that the cluster is new, and has not entered a term since.
     var isBootstrapping = false
 
+    /// Whether a majority of empty peers is a new cluster; if not, this peer only joins one.
+    package internal(set) var mayBootstrap = true
+
     /// When this peer may send the next heartbeats if it leads.
     var heartbeats: HeartbeatSchedule
 
@@ -73,10 +87,11 @@ public struct RaftNode: Hashable, Sendable {
     /// When this peer last acknowledged a message of a leader, perhaps just before its start.
     var lastAcknowledged: Instant?
 
-    /// A promise of an earlier life that may outlast this life's election timeout, until it ends.
+    /// A promise of an earlier incarnation that may outlast this incarnation's election timeout,
+    /// until it ends.
     var earlierPromise: EarlierPromise?
 
-    /// The current life of the process; replies count only if they answer its requests.
+    /// The current incarnation of the process; replies count only if they answer its requests.
     var incarnation: Incarnation
 
     /// How long a client or a service may still rely on a lease of this peer, whatever it does.
@@ -84,6 +99,16 @@ public struct RaftNode: Hashable, Sendable {
 
     /// How soon this peer's service would work if it led; the owner keeps it current.
     package var readiness = Readiness.cold
+
+    /// Whether this peer's machine cannot run the service, so that the peer acts as a drained one.
+    ///
+    /// The owner keeps this current.
+    package var isUnfit = false
+
+    /// The last entry that this peer acknowledges for now, because its state machine is far behind.
+    ///
+    /// The leader then stops sending, as it does for a slow disk. The owner keeps this current.
+    package var lastAcceptable: LogIndex?
 
     /// How many elections in a row this peer has lost.
     var failedElections = 0
@@ -95,8 +120,8 @@ public struct RaftNode: Hashable, Sendable {
     /// timeout has passed (dissertation §4.2.3). A peer with an empty disk cannot know its
     /// promises, and asks the others first (see ``VotingRights``).
     ///
-    /// The generator must yield different numbers in each life of a peer. Otherwise, a reply to a
-    /// request of an earlier life may count in this one.
+    /// The generator must yield different numbers in each incarnation of a peer. Otherwise, a reply
+    /// to a request of an earlier incarnation may count in this one.
     ///
     /// - Precondition: the membership contains the peer, and the log begins after the snapshot.
     public init(
@@ -167,7 +192,7 @@ public struct RaftNode: Hashable, Sendable {
         case .clockAdvanced: advanceClock(&step)
         case .received(let message, let peer, let sequence):
             step.sequence = sequence
-            receive(message, from: peer, &step)
+            receive(message, from: peer, nil, &step)
         case .connectionRefused(let peer): handleConnectionRefused(by: peer, &step)
         case .transferRequested(let target): startTransfer(to: target, &step)
         case .electionCooldown(let span):
@@ -177,7 +202,9 @@ public struct RaftNode: Hashable, Sendable {
             isDrained = !isWilling
             if isDrained { abandonCampaign(&step) }
         case .firstRunVouched: takeVotingRights(&step)
-        case .promisesForgotten: forgetPromises(&step)
+        case .promisesForgotten:
+            forgetPromises(&step)
+            followRecord(&step)
         case .persisted(let change): notePersisted(change, &step)
         case .proposed(let command): propose([command], &step)
         case .proposedTogether(let commands): propose(commands, &step)

@@ -29,8 +29,8 @@ struct Step {
     /// When the request was sent that this step's message answers; `nil` if the reply does not
     /// count.
     ///
-    /// This rejects requests of an earlier life, of the future, and those that are too old to
-    /// matter.
+    /// This rejects requests of an earlier incarnation, of the future, and those that are too old
+    /// to matter.
     var asked: Instant? {
         let instant = incarnation.instant(of: sequence)
         return oldestRequest <= instant && instant <= now ? instant : nil

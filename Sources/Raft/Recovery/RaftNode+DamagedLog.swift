@@ -1,7 +1,7 @@
 // A peer that has lost its log, but remembers its term and its vote (see <doc:Safety>).
 extension RaftNode {
     /// Whether this peer may vote, and is not getting a lost log back.
-    var hasWholeLog: Bool {
+    package var hasWholeLog: Bool {
         guard let votingRights else { return false }
         let saved = log.term(at: persisted).map { LogPosition(term: $0, index: persisted) }
         return saved ?? .zero >= votingRights.log

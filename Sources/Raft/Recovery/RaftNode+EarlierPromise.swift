@@ -13,7 +13,7 @@ struct EarlierPromise: Hashable, Sendable {
 }
 
 extension RaftNode {
-    /// Keeps the promises of earlier lives, whose span is on the disk; `nil` if none is.
+    /// Keeps the promises of earlier incarnations, whose span is on the disk; `nil` if none is.
     ///
     /// Call this at the start. Afterwards, hand in no message of a peer with another timing.
     ///
@@ -33,7 +33,7 @@ extension RaftNode {
     }
 
     /// Whether this peer neither votes nor stands, because it may have had a longer timeout.
-    package var keepsEarlierPromise: Bool { earlierPromise != nil }
+    package var keepsEarlierPromise: Bool { abstains(because: .earlierPromise) }
 
     /// Whether this peer knows that it had a longer timeout, and that a lease may rest on that.
     ///
@@ -51,7 +51,7 @@ extension RaftNode {
         for peer in inquiry.missing { probe(peer, &step) }
     }
 
-    /// Ends an assumed promise when all others have answered a probe of this life.
+    /// Ends an assumed promise when all others have answered a probe of this incarnation.
     ///
     /// They all run with this peer's timing, so no leader with a longer lease is left.
     mutating func noteSameTiming(of peer: NodeID, _ step: inout Step) {

@@ -45,6 +45,11 @@ struct Recovery: Hashable, Sendable {
         requests.noteSent(at: now, longestPause: Timing.recoveryPause)
     }
 
+    /// Whether this peer and all that have answered it are empty.
+    func looksNew(to node: RaftNode) -> Bool {
+        node.durable.isEmpty && replies.values.allSatisfy(\.isEmpty)
+    }
+
     /// The voting rights that the replies allow a peer in this state; `nil` if there are too few.
     ///
     /// If a majority is empty, this peer included, it has never elected anybody. So the cluster is
@@ -53,8 +58,8 @@ struct Recovery: Hashable, Sendable {
     /// <doc:Safety>).
     func votingRights(of node: RaftNode) -> VotingRights? {
         let (state, log) = (node.durable, node.log)
-        let areAllEmpty = state.isEmpty && replies.values.allSatisfy(\.isEmpty)
-        if areAllEmpty, node.membership.isQuorum(where: { $0 == node.id || !lacks($0) }) {
+        if looksNew(to: node), !node.mayBootstrap { return nil }
+        if looksNew(to: node), node.membership.isQuorum(where: { $0 == node.id || !lacks($0) }) {
             return .unlimited
         }
         guard !node.others.contains(where: lacks) else { return nil }
@@ -70,7 +75,9 @@ extension RaftNode {
         guard let recovery, step.now >= recovery.requests.next else { return }
         reportAwaitedPeers(&step)
         self.recovery?.noteSent(at: step.now)
-        for peer in others where recovery.lacks(peer) { probe(peer, &step) }
+        // A peer that only joins has to learn when the others have founded a cluster.
+        let asksAll = !mayBootstrap && recovery.looksNew(to: self)
+        for peer in others where asksAll || recovery.lacks(peer) { probe(peer, &step) }
         settleRecovery(&step)
     }
 
@@ -101,6 +108,14 @@ extension RaftNode {
         isBootstrapping = durable.isEmpty
         if !isBootstrapping, durable.votingRights == nil { durable.grantVotingRights(.unlimited) }
         step.observe(.votingRightsVouched)
+    }
+
+    /// Allows or forbids a bootstrap; one that is under way ends if it is forbidden.
+    mutating func allowBootstrap(_ isAllowed: Bool, _ step: inout Step) {
+        mayBootstrap = isAllowed
+        guard isBootstrapping, !isAllowed else { return }
+        (recovery, isBootstrapping) = (Recovery(at: step.now), false)
+        abandonCampaign(&step)
     }
 
     /// Counts a reply to a request that this peer sent since its start.
@@ -181,7 +196,7 @@ package enum MembersDoubt: Hashable, Sendable {
 
 extension RaftNode {
     /// Whether this peer does not vote because its set of peers may be outdated.
-    package var isDoubtingMembers: Bool { recovery?.doubt != nil }
+    package var isDoubtingMembers: Bool { abstains(because: .outdatedFile) }
 
     /// Stops voting until this peer hears a leader of this set, or until the operator vouches for
     /// the set.

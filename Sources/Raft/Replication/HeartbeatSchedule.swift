@@ -27,6 +27,9 @@ struct HeartbeatSchedule: Hashable, Sendable {
         if wanted.next.count != next.count { self = wanted }
     }
 
+    /// Lets both rounds begin together again, because followers may move to the earlier one.
+    mutating func align() { hold(until: next.max() ?? .zero) }
+
     var rounds: Range<Int> { next.indices }
 
     /// When the first round is due.

@@ -44,6 +44,7 @@ extension RaftNode {
                 cause: cause, roundTrip: roundTrip, snapshot: piece)
             step.send(.appendEntries(message), to: peer)
         }
+        dropOutdatedTransfer(to: &follower, at: step.now)
         if let snapshot = neededSnapshot(of: follower) {
             let pieces = follower.nextPieces(
                 of: snapshot, bytes: limits.commandBytes, asHeartbeat: asHeartbeat, at: step.now)

@@ -102,7 +102,8 @@ extension RaftNode {
     ///
     /// To an earlier version, a success means that the disk has everything that was sent.
     mutating func acknowledge(upTo last: LogIndex, to peer: NodeID, _ step: inout Step) {
-        let match = min(persisted, max(last, role.follower?.following?.agreed ?? last))
+        let saved = min(persisted, max(last, role.follower?.following?.agreed ?? last))
+        let match = min(saved, lastAcceptable ?? saved)
         let known = max(log.last, votingRights?.log ?? .zero)
         answer(
             match >= last, conflict: match >= last ? nil : match.next, match: match,

@@ -33,6 +33,17 @@ extension RaftNode {
         return follower.next <= log.base.index ? snapshot : nil
     }
 
+    /// Drops the transfer to a silent follower if a newer snapshot serves that follower better.
+    ///
+    /// The bytes that the follower has are worth keeping only while the log continues their snapshot.
+    func dropOutdatedTransfer(to follower: inout Progress, at now: Instant) {
+        guard case .snapshot(let transfer) = follower.flow, !follower.isLive(at: now, timing),
+            transfer.snapshot.last != snapshot?.last,
+            !transfer.hasBegun || transfer.snapshot.last.index < log.base.index
+        else { return }
+        follower.flow = .probe(nil)
+    }
+
     /// "The server discards the entire log up through" the snapshot's last entry (§7).
     mutating func takeSnapshot(_ snapshot: Snapshot, _ step: inout Step) {
         guard snapshot.last.index > self.snapshot?.last.index ?? log.base.index,

@@ -1,4 +1,4 @@
-/// A snapshot on its way to a follower; it stays the same even if there is a newer one.
+/// A snapshot on its way to a follower; while the follower answers, no newer one replaces it.
 struct SnapshotTransfer: Hashable, Sendable {
     let snapshot: Snapshot
 
@@ -25,6 +25,9 @@ struct SnapshotTransfer: Hashable, Sendable {
     init(of snapshot: Snapshot, at now: Instant) { (self.snapshot, since) = (snapshot, now) }
 
     var inFlight: Int { flights.count }
+
+    /// Whether the follower has confirmed any bytes.
+    var hasBegun: Bool { received > 0 }
 
     /// The offset of the next piece.
     private var next: Int { flights.last?.end ?? received }

@@ -73,11 +73,11 @@ extension Sequence<NodeID> {
     }
 }
 
-/// One life of a process, and the sequence numbers of its requests.
+/// One incarnation of a process, and the sequence numbers of its requests.
 ///
 /// A sequence number is the sender's clock plus a random epoch, so a reply tells when its request
 /// was sent. A clock starts again at each boot. Because of the epoch, a reply to a request of an
-/// earlier life does not count in this one (see <doc:Safety>).
+/// earlier incarnation does not count in this one (see <doc:Safety>).
 struct Incarnation: Hashable, Sendable {
     private let epoch: UInt64
 
@@ -90,7 +90,7 @@ struct Incarnation: Hashable, Sendable {
         (epoch &+ instant.microseconds) & Incarnation.numbers
     }
 
-    /// When this life sends the request with this number.
+    /// When this incarnation sends the request with this number.
     func instant(of sequence: UInt64) -> Instant {
         Instant(microseconds: (sequence &- epoch) & Incarnation.numbers)
     }

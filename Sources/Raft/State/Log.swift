@@ -17,7 +17,7 @@ public struct LogEntry: Hashable, Sendable {
     }
 
     /// The approximate size in bytes.
-    var bytes: Int { command.count + 24 }
+    package var bytes: Int { command.count + 24 }
 
     /// The term and the index of the entry.
     public var position: LogPosition { LogPosition(term: term, index: index) }

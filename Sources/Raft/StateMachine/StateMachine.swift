@@ -12,7 +12,7 @@ public protocol StateMachine: Hashable, Sendable {
     /// No later command has a lower index than `position`.
     mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8]
 
-    /// The whole state, as bytes that are equal on all peers.
+    /// The whole state, as bytes from which ``init(snapshot:)`` restores an equal one.
     func snapshot() -> [UInt8]
 }
 

@@ -1,8 +1,11 @@
+internal import RaftAuthentication
 internal import RaftCommandLine
 internal import RaftPOSIX
 package import Raft
 package import RaftConfiguration
 package import RaftHost
+internal import RaftGuard
+internal import RaftResources
 internal import RaftServer
 internal import RaftService
 internal import RaftStorage
@@ -26,7 +29,8 @@ package struct Daemon: ~Copyable {
         let signals = try HostFailure.calling { () throws(SystemError) in
             SignalPipe.ignoreBrokenPipes()
             return try SignalPipe(
-                [.terminate, .interrupt, .hangUp, .user1, .user2, .childChanged])
+                [.terminate, .interrupt, .hangUp, .user1, .user2, .childChanged], despiteNohup: true
+            )
         }
         // No other process may read the keys from this one's memory. And after a crash, systemd
         // lets the guard finish only if there is no core dump.
@@ -44,41 +48,22 @@ package struct Daemon: ~Copyable {
 
     /// Runs a peer until SIGTERM or SIGINT; a leader hands off first.
     ///
-    /// If the machine's address changes, the peer starts again in this process, at the new address.
-    ///
     /// - Precondition: the peer is one of those in the configuration.
     /// - Returns: The status to exit with: 0, or the command's under the exit policy `exit`.
     /// - Throws: if the disk or a system call failed for good.
     package static func run(
-        _ id: NodeID, of configuration: ClusterConfiguration, _ options: DaemonOptions
+        _ id: NodeID, of configuration: ClusterConfiguration, _ options: DaemonOptions,
+        holding resources: HeldResources = HeldResources()
     ) throws(HostFailure) -> CInt {
-        var (place, configuration) = (ListeningPlace?.none, configuration)
-        while true {
-            do throws(HostFailure) {
-                return try Daemon(id, of: configuration, options).run(at: place)
-            } catch {
-                guard case .moved(let addresses) = error else { throw error }
-                place = ListeningPlace(addresses)
-                // The peer may have reloaded its file, and must not go back to the old one.
-                let newest = options.configurationPath.flatMap {
-                    try? ClusterConfiguration.load($0)
-                }
-                if let newest, newest.peer(id) != nil,
-                    configuration.keysToRestart(id, for: newest).isEmpty
-                {
-                    configuration = newest
-                }
-            }
-        }
+        try Daemon(id, of: configuration, options).run(holding: resources)
     }
 
-    /// Runs until the peer is stopped, or has to listen at another address.
+    /// Runs until the peer is stopped, and returns the status to exit with.
     ///
-    /// - Parameter place: Where to listen; `nil` to find that out first.
-    /// - Returns: The status to exit with.
-    /// - Throws: ``HostFailure/moved(to:)`` if the peer has to listen at another address; any
-    ///   other error means that the disk or a system call failed for good.
-    consuming func run(at place: ListeningPlace? = nil) throws(HostFailure) -> CInt {
+    /// - Throws: if the disk or a system call failed for good.
+    consuming func run(holding resources: HeldResources = HeldResources()) throws(HostFailure)
+        -> CInt
+    {
         let (id, configuration, options) = (files.id, files.configuration, options)
         guard let own = configuration.peer(id) else {
             preconditionFailure("peer \(id) is one of the configured ones")
@@ -86,12 +71,17 @@ package struct Daemon: ~Copyable {
         // After a kill, the old guard keeps the address until it has sent the will.
         guard
             let binding = try Binding.bind(
-                files, listening: options.listening, at: place, patience: .milliseconds(500),
+                files, listening: options.listening, patience: .milliseconds(500),
                 unless: { signals.asksToStop() })
         else { return 0 }
         let environment = Environment.forCommands(of: own, in: configuration)
         // Clean up after the bind: until this peer has the address, the command of an earlier run
         // may still be running. And before the loop: this peer cannot lead until it is done.
+        do {
+            try resources.clear(grace: options.guarding.grace, until: signals)
+        } catch {
+            throw .system(error)
+        }
         let cleanup = options.guarding.cleanUp(in: environment, until: signals)
         guard cleanup != .stopped else { return 0 }
         let (number, lock) = (binding.sockets.descriptors[0], files.storage.lockDescriptor)
@@ -109,20 +99,31 @@ package struct Daemon: ~Copyable {
         loop.add([
             .prepared(commandProblem: options.commandProblem, cleanupProblem: cleanup.problem)
         ])
+        var network = try HostFailure.calling { () throws(SystemError) in
+            try NetworkWatch(options.guarding.addresses)
+        }
+        loop.add(network.look())
         let announced = storeDoor.announced(in: environment)
         let guardDoor = try HostFailure.calling { () throws(SystemError) in
-            try GuardDoor(options.guarding, environment: announced, socket: number, lock: lock)
+            try GuardDoor(
+                options.guarding, environment: announced, socket: number, lock: lock,
+                resources: resources)
         }
         var machine = LocalMachine(
             doors: try files.open(with: binding), signals: signals, guardDoor: guardDoor,
-            hook: Hook(command: options.onChange, environment: environment),
+            hook: Hook(
+                command: options.onChange, environment: environment,
+                dropsNetworkRights: !options.guarding.addresses.isEmpty),
             files: SettingsFiles(id: id, configuration: configuration, options: options),
             log: LogWriter(
                 cluster: configuration.cluster, peer: id,
                 level: options.logLevel(under: configuration), format: options.logFormat),
-            storeDoor: storeDoor)
-        if options.watchesConfiguration, let path = options.configurationPath {
-            machine.watch = ConfigurationWatch(path, from: configuration)
+            storeDoor: storeDoor, network: network)
+        if options.watchesConfiguration {
+            machine.reader = SettingsReader(
+                watching: SettingsFiles.Contents(
+                    configuration: .usable(configuration.asListed),
+                    keys: settings.keys.map { .usable($0.ring) }))
         }
         return try machine.run(&loop, using: &generator)
     }
@@ -131,11 +132,15 @@ package struct Daemon: ~Copyable {
 extension DaemonOptions {
     /// The command as the server needs to know it; `nil` if there is none.
     fileprivate var command: CommandSettings? {
-        guarding.command.first.map {
-            CommandSettings(
-                name: $0.printable, exitPolicy: exitPolicy, plan: guarding.plan,
-                isStandby: isStandby)
-        }
+        guard guarding.hasService else { return nil }
+        let addresses = guarding.addresses.map(\.host)
+        let names = guarding.units.isEmpty ? addresses : guarding.units.map { "\($0.name)" }
+        var command = CommandSettings(
+            name: guarding.command.first?.printable ?? names.joined(separator: " + "),
+            exitPolicy: exitPolicy, plan: guarding.plan, isStandby: isStandby)
+        command.mayEscape = !guarding.command.isEmpty && ThisProcess.mayStartUnkillable
+        command.addresses = addresses
+        return command
     }
 
     /// Why the command cannot be started, as far as this can be checked without starting it.
@@ -157,7 +162,7 @@ extension Environment {
         environment["RAFT_SOCKET"] = nil
         environment["RAFT_STANDBY"] = nil
         // The service manager waits for `raftd`, so the command must not report in its place.
-        environment["NOTIFY_SOCKET"] = nil
+        for name in ["NOTIFY_SOCKET", "WATCHDOG_PID", "WATCHDOG_USEC"] { environment[name] = nil }
         return environment
     }
 }

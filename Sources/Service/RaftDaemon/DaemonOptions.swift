@@ -1,6 +1,6 @@
 package import Raft
 package import RaftConfiguration
-package import RaftService
+package import RaftGuard
 
 /// How to run one peer.
 package struct DaemonOptions: Sendable {
@@ -26,7 +26,7 @@ package struct DaemonOptions: Sendable {
     package var isStandby = false
 
     /// How to react when the command ends by itself.
-    package var exitPolicy = CommandSettings.ExitPolicy.restart
+    package var exitPolicy = ExitPolicy.restart
 
     /// A shell command to run on every change of leader.
     package var onChange: String?

@@ -16,7 +16,7 @@ extension Guard {
     }
 
     /// When to ask the command to end, if there is no earlier order.
-    private func termination(of run: Run) -> Instant { run.leaseUntil - plan.noticeBeforeEnd }
+    func termination(of run: Run) -> Instant { run.leaseUntil - plan.noticeBeforeEnd }
 
     /// When to kill the command, whatever else is planned.
     private func lastInstant(of run: Run) -> Instant { run.leaseUntil - plan.killBeforeEnd }
@@ -52,7 +52,21 @@ extension Guard {
             return actions.append(.report(.ended(term, CommandEnd(nil, because: .lease))))
         }
         phase = .starting(run)
-        actions.append(.spawn(.command, term))
+        if plan.holdsAddress {
+            takeAddress(at: now, &actions)
+        } else {
+            launch(term, at: now, &actions)
+        }
+    }
+
+    /// Starts the service of a run that has its lease and its address.
+    mutating func launch(_ term: Term, at now: Instant, _ actions: inout [GuardAction]) {
+        switch plan.service {
+        case .command: return actions.append(.spawn(.command, term))
+        case .units: actions += units.start(in: term, at: now).map(GuardAction.unit)
+        case .nothing: change { $0.exit = .status(0) }
+        }
+        note(.command, startedAs: 0, at: now, &actions)
     }
 
     /// Extends the lease of the command; an old order never shortens it.
@@ -68,7 +82,7 @@ extension Guard {
         change { $0.stopBy = min($0.stopBy ?? limit, limit) }
         switch phase {
         case .running(let run, let checks):
-            terminate(run, checks, because: .ordered, killAt: limit, &actions)
+            terminate(run, checks, because: .ordered, killAt: limit, at: now, &actions)
         case .terminating(let run, let reason, let killAt):
             phase = .terminating(run, because: reason, killAt: min(killAt, limit))
         case .idle, .starting, .killing, .cleaning: break
@@ -99,10 +113,14 @@ extension Guard {
     /// Asks the command to end, and kills a running check, because it would only delay the end.
     mutating func terminate(
         _ run: Run, _ checks: CheckSchedule?, because reason: CommandEnd.Reason, killAt: Instant,
-        _ actions: inout [GuardAction]
+        at now: Instant, _ actions: inout [GuardAction]
     ) {
         phase = .terminating(run, because: reason, killAt: killAt)
-        actions.append(plan.stopsMainFirst ? .terminateMain : .terminateAll)
+        switch plan.service {
+        case .command: actions.append(plan.stopsMainFirst ? .terminateMain : .terminateAll)
+        case .units: actions += units.stop().map(GuardAction.unit)
+        case .nothing: return kill(run, because: reason, at: now, &actions)
+        }
         if checks?.isRunning == true { actions.append(.kill(.check)) }
     }
 
@@ -112,6 +130,7 @@ extension Guard {
     ) {
         let pause = GuardPlan.killPauses.lowerBound
         phase = .killing(run, because: reason, next: now + pause, pause: pause)
+        if !units.isIdle { actions += units.kill(at: now).map(GuardAction.unit) }
         actions.append(.killAll)
     }
 
@@ -163,7 +182,8 @@ extension Guard {
         _ run: Run, _ checks: CheckSchedule?, at now: Instant, _ actions: inout [GuardAction]
     ) {
         guard now < termination(of: run) else {
-            return terminate(run, checks, because: .lease, killAt: lastInstant(of: run), &actions)
+            let last = lastInstant(of: run)
+            return terminate(run, checks, because: .lease, killAt: last, at: now, &actions)
         }
         var run = run
         if now >= run.nextLook {

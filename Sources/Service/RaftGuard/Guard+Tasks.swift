@@ -7,7 +7,9 @@ extension Guard {
         _ actions: inout [GuardAction]
     ) {
         guard task == .command, case .starting(let run) = phase else { return }
-        actions.append(.report(.started(run.term, process: process)))
+        let isActivating = plan.service == .units
+        actions.append(
+            .report(isActivating ? .activating(run.term) : .started(run.term, process: process)))
         let check = run.isStandby ? nil : plan.check
         phase = .running(run, check.map { CheckSchedule($0, from: now) })
         change { ($0.nextLook, $0.process) = (now + GuardPlan.lookInterval, process) }
@@ -21,6 +23,7 @@ extension Guard {
         switch (task, phase) {
         case (.command, .starting(let run)):
             phase = .idle
+            releaseAddress(&actions)
             actions.append(.report(.cannotStart(run.term, errno: errno)))
         case (.check, .running(let run, var checks?)):
             let failure = TaskFailure.couldNotStart(errno: errno)
@@ -76,10 +79,11 @@ extension Guard {
         if let result { actions.append(.report(.checked(result))) }
         phase = .running(run, checks)
         guard checks.hasFailed else { return }
-        terminate(run, checks, because: .check, killAt: now + plan.grace, &actions)
+        terminate(run, checks, because: .check, killAt: now + plan.grace, at: now, &actions)
     }
 
     mutating func noteAllGone(at now: Instant, _ actions: inout [GuardAction]) {
+        guard units.isIdle else { return }
         let (run, reason): (Run, CommandEnd.Reason)
         switch phase {
         case .killing(let last, let cause, _, _): (run, reason) = (last, cause)
@@ -87,7 +91,9 @@ extension Guard {
             (run, reason) = (last, cause)
         case .idle, .starting, .running, .terminating, .cleaning: return
         }
-        let end = CommandEnd(run.exit, because: reason, leavingOthers: run.hasLeftOthers)
+        releaseAddress(&actions)
+        let end = CommandEnd(
+            run.exit, because: reason, leavingOthers: run.hasLeftOthers, cause: run.cause)
         guard plan.hasCleanup, !run.isCleanedUp else { return finish(run, end, &actions) }
         phase = .cleaning(run, end, limit: now + GuardPlan.longestCleanup)
         actions += [.report(.cleaning(run.term)), .spawn(.cleanup, run.term)]

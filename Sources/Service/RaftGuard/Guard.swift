@@ -16,6 +16,9 @@ package struct Guard: Hashable, Sendable {
     var uncleanedTerm: Term?
     /// The repeat of the clean-up that runs beside a standby, if any.
     var besideStandby: Repeat?
+    /// The floating addresses, while this machine may have them.
+    var address: HeldAddress?
+    var units = UnitKeeper()
     /// Until when to open the will once more if the command ends; later, its lease is over anyway.
     private var laterWillUntil: Instant?
     /// Whether the guard has repeated the clean-up without an order.
@@ -47,6 +50,8 @@ package struct Guard: Hashable, Sendable {
         var isStandby = false, wasStandby = false
         var stopBy: Instant?
         var exit: ProcessEnd?
+        /// What happened to a unit or the address, in words.
+        var cause = ""
         /// Whether the main process succeeded and left something running.
         var hasLeftOthers = false
         /// When to look next for a process that a signal has stopped, and the one that the last
@@ -89,7 +94,8 @@ package struct Guard: Hashable, Sendable {
 
     /// When the guard next needs ``GuardInput/clockAdvanced``; `nil` if nothing is under way.
     package var deadline: Instant? {
-        [phaseDeadline, daemonDeadline, besideStandby?.limit].compactMap { $0 }.min()
+        [phaseDeadline, daemonDeadline, besideStandby?.limit, addressDeadline, units.deadline]
+            .compactMap { $0 }.min()
     }
 
     /// Takes one step: handles an event, and returns the actions that follow, in order.
@@ -114,8 +120,13 @@ package struct Guard: Hashable, Sendable {
         case .killRefused(let process, let errno):
             actions.append(.report(.cannotEnd(process: process, errno: errno)))
         case .looked(let stopped): note(stopped: stopped, &actions)
+        case .addressHeld(let isNew): noteAddress(isNew: isNew, at: now, &actions)
+        case .addressRefused(let reason): loseAddress(because: reason, at: now, &actions)
+        case .unit(let event): note(event, at: now, &actions)
         }
         advance(at: now, &actions)
+        keepUnits(at: now, &actions)
+        keepAddress(at: now, &actions)
         limitRepeat(at: now, &actions)
         reportReadiness(&actions)
         makeLastAttempt(at: now, &actions)

@@ -40,6 +40,15 @@ package enum GuardInput: Hashable, Sendable {
     /// The result of ``GuardAction/look``: a process of the command that a signal has stopped;
     /// `nil` if there is none.
     case looked(stopped: UInt32?)
+
+    /// The result of ``GuardAction/holdAddress``: this machine has the address, which it lacked
+    /// before if `isNew`.
+    case addressHeld(isNew: Bool)
+
+    /// The result of ``GuardAction/holdAddress``: the address cannot be added, for this reason.
+    case addressRefused(String)
+
+    case unit(UnitEvent)
 }
 
 /// A kind of process that a guard starts.
@@ -81,6 +90,17 @@ package enum GuardAction: Hashable, Sendable {
 
     /// Kill one process that the guard started, with its process group.
     case kill(GuardTask)
+
+    /// Add the floating addresses or renew them, and report the outcome as for ``spawn(_:_:)``.
+    case holdAddress
+
+    /// Tell the neighbours that this machine has the floating addresses.
+    case announceAddress
+
+    /// Remove the floating addresses.
+    case releaseAddress
+
+    case unit(UnitAction)
 
     /// Send a report to the daemon.
     case report(GuardReport)

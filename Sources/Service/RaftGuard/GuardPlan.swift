@@ -1,5 +1,20 @@
 /// The tasks of a guard, as far as they are known when it starts.
 package struct GuardPlan: Hashable, Sendable {
+    /// What runs under the lease.
+    package enum Service: Hashable, Sendable, CaseIterable {
+        /// A child of the guard.
+        case command
+        /// Units that systemd starts; the guard treats them together as its command.
+        case units
+        /// Nothing, so the guard only holds the address.
+        case nothing
+    }
+
+    package let service: Service
+
+    /// Whether this machine has floating addresses from before the command starts until its end.
+    package let holdsAddress: Bool
+
     /// Whether a clean-up runs after each end of the command.
     package let hasCleanup: Bool
 
@@ -19,8 +34,11 @@ package struct GuardPlan: Hashable, Sendable {
 
     package init(
         hasCleanup: Bool = false, check: CheckPlan? = nil, grace: Duration = .seconds(10),
-        stopSignal: StopSignal = .terminate, stopsMainFirst: Bool = false
+        stopSignal: StopSignal = .terminate, stopsMainFirst: Bool = false,
+        service: Service = .command, holdsAddress: Bool = false
     ) {
+        self.service = service
+        self.holdsAddress = holdsAddress
         self.hasCleanup = hasCleanup
         self.check = check
         self.grace = grace
@@ -64,6 +82,19 @@ extension GuardPlan {
 
     /// The pauses between attempts to kill a command that has not ended: the first and the longest.
     static let killPauses = Duration.milliseconds(2)...Duration.seconds(1)
+
+    /// How long the kernel keeps an address that is not renewed, in seconds.
+    ///
+    /// The kernel may be a second late, and the address must be gone within 4 s.
+    package static let addressLifetime: UInt32 = 2
+
+    /// How often the guard renews the address; each time, every program that watches netlink wakes.
+    static let renewalInterval = Duration.seconds(1)
+
+    /// When the guard announces a new address, in milliseconds after it was added.
+    ///
+    /// An announcement may get lost, and a frozen machine may answer for the address for 3 s.
+    static let announcements = [0, 50, 250, 1_000, 2_000, 3_000, 4_000, 4_900]
 
     /// How long before the end of its lease a command is killed.
     var killBeforeEnd: Duration { Self.margin + (hasCleanup ? Self.cleanupTime : .zero) }

@@ -8,7 +8,15 @@ package enum GuardReport: Hashable, Sendable {
     /// up.
     case ready
 
-    /// The command runs: its program exists and could be run.
+    /// systemd has the order to start the units, or restarts one of them.
+    case activating(Term)
+
+    /// This machine has the floating addresses, or no longer; the guard reports each renewal.
+    case address(isHeld: Bool)
+
+    /// The command runs: its program exists and could be run, or all units are active.
+    ///
+    /// The process is 0 if there is none.
     case started(Term, process: UInt32)
 
     /// The command could not be started; `errno` has the reason.
@@ -48,6 +56,8 @@ extension GuardReport: GuardLine {
     package var line: String {
         switch self {
         case .ready: "ready"
+        case .activating(let term): "activating \(term)"
+        case .address(let isHeld): isHeld ? "address-held" : "address-released"
         case .started(let term, let process): "started \(term) \(process)"
         case .cannotStart(let term, let number, let words):
             "cannot-start \(term) \(number) \(word(words))"
@@ -55,6 +65,7 @@ extension GuardReport: GuardLine {
         case .ended(let term, let end):
             "ended \(term) \(end.reason.rawValue) \(word(end.exit))"
                 + (end.leavesOthers ? " leaving-others" : "")
+                + (end.cause.isEmpty ? "" : " \(word(end.cause))")
         case .cannotEnd(let process, let number): "cannot-end \(process) \(number)"
         case .lingers(let term, let words): "lingers \(term) \(word(words))"
         case .stopped(let process): "stopped \(process.map { "\($0)" } ?? "none")"
@@ -76,6 +87,9 @@ extension GuardReport: GuardLine {
     private static func read(_ words: inout Words) -> GuardReport? {
         switch words.next() {
         case "ready": return .ready
+        case "activating": return words.number().map { .activating(Term($0)) }
+        case "address-held": return .address(isHeld: true)
+        case "address-released": return .address(isHeld: false)
         case "passing": return .checked(.passing)
         case "repeat-succeeded": return .repeated(hasSucceeded: true)
         case "repeat-failed": return .repeated(hasSucceeded: false)
@@ -102,8 +116,9 @@ extension GuardReport: GuardLine {
             else { return nil }
             let leavesOthers = words.peek == "leaving-others"
             if leavesOthers { _ = words.next() }
-            return .ended(
-                Term(term), CommandEnd(exit, because: reason, leavingOthers: leavesOthers))
+            guard let cause = words.isAtEnd ? "" : words.text() else { return nil }
+            let end = CommandEnd(exit, because: reason, leavingOthers: leavesOthers, cause: cause)
+            return .ended(Term(term), end)
         case "failing":
             guard let count = words.small(), let failure = words.failure(),
                 let output = words.text()

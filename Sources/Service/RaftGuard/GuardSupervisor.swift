@@ -34,6 +34,8 @@ package struct GuardSupervisor: Hashable, Sendable {
     private var leaveBy: Instant?
     /// Why no guard could be started, if so; each reason is reported once.
     private var problem: String?
+    /// Ends the units of a lost guard.
+    private var units = UnitKeeper()
 
     /// Everything that can happen to the supervisor.
     package enum Input: Hashable, Sendable {
@@ -49,6 +51,7 @@ package struct GuardSupervisor: Hashable, Sendable {
         case cannotStart(String)
         /// Nothing is left of what a guard started, except for processes that the system protects.
         case cleared
+        case unit(UnitEvent)
         /// The daemon has to end, and so has its command, whose lease ends at this instant.
         case leave(leaseUntil: Instant)
     }
@@ -68,6 +71,9 @@ package struct GuardSupervisor: Hashable, Sendable {
         /// Kill the guard and what has come from it, and report when nothing is left
         /// (``Input/cleared``).
         case clear
+        /// Remove the floating addresses in the guard's place.
+        case releaseAddress
+        case unit(UnitAction)
         /// Tell the server that the guard and its command are gone.
         case reportGone
         /// Tell the server that no guard can be started.
@@ -101,7 +107,7 @@ package struct GuardSupervisor: Hashable, Sendable {
             switch phase {
             case .absent(let until): until
             case .present(let watchdog): watchdog.deadline
-            case .clearing(let next, _): next
+            case .clearing(let next, _): next.orEarlier(units.deadline)
             case .left: nil
             }
         return hasLeft ? nil : next?.orEarlier(leaveBy) ?? leaveBy
@@ -109,7 +115,16 @@ package struct GuardSupervisor: Hashable, Sendable {
 
     /// Takes one step: handles an event, and returns the actions that follow, in order.
     package mutating func handle(_ input: Input, at now: Instant) -> [Action] {
+        let actions = react(to: input, at: now)
+        return actions + units.advance(at: now).map(Action.unit)
+    }
+
+    /// The removal of the addresses, if there are any.
+    private var release: [Action] { plan.holdsAddress ? [.releaseAddress] : [] }
+
+    private mutating func react(to input: Input, at now: Instant) -> [Action] {
         switch input {
+        case .unit(let event): return units.note(event, at: now) == .gone ? [.clear] : []
         case .clockAdvanced: return advance(at: now)
         case .order(let order): return give(order, at: now)
         case .report(let report):
@@ -123,11 +138,12 @@ package struct GuardSupervisor: Hashable, Sendable {
             defer { problem = reason }
             return reason == problem ? [] : [.reportProblem(reason)]
         case .cleared:
-            guard case .clearing = phase else { return [] }
-            guard leaveBy == nil else { return finish(at: now) }
+            guard case .clearing = phase, units.isIdle else { return [] }
+            // The guard may have renewed the addresses while it was being killed.
+            guard leaveBy == nil else { return release + finish(at: now) }
             phase = .absent(until: max(now, pauseEnd))
             // The server must know this before another guard can take an order.
-            return [.reportGone]
+            return release + [.reportGone]
         case .leave(let lease): return leave(lease, at: now)
         }
     }
@@ -138,7 +154,7 @@ package struct GuardSupervisor: Hashable, Sendable {
         case .ready: (problem, uncleanedTerm) = (nil, nil)
         case .ended, .cannotStart: uncleanedTerm = nil
         case .started, .cleaning, .cannotEnd, .lingers, .stopped, .checked, .cleanupFailed,
-            .repeated:
+            .repeated, .activating, .address:
             break
         }
     }
@@ -176,7 +192,8 @@ package struct GuardSupervisor: Hashable, Sendable {
             phase = .present(watchdog)
             switch step {
             case .nothing: return []
-            case .killCommand: return [.killCommand]
+            case .killCommand:
+                return [.killCommand] + (plan.service == .units ? [.unit(.kill)] : []) + release
             case .replaceGuard: return clear(at: now)
             }
         case .clearing(let next, let pause) where now >= next:
@@ -192,7 +209,8 @@ package struct GuardSupervisor: Hashable, Sendable {
         let pause = Self.clearingPauses.lowerBound
         phase = .clearing(next: now + pause, pause: pause)
         if leaveBy != nil { leaveBy = now + Self.longestClearing }
-        return [.killGuard, .clear]
+        let kill = plan.service == .units ? units.kill(at: now).map(Action.unit) : []
+        return [.killGuard] + kill + release + [.clear]
     }
 
     private mutating func replace(at now: Instant) -> [Action] {

@@ -22,6 +22,9 @@ struct LeaseWatchdog: Hashable, Sendable {
 
     private var phase: Phase
 
+    /// When the floating addresses expire, unless the guard renews them; `nil` if it holds none.
+    private var addressUntil: Instant?
+
     /// The next action of the daemon.
     enum Step: Hashable {
         case nothing
@@ -96,23 +99,28 @@ struct LeaseWatchdog: Hashable, Sendable {
     /// Notes a report of the guard.
     mutating func note(_ report: GuardReport, at now: Instant) {
         switch (report, phase) {
+        case (.address(let isHeld), _):
+            addressUntil = isHeld ? now + .seconds(GuardPlan.addressLifetime) : nil
         case (.repeated, .standingBy): break
         case (.started, .standingBy(let stopBy, _)):
             phase = .standingBy(stopBy: stopBy, startBy: nil)
         case (.ended, _), (.cannotStart, _), (.ready, _), (.repeated, _): phase = .idle
-        case (.started, .active(let lease, let stopBy, _)):
+        case (.started, .active(let lease, let stopBy, _)),
+            (.activating, .active(let lease, let stopBy, _)):
             phase = .active(leaseUntil: lease, stopBy: stopBy, startBy: nil)
         case (.cleaning, .active(let lease, _, _)), (.cleaning, .overdue(_, let lease, _)):
             phase = .cleaning(
                 leaseUntil: lease, limit: now + GuardPlan.longestCleanup + Self.patience)
         case (.started, _), (.cleaning, _), (.cannotEnd, _), (.lingers, _), (.stopped, _),
-            (.checked, _), (.cleanupFailed, _):
+            (.checked, _), (.cleanupFailed, _), (.activating, _):
             break
         }
     }
 
     /// When there is something to do, if no report comes before.
-    var deadline: Instant? {
+    var deadline: Instant? { phaseDeadline?.orEarlier(addressUntil) ?? addressUntil }
+
+    private var phaseDeadline: Instant? {
         switch phase {
         case .idle: nil
         case .starting(let readyBy): readyBy
@@ -130,6 +138,8 @@ struct LeaseWatchdog: Hashable, Sendable {
     /// Advances the watchdog, and returns what is due.
     mutating func advance(at now: Instant) -> Step {
         guard let deadline, now >= deadline else { return .nothing }
+        // Otherwise, a leader whose guard stands still would go on without its address.
+        if deadline == addressUntil { return .replaceGuard }
         switch phase {
         case .idle: return .nothing
         case .starting: return .replaceGuard

@@ -43,6 +43,10 @@ package struct CommandEnd: Hashable, Sendable {
         case ordered
         /// Its check had failed too often in a row.
         case check
+        /// Its address could not be added.
+        case address
+        /// systemd stopped it, because the machine shuts down.
+        case shutdown
     }
 
     /// How its main process ended; `nil` if it was never started, because its lease was about to end.
@@ -53,7 +57,14 @@ package struct CommandEnd: Hashable, Sendable {
     /// Whether the main process succeeded and left something running, which was then ended.
     package let leavesOthers: Bool
 
-    package init(_ exit: ProcessEnd?, because reason: Reason, leavingOthers: Bool = false) {
+    /// What happened to a unit or an address, such as `failed (core-dump)`; empty if the reason
+    /// says it all.
+    package let cause: String
+
+    package init(
+        _ exit: ProcessEnd?, because reason: Reason, leavingOthers: Bool = false, cause: String = ""
+    ) {
+        self.cause = cause
         self.exit = exit
         self.reason = reason
         leavesOthers = leavingOthers
@@ -86,7 +97,20 @@ extension ProcessEnd: CustomStringConvertible {
 extension CommandEnd {
     /// Describes the end of a command and its reason, such as `exited with status 0 (SIGTERM
     /// sent)`.
-    package func description(askedBy signal: StopSignal) -> String {
+    package func description(under plan: GuardPlan) -> String {
+        guard cause.isEmpty else { return cause }
+        guard plan.service != .command, exit != nil else {
+            return description(askedBy: plan.stopSignal)
+        }
+        let end = plan.service == .nothing ? "released" : exit == .status(0) ? "stopped" : "killed"
+        return switch reason {
+        case .lease: "was \(end) (lease not renewed)"
+        case .check: "was \(end) (its check failed)"
+        case .itself, .ordered, .address, .shutdown: "was \(end)"
+        }
+    }
+
+    func description(askedBy signal: StopSignal) -> String {
         guard let text = exit?.description else {
             return "was not started: its lease was about to end"
         }
@@ -94,7 +118,7 @@ extension CommandEnd {
         case .itself where isInBackground:
             "\(text) and left processes running, which were killed: start it so that it stays in the "
                 + "foreground"
-        case .itself: text
+        case .itself, .address, .shutdown: text
         case .lease: "\(text) (\(signal) sent: lease not renewed)"
         case .ordered: "\(text) (\(signal) sent)"
         case .check: "\(text) (\(signal) sent: its check failed)"

@@ -64,19 +64,20 @@ package struct StoreClient {
 
     /// Adds the members that the file omits, if a peer names one of them as its leader.
     ///
-    /// From `search` on, it also asks one peer that knows no leader.
+    /// From `search` on, it also asks one peer that knows no leader, or looks for a leader that has
+    /// another address than the file says.
     private func findsNewMembers(_ event: PeerQuery.Event, searching search: inout Instant?) -> Bool
     {
         guard case .reply(.store(.notLeader(let leader)), let index, _) = event else {
             return false
         }
-        if let leader {
-            guard client.index(of: leader) == nil else { return false }
-        } else {
+        let deadline = Instant.now + min(patience / 4, .seconds(1))
+        if leader.map({ client.index(of: $0) != nil }) ?? true {
             guard let due = search, .now >= due else { return false }
             search = nil
+            if (try? client.findMovedPeers(until: deadline)) == true { return true }
+            guard leader == nil else { return false }
         }
-        return client.followMembers(
-            of: client.configuration.peers[index].id, until: .now + min(patience / 4, .seconds(1)))
+        return client.followMembers(of: client.configuration.peers[index].id, until: deadline)
     }
 }

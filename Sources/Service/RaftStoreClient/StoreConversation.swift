@@ -168,6 +168,8 @@ struct StoreConversation: Sendable {
     private mutating func take(_ piece: Piece, from peer: Int) {
         if answer == nil {
             leader = peer
+            // No bytes are an answer that the client does not understand.
+            guard piece.wholeBytes <= Limits.answerBytes else { return end = .answer([]) }
             answer = JoinedPieces(wholeBytes: piece.wholeBytes)
             firstSequence += UInt64(parts.count)
             parts = Piece.offsets(of: piece.wholeBytes).filter { $0 != piece.offset }

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -67,13 +68,33 @@ static void reset_signals(void) {
     pthread_sigmask(SIG_SETMASK, &none, NULL);
 }
 
+/// The ambient set follows the others.
+static int drop_network_rights(void) {
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3];
+    if (syscall(SYS_capget, &header, sets) == -1) return -1;
+    uint32_t kept = ~(uint32_t)(CAP_TO_MASK(CAP_NET_ADMIN) | CAP_TO_MASK(CAP_NET_RAW));
+    sets[0].effective &= kept;
+    sets[0].permitted &= kept;
+    sets[0].inheritable &= kept;
+    return (int)syscall(SYS_capset, &header, sets);
+}
+
+/// Whether `exec` gives this process all rights of root anyway.
+static bool regains_rights(void) {
+    return geteuid() == 0 && prctl(PR_GET_NO_NEW_PRIVS, 0, 0, 0, 0) == 0;
+}
+
 static void run(const struct csystem_launch *launch, pid_t parent) {
     if (setpgid(0, 0) == -1) return;
+    // An `exec` that gains rights would cancel the signal at the parent's death.
+    if (launch->drops_network_rights && !regains_rights() && drop_network_rights() == -1) return;
     if (launch->dies_with_parent) {
         if (prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) == -1) return;
         // If the parent died before the line above, the signal never comes.
         if (getppid() != parent) _exit(127);
     }
+    if (launch->adopts_orphans && prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == -1) return;
     if (arrange_descriptors(launch) == -1) return;
     reset_signals();
     execvpe(launch->program, launch->arguments, launch->environment);

@@ -5,6 +5,7 @@
 @usableFromInline
 package struct SocketAddress: Hashable, Sendable {
     /// The two versions of the internet protocol.
+    @usableFromInline
     package enum Family: Hashable, Sendable {
         case ipv4
 

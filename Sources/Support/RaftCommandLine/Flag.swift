@@ -49,6 +49,8 @@ package struct Flag: Sendable {
         "--completions", .choice(Shell.allCases.map(\.rawValue)),
         "print a script that completes command lines in that shell")
 
+    package var takesValue: Bool { value != .none }
+
     /// The placeholder for its value in the help; `nil` for a flag without one.
     var valueName: String? {
         switch value {

@@ -20,6 +20,7 @@ extension ProgramSyntax {
 
     private func usageWords(of command: CommandSyntax) -> [String] {
         command.operands.map(\.spelling) + shownFlags(of: command).map(\.inUsage)
+            + (command.rest.map { ["[-- \($0.title)]"] } ?? [])
     }
 
     /// Everything about the program, for `--help`.
@@ -33,7 +34,7 @@ extension ProgramSyntax {
 
     /// Everything about a command, for `--help`.
     func helpText(_ command: CommandSyntax) -> String {
-        let flags = command.shownFlags.isEmpty ? [] : [Self.list(command.shownFlags)]
+        let flags = command.shownFlags.isEmpty ? [] : [Self.list(command.shownFlags, command.rest)]
         let parts =
             [usage(command.name), command.explanation.reflowed] + flags
             + [Self.examples(command.examples)]

@@ -9,9 +9,12 @@ extension ProgramSyntax {
         if !commands.isEmpty { lines += [".SH COMMANDS"] + commands.flatMap(entry) }
         lines += [".SH OPTIONS"]
         lines += (listedFlags(of: nil) + [.manualPage, .completions]).flatMap(\.roff)
-        if let rest { lines += [".TP", "\\fB\\-\\-\\fR \(rest.title.roff)", rest.text.roff] }
+        lines += Self.entry(rest)
         for section in sections {
             lines += [".SH \(section.title.uppercased().roff)"] + Self.paragraphs(section.text)
+        }
+        for section in reference {
+            lines += [".SH \(section.title.uppercased().roff)"] + Self.definitions(section.text)
         }
         lines += [".SH EXAMPLES"] + Self.verbatim(examples)
         return lines.map { $0 + "\n" }.joined()
@@ -21,12 +24,26 @@ extension ProgramSyntax {
         [".SS \(command.name.roff)", "\(command.summary.roff)."]
             + Self.verbatim([usage(command.name).replacing("usage: ", with: "")])
             + Self.paragraphs(command.explanation) + command.shownFlags.flatMap(\.roff)
-            + Self.verbatim(command.examples)
+            + Self.entry(command.rest) + Self.verbatim(command.examples)
+    }
+
+    private static func entry(_ rest: Section?) -> [String] {
+        rest.map { [".TP", "\\fB\\-\\-\\fR \($0.title.roff)", $0.text.roff] } ?? []
     }
 
     private static func paragraphs(_ text: String) -> [String] {
         text.split(separator: "\n", omittingEmptySubsequences: false)
             .map { $0.isEmpty ? ".PP" : String($0).roff }
+    }
+
+    /// Paragraphs, in which each line above an indented one is a term that the indented lines explain.
+    private static func definitions(_ text: String) -> [String] {
+        let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
+        return zip(lines, lines.dropFirst() + [""]).flatMap { line, next in
+            let words = String(line.drop { $0 == " " }).roff
+            if line.isEmpty { return [".PP"] }
+            return !line.hasPrefix(" ") && next.hasPrefix(" ") ? [".TP", ".B \(words)"] : [words]
+        }
     }
 
     private static func verbatim(_ lines: [String]) -> [String] {

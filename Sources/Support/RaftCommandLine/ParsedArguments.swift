@@ -20,7 +20,11 @@ package struct ParsedArguments: Hashable, Sendable {
         var remaining = arguments[...]
         while let argument = remaining.popFirst() {
             if argument == "--" {
-                if syntax.rest != nil { rest = Array(remaining) } else { operands += remaining }
+                if syntax.takesRest(in: command) {
+                    rest = Array(remaining)
+                } else {
+                    operands += remaining
+                }
                 break
             }
             // In `raftd sleep --verbose`, the flag belongs to the command, which lacks its `--`.
@@ -52,7 +56,8 @@ package struct ParsedArguments: Hashable, Sendable {
             throw mistake("there is no flag \(name.printable)\(hint)")
         }
         let attached = parts.count == 2 ? String(parts[1]) : nil
-        let isValueLeftOut = attached == nil && remaining.first.map(syntax.isOwn) ?? false
+        let isValueLeftOut =
+            attached == nil && remaining.first.map { syntax.isOwn($0, in: command) } ?? false
         var following = isValueLeftOut ? [] : remaining
         values[flag.name, default: []].append(try value(of: flag, attached, from: &following))
         if !isValueLeftOut { remaining = following }
@@ -94,6 +99,19 @@ extension ParsedArguments {
 
     /// All values of the flag, in their order.
     package func values(_ flag: Flag) -> [String] { values[flag.name] ?? [] }
+
+    /// The words that give these flags the same values on another command line.
+    package func words(for flags: [Flag]) -> [String] {
+        flags.flatMap { flag in
+            values(flag).flatMap { value -> [String] in
+                guard flag.takesValue else { return [flag.name] }
+                let isMistakable =
+                    value.isEmpty || value.utf8.starts(with: "-".utf8)
+                    || value.utf8.starts(with: "=".utf8)
+                return isMistakable ? ["\(flag.name)=\(value)"] : [flag.name, value]
+            }
+        }
+    }
 
     /// A sentence for each flag that was given with different values, unless it takes several.
     package func conflicts(except repeatable: [Flag] = []) -> [String] {

@@ -43,13 +43,13 @@ extension ProgramSyntax {
             throw UsageError("\(subject) has no flag \(name)", command: command?.name)
         }
         if let rest = parsed.rest, rest.isEmpty {
-            throw UsageError("there is no command after --")
+            throw parsed.mistake("there is no command after --")
         }
         if rest != nil, parsed.rest == nil, let count = parsed.wordsBeforeOperands {
             throw commandWithoutDashes(arguments, at: count)
         }
         let allowed = command?.operands ?? []
-        guard parsed.operands.count <= allowed.count else {
+        guard parsed.operands.count <= allowed.count || allowed.last?.isRepeated == true else {
             throw unexpected(parsed.operands[allowed.count], parsed.command)
         }
         for (index, operand) in allowed.enumerated() {
@@ -84,7 +84,7 @@ extension ProgramSyntax {
         guard let first = words.first, !first.hasSuffix(".json") else {
             return unexpected(words.first ?? "", nil)
         }
-        guard !words.contains(where: isOwn) else {
+        guard !words.contains(where: { isOwn($0) }) else {
             return UsageError("the command comes last, after --: \(name) FLAG... -- COMMAND ARG...")
         }
         let line = [name] + flags + ["--"] + words

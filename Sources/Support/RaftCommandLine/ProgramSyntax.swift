@@ -38,6 +38,9 @@ package struct ProgramSyntax: Sendable {
 
     let sections: [Section]
 
+    /// Sections that only the manual page has, in which an indented line explains the one above.
+    let reference: [Section]
+
     let examples: [String]
 
     /// The section of its manual page: 1 for a command, 8 for a daemon.
@@ -47,7 +50,7 @@ package struct ProgramSyntax: Sendable {
         _ name: String, _ summary: String, explanation: String, flags: [Flag],
         withoutCommand flagsWithoutCommand: [Flag] = [], commands: [CommandSyntax] = [],
         needsCommand: Bool = false, rest: Section? = nil, sections: [Section], examples: [String],
-        manualSection: Int = 1
+        manualSection: Int = 1, reference: [Section] = []
     ) {
         self.name = name
         self.summary = summary
@@ -58,13 +61,14 @@ package struct ProgramSyntax: Sendable {
         self.needsCommand = needsCommand
         self.rest = rest
         self.sections = sections
+        self.reference = reference
         self.examples = examples
         self.manualSection = manualSection
     }
 
     /// The version of all programs of this project: that of the next release, as in the first line
     /// of `.packaging/changelog`.
-    package static let version = "0.2.0"
+    package static let version = "0.3.0"
 
     func command(_ name: String?) -> CommandSyntax? { commands.first { $0.name == name } }
 
@@ -91,9 +95,12 @@ package struct ProgramSyntax: Sendable {
             + [.manualPage, .completions]
     }
 
+    /// Whether the words after `--` are a command to run, and no operands.
+    func takesRest(in command: String?) -> Bool { (rest ?? self.command(command)?.rest) != nil }
+
     /// Whether a word is one of the program's flags, or the `--` that ends them.
-    func isOwn(_ word: String) -> Bool {
+    func isOwn(_ word: String, in command: String? = nil) -> Bool {
         let name = word.prefix { $0 != "=" }
-        return word == "--" ? rest != nil : everyFlag.contains { $0.name == name }
+        return word == "--" ? takesRest(in: command) : everyFlag.contains { $0.name == name }
     }
 }

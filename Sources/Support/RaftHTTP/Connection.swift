@@ -65,16 +65,16 @@ struct Connection: Sendable {
     }
 
     /// The facts by which a server finds a connection.
-    struct Standing {
+    struct Traits {
         var deadline: Instant?
         var (isWaiting, isStreaming) = (false, false)
     }
 
-    var standing: Standing {
-        var standing = Standing()
-        (standing.deadline, standing.isStreaming) = (deadline, streamingSince != nil)
-        if case .waiting = phase { standing.isWaiting = true }
-        return standing
+    var traits: Traits {
+        var traits = Traits()
+        (traits.deadline, traits.isStreaming) = (deadline, streamingSince != nil)
+        if case .waiting = phase { traits.isWaiting = true }
+        return traits
     }
 
     /// Eviction order: finished connections first; streams and requests that are being answered

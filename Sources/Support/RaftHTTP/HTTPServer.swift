@@ -46,18 +46,18 @@ package struct HTTPServer: Sendable {
         guard let index = connections.index(forKey: number) else { return }
         connections.values[index].date = date
         body(&connections.values[index])
-        note(connections.values[index].standing, of: number)
+        note(connections.values[index].traits, of: number)
     }
 
     private mutating func store(_ connection: Connection?, as number: Int) {
         connections[number] = connection
-        note(connection?.standing ?? Connection.Standing(), of: number)
+        note(connection?.traits ?? Connection.Traits(), of: number)
     }
 
-    private mutating func note(_ standing: Connection.Standing, of number: Int) {
-        deadlines[number] = standing.deadline
-        waitingNumbers.include(number, if: standing.isWaiting)
-        streamingNumbers.include(number, if: standing.isStreaming)
+    private mutating func note(_ traits: Connection.Traits, of number: Int) {
+        deadlines[number] = traits.deadline
+        waitingNumbers.include(number, if: traits.isWaiting)
+        streamingNumbers.include(number, if: traits.isStreaming)
     }
 
     // MARK: Receiving

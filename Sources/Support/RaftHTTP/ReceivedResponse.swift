@@ -8,20 +8,31 @@ package struct ReceivedResponse: Hashable, Sendable {
 
     package let body: [UInt8]
 
+    /// The size limits of the head and of the body, in bytes.
+    ///
+    /// The body has room for a full store in JSON, even if every byte is escaped.
+    private static let (headBytes, bodyBytes) = (1 << 16, 32 << 20)
+
     /// Parses the response at the start of these bytes; `nil` if it is not complete.
+    ///
+    /// A response that is too long, or says that it is, has the status 0 and no body.
     package init?(_ bytes: [UInt8]) {
-        var rest = bytes[...]
-        guard let first = rest.popLine() else { return nil }
-        status = first.split(separator: .space).dropFirst().first.flatMap { Int($0.text) } ?? 0
-        var length: UInt = 0
-        while true {
-            guard let line = rest.popLine() else { return nil }
-            if line.isEmpty { break }
-            if let value = line.value(of: "content-length:") { length = UInt(value.text) ?? 0 }
-            if let value = line.value(of: "etag:") { tag = value.text.filter { $0 != "\"" } }
+        var head = bytes.prefix(Self.headBytes)
+        let first = head.popLine()?.split(separator: .space).dropFirst().first
+        var (length, line) = (UInt?(0), head.popLine())
+        while let field = line, !field.isEmpty {
+            if let value = field.value(of: "content-length:") { length = UInt(value.text) }
+            if let value = field.value(of: "etag:") { tag = value.text.filter { $0 != "\"" } }
+            line = head.popLine()
         }
-        guard rest.count >= length else { return nil }
-        body = Array(rest.prefix(Int(length)))
+        guard line != nil || bytes.count >= Self.headBytes else { return nil }
+        guard line != nil, let length, length <= Self.bodyBytes else {
+            (status, body) = (0, [])
+            return
+        }
+        guard bytes.count - head.startIndex >= length else { return nil }
+        status = first.flatMap { Int($0.text) } ?? 0
+        body = Array(bytes[head.startIndex...].prefix(Int(length)))
     }
 }
 

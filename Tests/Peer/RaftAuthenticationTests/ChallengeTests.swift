@@ -8,7 +8,7 @@ struct ChallengeTests {
     func replayedOpening() {
         var (one, two) = (Peer(1), Peer(2))
         let opening = one.sign(1, to: two)
-        one = Peer(1, life: 1)
+        one = Peer(1, incarnation: 1)
         meet(&one, &two)
         for round in 0..<20 {
             let reception = two.receive(opening, from: one, at: round)
@@ -27,7 +27,7 @@ struct ChallengeTests {
         let challenge = two.receive(one.sign(1, to: two), from: one).reply
         #expect(one.receive(challenge, from: two).verdict == .answeredChallenge)
         #expect(one.receive(challenge, from: two) == Reception(.dropped(.replayed)))
-        one = Peer(1, life: 1)
+        one = Peer(1, incarnation: 1)
         _ = one.sign(2, to: two)
         #expect(one.receive(challenge, from: two) == Reception(.dropped(.replayed)))
     }
@@ -37,7 +37,7 @@ struct ChallengeTests {
         var (one, two) = (Peer(1), Peer(2))
         let opening = one.sign(1, to: two)
         let held = two.receive(opening, from: one).reply
-        two = Peer(2, life: 1)
+        two = Peer(2, incarnation: 1)
         meet(&one, &two)
         #expect(one.receive(held, from: two) == Reception(.dropped(.replayed)))
         #expect(exchange(one.sign(2, to: two), from: &one, to: &two).carried == 1)
@@ -67,7 +67,7 @@ struct ChallengeTests {
     @Test("each session is challenged at most once every 50 ms")
     func limit() {
         var two = Peer(2)
-        let openings = (1...4).map { opening(ofLife: $0, to: two) }
+        let openings = (1...4).map { opening(ofIncarnation: $0, to: two) }
         func count(_ bytes: [UInt8], _ time: Int) -> Int {
             two.receive(bytes, from: 1, at: time).replies.count
         }
@@ -79,7 +79,7 @@ struct ChallengeTests {
     @Test("constant replays of many old sessions do not lock out a restarted peer")
     func flood() {
         var (one, two) = (Peer(1), Peer(2))
-        let old = (1...40).map { opening(ofLife: $0, to: two) }
+        let old = (1...40).map { opening(ofIncarnation: $0, to: two) }
         for time in 0..<200 {
             _ = two.receive(old[time % old.count], from: one, at: time)
             guard time % 50 == 49 else { continue }
@@ -89,8 +89,8 @@ struct ChallengeTests {
     }
 
     /// The first datagram from an incarnation of peer 1.
-    private func opening(ofLife life: UInt64, to two: Peer) -> [UInt8] {
-        var one = Peer(1, life: life)
+    private func opening(ofIncarnation incarnation: UInt64, to two: Peer) -> [UInt8] {
+        var one = Peer(1, incarnation: incarnation)
         return one.sign(1, to: two)
     }
 }

@@ -93,12 +93,12 @@ struct ClientTests {
     @Test(
         "a challenge is invalid after ten seconds, after a restart, or for another client")
     func expiry() throws {
-        for (time, life, isFresh) in [(9_999, 0, true), (10_000, 0, false), (0, 1, false)] {
+        for (time, incarnation, isFresh) in [(9_999, 0, true), (10_000, 0, false), (0, 1, false)] {
             var (client, peer) = (client(), Peer(2))
             let challenge = peer.challenge(
                 try asker(peer.receive(query: client.sign(question(1)))))
             #expect(client.receive(try #require(challenge)) == .challenged)
-            if life == 1 { peer = Peer(2, life: 1) }
+            if incarnation == 1 { peer = Peer(2, incarnation: 1) }
             let verdict = peer.receive(query: client.sign(question(2)), at: time)
             #expect(verdict == (isFresh ? .fresh(try asker(verdict)) : .signed(try asker(verdict))))
         }

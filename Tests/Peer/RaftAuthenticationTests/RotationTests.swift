@@ -44,7 +44,7 @@ struct RotationTests {
         var (one, two) = (Peer(1, keys: KeyRing(of: 1)), Peer(2, keys: KeyRing(of: 1)))
         meet(&one, &two)
         one.replaceKeys(KeyRing(of: 2))
-        two = Peer(2, life: 1, keys: KeyRing(of: 1))
+        two = Peer(2, incarnation: 1, keys: KeyRing(of: 1))
         #expect(exchange(two.sign(1, to: one), from: &two, to: &one).believed == [])
         two.replaceKeys(KeyRing(of: 2, 1))
         #expect(exchange(two.sign(2, to: one), from: &two, to: &one, at: 100).believed.last == 2)

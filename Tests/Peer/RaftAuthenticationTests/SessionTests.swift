@@ -61,11 +61,11 @@ struct SessionTests {
         var (one, two) = (Peer(1), Peer(2))
         meet(&one, &two)
         let sent = [0, 600, 1_100].map { one.sign($0, to: two, at: $0) }
-        two = Peer(2, life: 1)
+        two = Peer(2, incarnation: 1)
         let challenge = two.receive(sent[0], from: one).reply
         let again = one.receive(challenge, from: two, at: 1_100).replies
         #expect(again.map(sequence(of:)) == [600, 1_100])
-        two = Peer(2, life: 2)
+        two = Peer(2, incarnation: 2)
         let second = two.receive(again.first ?? [], from: one).reply
         let rest = one.receive(second, from: two, at: 1_700).replies
         #expect(rest.map(sequence(of:)) == [1_100])
@@ -76,8 +76,8 @@ struct SessionTests {
         for restarted in 1...3 {
             var (one, two) = (Peer(1), Peer(2))
             meet(&one, &two)
-            if restarted & 1 != 0 { one = Peer(1, life: 1) }
-            if restarted & 2 != 0 { two = Peer(2, life: 1) }
+            if restarted & 1 != 0 { one = Peer(1, incarnation: 1) }
+            if restarted & 2 != 0 { two = Peer(2, incarnation: 1) }
             let there = exchange(one.sign(1, to: two), from: &one, to: &two, at: 100)
             #expect(there.believed == [1] && there.carried == 3)
             let back = exchange(two.sign(2, to: one), from: &two, to: &one, at: 100)
@@ -116,7 +116,7 @@ struct SessionTests {
         meet(&one, &two)
         let old = (1...20).map { one.sign($0, to: two) }
         #expect(two.receive(old[19], from: one).verdict == .accepted)
-        two = Peer(2, life: 1)
+        two = Peer(2, incarnation: 1)
         for bytes in old {
             #expect(two.receive(bytes, from: one).verdict != .accepted)
         }
@@ -132,7 +132,7 @@ struct SessionTests {
         var (one, two) = (Peer(1), Peer(2))
         meet(&one, &two)
         let unsaid = one.sign(1, to: two)
-        one = Peer(1, life: 1)
+        one = Peer(1, incarnation: 1)
         meet(&one, &two, at: 100)
         let reception = two.receive(unsaid, from: one, at: 200)
         #expect(reception.verdict == .challenged)

@@ -37,7 +37,7 @@ struct WillTests {
             meet(&one, &two)
             let signed = one.signAhead(1, to: two)
             let will = try #require(signed)
-            if isReceiver { two = Peer(2, life: 1) } else { one = Peer(1, life: 1) }
+            if isReceiver { two = Peer(2, incarnation: 1) } else { one = Peer(1, incarnation: 1) }
             #expect(isReceiver == (two.receive(will, from: one).verdict != .accepted))
             if !isReceiver { continue }
             meet(&one, &two, at: 100)
@@ -51,7 +51,7 @@ struct WillTests {
         meet(&one, &two)
         let signed = one.signAhead(1, to: two)
         let will = try #require(signed)
-        one = Peer(1, life: 1)
+        one = Peer(1, incarnation: 1)
         meet(&one, &two)
         #expect(two.receive(will, from: one, at: 100).verdict == .challenged)
     }
@@ -74,7 +74,7 @@ struct WillTests {
         #expect(one.authenticator.sessionCount(with: 2) == 1)
         _ = exchange(one.sign(1, to: two), from: &one, to: &two)
         #expect(one.authenticator.sessionCount(with: 2) == 1)
-        two = Peer(2, life: 1)
+        two = Peer(2, incarnation: 1)
         meet(&one, &two, at: 100)
         #expect(one.authenticator.sessionCount(with: 2) == 2)
     }

@@ -61,6 +61,22 @@ struct ClientTransportTests {
         #expect(try stage.events() == [.reply(answer(of: 1), from: 0, sequence: 7)])
     }
 
+    @Test("an order is repeated and answered at its address, even if a look-up replaces that")
+    func orderOutlivesAddress() throws {
+        var stage = try Stage()
+        let order = PeerQuery.Request(peerIndex: 0, query: .drain, sequence: 7, bytes: 512)
+        let other = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+        for _ in 1...2 {
+            try stage.transport.send(order)
+            let reply = RaftWire.Datagram.reply(answer(of: 1), from: NodeID(1), sequence: 7)
+            let client = try stage.query().from
+            _ = stage.peer.send(try stage.codec.encode(reply), to: client)
+            #expect(try stage.events() == [.reply(answer(of: 1), from: 0, sequence: 7)])
+            #expect(try stage.query().content == .query(.drain, sequence: 7))
+            stage.transport.peerAddresses.take([other.localAddress], of: 0)
+        }
+    }
+
     @Test("a peer is asked at all its addresses, and an unusable address is ignored")
     func addresses() throws {
         var stage = try Stage()

@@ -31,7 +31,7 @@ struct PeerAddressesTests {
         addresses.take([found], of: 0)
         #expect(addresses.addresses(of: 0) == [found])
         #expect(addresses.failure(of: 0) == nil)
-        #expect(addresses.index(of: found) == 0)
+        #expect(addresses.indices(of: found) == [0])
 
         try addresses.refresh(0, at: instant(16_000))
         try waitForLookup(&addresses)
@@ -59,7 +59,8 @@ struct PeerAddressesTests {
         #expect(addresses.addresses(of: 0) == here)
         #expect(addresses.addresses(of: 1) == [])
         #expect(addresses.isUnknown(0), "it is also asked where its name leads")
-        #expect(here.map { addresses.noteRefusal(of: $0) } == [nil, nil], "it may be elsewhere")
+        let reasons = here.map { addresses.noteMiss(of: 0, at: $0, .refused) }
+        #expect(reasons == [nil, nil], "it may be elsewhere")
         let found = SocketAddress(.ipv4(0x0A00_0009), port: 7_001)
         addresses.take([found], of: 0)
         #expect(addresses.addresses(of: 0) == [found])
@@ -75,6 +76,40 @@ struct PeerAddressesTests {
         let outside = SocketAddress(.ipv4(0xCB00_7101), port: 7_001)
         #expect(addresses.addresses(of: 0) == [outside] + here)
         #expect(addresses.addresses(of: 1) == [here[1]])
+        #expect(addresses.indices(of: here[1]) == [0, 1])
+        let reasons = [
+            addresses.noteMiss(of: 0, at: here[1], .otherPeer(NodeID(1))),
+            addresses.noteMiss(of: 0, at: outside, .noRoute),
+            addresses.noteMiss(of: 0, at: here[0], .refused),
+        ]
+        #expect(reasons == [nil, nil, .noRoute], "a wrong guess ends and explains nothing")
+    }
+
+    @Test("a peer is asked where it is said to be, until the address of the file answers")
+    func elsewhere() throws {
+        var addresses = try peers("203.0.113.1")
+        let home = addresses.addresses(of: 0)[0]
+        let old = home.withPort(7_000)
+        var isNew = addresses.note(0, elsewhere: old, at: .zero)
+        #expect(isNew && addresses.addresses(of: 0) == [home, old])
+        #expect(addresses.noteMiss(of: 0, at: home, .refused) == nil)
+        addresses.noteContact(0, from: old, at: .zero)
+        #expect(addresses.otherAddress(of: 0) == old)
+        addresses.noteContact(0, from: home, at: .zero)
+        isNew = addresses.note(0, elsewhere: old, at: instant(999))
+        #expect(!isNew && addresses.addresses(of: 0) == [home])
+        #expect(addresses.otherAddress(of: 0) == nil)
+    }
+
+    @Test("under a new file, a peer of this machine is asked at its old address until it is gone")
+    func inheritance() throws {
+        var (earlier, later) = (try peers("10.0.0.1"), try peers("203.0.113.1"))
+        let (old, new) = (earlier.addresses(of: 0)[0], later.addresses(of: 0)[0])
+        earlier.noteContact(0, from: old, at: .zero)
+        later.inherit(from: earlier)
+        #expect(later.addresses(of: 0) == [old])
+        #expect(later.noteMiss(of: 0, at: old, .refused) == nil)
+        #expect(later.addresses(of: 0) == [new])
     }
 
     @Test("an unanswered look-up is reported with the time that it has taken")
@@ -105,11 +140,12 @@ struct PeerAddressesTests {
         ]
         #expect(addresses.addresses(of: 0) == [both[0]])
         addresses.take(both, of: 0)
-        #expect(both.map { addresses.index(of: $0) } == [0, 0])
-        var refusals = [both[0], both[0], both[1]].map { addresses.noteRefusal(of: $0) }
-        #expect(refusals == [nil, nil, 0])
-        addresses.noteContact(0, at: .zero)
-        refusals = [both[1], both[0].withPort(1)].map { addresses.noteRefusal(of: $0) }
-        #expect(refusals == [nil, nil])
+        #expect(both.map { addresses.indices(of: $0) } == [[0], [0]])
+        let reasons = [both[0], both[0], both[1]].map {
+            addresses.noteMiss(of: 0, at: $0, .refused)
+        }
+        #expect(reasons == [nil, nil, .refused])
+        addresses.noteContact(0, from: both[0], at: .zero)
+        #expect(addresses.noteMiss(of: 0, at: both[1], .refused) == nil)
     }
 }

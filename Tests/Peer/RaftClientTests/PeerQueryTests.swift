@@ -48,6 +48,18 @@ struct PeerQueryTests {
         #expect(query.requests(at: instant(110)).map(\.bytes) == [768])
     }
 
+    @Test("a reply whose pages never end is dropped after 4,096 of them")
+    func endlessPages() {
+        var (query, pages) = (query(of: 1, .metrics(after: 0)), 0)
+        while let request = query.requests(at: instant(0)).first, pages < 5_000 {
+            pages += 1
+            let page = Reply.metrics(MetricsPage(text: "a 1\n", next: 1))
+            query.handle(.reply(page, from: 0, sequence: request.sequence), at: instant(0))
+        }
+        #expect(pages == 4_096 && query.isFinished)
+        #expect(query.targets[0].replies.isEmpty && query.targets[0].unreachable == .endless)
+    }
+
     @Test("a silent peer counts as gone after 200 ms if another peer reports that it refuses")
     func refusalOfOthers() throws {
         var query = query()
@@ -60,13 +72,24 @@ struct PeerQueryTests {
         #expect(statuses == [.unreachable(.noAnswer), .unreachable(.refused)])
     }
 
+    @Test("a reply counts even if the name of its peer is still being looked up at the end")
+    func answeredBeforeLookup() {
+        var query = query(.paths, .quick)
+        _ = query.requests(at: instant(0))
+        query.handle(.reply(state(1), from: 0, sequence: 100), at: instant(1))
+        let silence = UnreachableReason.unresolved("db1", within: .milliseconds(2))
+        for index in 0...1 { query.handle(.unreachable(silence, index), at: instant(2)) }
+        #expect(query.targets.map(\.replies.count) == [1, 0])
+        #expect(query.targets.map(\.unreachable) == [nil, silence])
+    }
+
     @Test("only the answer that is awaited counts, and it counts once")
     func strangers() {
         var query = query(of: 1)
         query.handle(.reply(state(9), from: 0, sequence: 100), at: instant(0))
         _ = query.requests(at: instant(0))
         query.handle(.reply(state(9), from: 0, sequence: 99), at: instant(1))
-        let other = Reply.history(HistoryPage(changes: [], hasMore: false))
+        let other = Reply.history(LeaderChangePage(changes: [], hasMore: false))
         query.handle(.reply(other, from: 0, sequence: 100), at: instant(1))
         #expect(query.targets[0].replies == [])
         query.handle(.reply(state(1), from: 0, sequence: 100), at: instant(2))

@@ -11,9 +11,9 @@ struct PathTests {
             (nil, "b.json", ["cluster.json"], "b.json"),
             (nil, "", ["cluster.json", "/etc/raft/cluster.json"], "cluster.json"),
             (nil, nil, ["/etc/raft/cluster.json"], "/etc/raft/cluster.json"),
-            (nil, nil, [], "cluster.json"),
-        ] as [(String?, String?, [String], String)])
-    func path(_ given: String?, _ variable: String?, _ files: [String], _ path: String) {
+            (nil, nil, [], nil),
+        ] as [(String?, String?, [String], String?)])
+    func path(_ given: String?, _ variable: String?, _ files: [String], _ path: String?) {
         #expect(
             ClusterConfiguration.path(given: given, variable: variable, exists: files.contains)
                 == path)

@@ -46,7 +46,7 @@ private let goodPort = #""host:port" with a port from 1 to 65535 after the last 
 private let milliseconds = "a whole number of milliseconds"
 let note = "begin the key of a note with _"
 let allKeys =
-    "one of the keys cluster, heartbeatMilliseconds, electionTimeoutMilliseconds, probing, preempt, keyFile,"
+    "one of the keys cluster, heartbeatMilliseconds, electionTimeoutMilliseconds, probing, preempt, bootstrap, keyFile,"
     + " unsigned, logLevel, peers"
 
 @Suite("Invalid configurations are rejected in one line that names the key")

@@ -11,7 +11,7 @@ private struct Stranger: StateMachine {
     func snapshot() -> [UInt8] { [] }
 }
 
-@Suite("Bad input gets an error", .serialized)
+@Suite("Bad input gets an error", .serialized, .limited)
 struct ErrorTests {
     private func reason(_ call: () async throws -> Void) async -> String {
         do { try await call() } catch PeerError.failed(let reason) { return reason } catch {}
@@ -36,6 +36,26 @@ struct ErrorTests {
         #expect(await open(1).contains("in use"))
         _ = holder.take()
         #expect(await open(2).contains("peer 1 of cluster test"))
+    }
+
+    @Test("after a reload, the peer examines the addresses of the new file as it does at its start")
+    func reloadedAddresses() async throws {
+        let (trio, id, lines) = (try Trio(count: 1), NodeID(1), Locked([String]()))
+        let peer = try Peer(
+            Tally(), configuration: trio.configuration, id: id,
+            dataDirectory: trio.cluster.directory.file("data")
+        ) { line in lines.withLock { $0.append(line) } }
+        let run = Task { try await peer.run() }
+        let own = trio.cluster[id].address
+        let peers = #"{"id":1,"address":"\#(own)"},{"id":2,"address":"[::1]:\#(own.port)"}"#
+        try trio.cluster.directory.write(
+            #"{"cluster":"test","peers":[\#(peers)]}"#, to: "cluster.json")
+        try peer.reload()
+        try await waitUntil("a warning") {
+            lines.withLock { $0.contains { $0.hasSuffix("they cannot talk to each other") } }
+        }
+        run.cancel()
+        try await run.value
     }
 
     @Test("run throws if the port is in use, and frees the directory")
@@ -80,11 +100,11 @@ struct ErrorTests {
 
     @Test("a cancelled proposal returns at once, and its outcome is unknown")
     func cancelled() async throws {
-        try await Trio.running(count: 1) { trio in
-            let (peer, command) = (try await trio.leader().peer, [Tally.block, 2])
-            defer { _ = Tally.gate.withLock { $0.insert(command) } }
-            let proposal = Task { try await peer.propose(command) }
-            try await Task.sleep(for: .milliseconds(20))
+        let gate = Gate()
+        try await Trio.running(count: 1, machine: Tally(applying: gate)) { trio in
+            let peer = try await trio.leader().peer
+            let proposal = Task { try await peer.propose([2]) }
+            try await gate.waitForArrivals(1)
             proposal.cancel()
             await #expect(throws: PeerError.outcomeUnknown) { try await proposal.value }
         }

@@ -3,7 +3,7 @@ import RaftPeer
 import RaftTesting
 import Testing
 
-@Suite("Work runs only under the lease", .serialized)
+@Suite("Work runs only under the lease", .serialized, .limited)
 struct LeadTests {
     private struct Failure: Error, Equatable {}
 
@@ -68,17 +68,34 @@ struct LeadTests {
         }
     }
 
-    @Test("the work is cancelled even while apply blocks the peer's thread")
-    func slowApply() async throws {
-        try await Trio.running(count: 1) { trio in
-            let (peer, command) = (try await trio.leader().peer, [Tally.block, 1])
-            defer { _ = Tally.gate.withLock { $0.insert(command) } }
+    @Test("the work is cancelled even while the log blocks the peer's thread")
+    func slowLog() async throws {
+        let (trio, gate) = (try Trio(count: 1), Gate(admitting: .max))
+        let peer = try Peer(
+            Tally(), configuration: trio.configuration, id: NodeID(1),
+            dataDirectory: trio.cluster.directory.file("data")
+        ) { _ in gate.pass() }
+        try await peer.whileRunning {
+            defer { gate.open() }
             await #expect(throws: CancellationError.self) {
                 try await peer.lead { _ in
-                    async let _ = peer.propose(command)
+                    gate.shut()
+                    try peer.reload()
                     try await Task.sleep(for: .seconds(120))
                 }
             }
+        }
+    }
+
+    @Test("after a restart, the work sees every confirmed command")
+    func restart() async throws {
+        try await Trio.running(count: 1) { trio in
+            let id = NodeID(1)
+            try await trio.leader().peer.propose(100, of: one(bytes: 9_000))
+            try await trio.stop(id)
+            let gate = Gate(admitting: .max)
+            let peer = try trio.start(id, Tally(applying: gate, pause: .milliseconds(4)))
+            #expect(try await peer.lead { _ in gate.arrivals } == 100)
         }
     }
 

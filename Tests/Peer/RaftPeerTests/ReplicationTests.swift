@@ -3,7 +3,7 @@ import RaftPeer
 import RaftTesting
 import Testing
 
-@Suite("Peers in one process replicate a state machine", .serialized)
+@Suite("Peers in one process replicate a state machine", .serialized, .limited)
 struct ReplicationTests {
     @Test(
         "a proposal returns its response, every peer applies it, and a follower names the leader",
@@ -51,7 +51,11 @@ struct ReplicationTests {
                 #"{"cluster":"test","peers":[\#(entry)]}"#, to: "cluster.json")
             for peer in trio.peers.values { try peer.reload() }
             try await waitUntil("one member") { try trio.members(of: id) == [id] }
-            for other in trio.cluster.ids where other != id { try await trio.stop(other) }
+            for (other, peer) in trio.peers where other != id {
+                try await waitUntil("the status") { await peer.status.isRemoved }
+                try await trio.stop(other)
+            }
+            #expect(await !leader.status.isRemoved)
             #expect(try await leader.propose([1]) == Array("6".utf8))
         }
     }
@@ -76,16 +80,46 @@ struct ReplicationTests {
         }
     }
 
+    @Test("readLocally sees the saved snapshot before run")
+    func beforeRun() async throws {
+        try await Trio.running(count: 1) { trio in
+            let id = NodeID(1)
+            try await trio.insist(on: [9])
+            try await trio.fillLog()
+            try await waitUntil("a snapshot") { try trio.hasSnapshot(id) }
+            // This command is saved after the snapshot.
+            try await trio.insist(on: [0])
+            try await trio.stop(id)
+            #expect(try await trio.make(Tally(), id).readLocally { $0.sum } == 9)
+        }
+    }
+
+    @Test("a reload changes the log level, and changes it back")
+    func logLevel() async throws {
+        try await Trio.running(count: 1) { trio in
+            let (id, peer) = try await trio.leader()
+            let peers = #""peers":[{"id":1,"address":"\#(trio.cluster[id].address)"}]"#
+            for (count, (key, level)) in [(#""logLevel":"debug","#, "debug"), ("", "info")]
+                .enumerated()
+            {
+                try trio.cluster.directory.write(
+                    #"{"cluster":"test",\#(key)\#(peers)}"#, to: "cluster.json")
+                try peer.reload()
+                try await peer.propose([1])
+                try await peer.propose([1])
+                #expect(trio.hasLogged("logs at level \(level) from now on"))
+                trio.lines.withLock { $0 = [] }
+                try await peer.propose([1])
+                #expect(trio.hasLogged("debug peer 1") == (count == 0))
+            }
+        }
+    }
+
     @Test("a burst of proposals that is larger than the peer's room waits, and each applies once")
     func burst() async throws {
         try await Trio.running(count: 1) { trio in
             let peer = try await trio.leader().peer
-            let responses = try await withThrowingTaskGroup(of: [UInt8].self) { group in
-                for _ in 0..<300 {
-                    group.addTask { try await peer.propose([UInt8](repeating: 1, count: 2_000)) }
-                }
-                return try await group.reduce(into: Set<[UInt8]>()) { $0.insert($1) }
-            }
+            let responses = try await peer.propose(300, of: one(bytes: 2_000))
             #expect(responses == Set((1...300).map { Array("\($0)".utf8) }))
         }
     }

@@ -6,50 +6,17 @@ import RaftTesting
 import RaftWire
 import Testing
 
-/// Adds up the first byte of each command; the first bytes from 250 on have other effects.
-struct Tally: StateMachine {
-    var sum = 0
-
-    /// The size to which snapshots are padded.
-    var padding = 0
-
-    /// Whether this state was restored from a snapshot.
-    var isRestored = false
-
-    /// `apply` blocks the peer's thread until ``gate`` has the rest of the command.
-    static let block: UInt8 = 250
-    static let gate = Locked(Set<[UInt8]>())
-
-    /// Snapshots become too large to send.
-    static let swell: UInt8 = 251
-
-    init() {}
-
-    init?(snapshot: [UInt8]) {
-        guard let sum = Int(String(decoding: snapshot, as: UTF8.self)) else { return nil }
-        (self.sum, isRestored) = (sum, true)
-    }
-
-    mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
-        switch command.first {
-        case Self.block:
-            while !Self.gate.withLock({ $0.contains(command) }) {
-                Poll.pause(for: .milliseconds(2))
-            }
-        case Self.swell: padding = 1 << 26
-        case let first: sum += Int(first ?? 0)
-        }
-        return Array("\(sum)".utf8)
-    }
-
-    func snapshot() -> [UInt8] { Array("\(sum)".utf8) + [UInt8](repeating: 0, count: padding) }
-}
-
 /// The peers of a cluster in this process.
 final class Trio {
     let cluster: Cluster
     private(set) var peers: [NodeID: Peer<Tally>] = [:]
     private var runs: [NodeID: Task<Void, any Error>] = [:]
+
+    /// The state machines with which the peers were started.
+    private(set) var machines: [NodeID: Tally] = [:]
+
+    /// The log lines of all peers.
+    let lines = Locked([String]())
 
     /// A timing with which a busy machine costs no leadership.
     static let patient = Timing(electionTimeout: .seconds(2) ... .seconds(3), isProbing: false)
@@ -65,26 +32,36 @@ final class Trio {
     /// Runs a test with started peers, and stops them afterwards.
     static func running(
         count: Int = 3, keys: [String] = [], timing: Timing = Timing(),
+        machine: @autoclosure () -> Tally = Tally(),
         _ test: (Trio) async throws -> Void
     ) async throws {
         let trio = try Trio(count: count, keys: keys, timing: timing)
-        for id in trio.cluster.ids { try trio.start(id) }
+        for id in trio.cluster.ids { try trio.start(id, machine()) }
         do { try await test(trio) } catch { Issue.record(error) }
+        trio.openGates()
         for id in trio.cluster.ids { try await trio.stop(id) }
     }
 
     func make<Machine: StateMachine>(_ machine: Machine, _ id: NodeID) throws -> Peer<Machine> {
         try Peer(
             machine, configuration: configuration, id: id,
-            dataDirectory: cluster.directory.file("data-\(id)"))
+            dataDirectory: cluster.directory.file("data-\(id)")
+        ) { [lines] line in lines.withLock { $0.append(line) } }
     }
 
     @discardableResult
-    func start(_ id: NodeID) throws -> Peer<Tally> {
-        let peer = try make(Tally(), id)
+    func start(_ id: NodeID, _ machine: Tally = Tally()) throws -> Peer<Tally> {
+        let peer = try make(machine, id)
+        machines[id] = machine
         peers[id] = peer
         runs[id] = Task { try await peer.run() }
         return peer
+    }
+
+    func openGates() {
+        for machine in machines.values {
+            for gate in [machine.applying, machine.saving] { gate?.open() }
+        }
     }
 
     func stop(_ id: NodeID) async throws {
@@ -141,10 +118,18 @@ func waitUntil(_ expected: String, _ isTrue: () async throws -> Bool) async thro
 }
 
 extension Trio {
+    func hasLogged(_ text: String) -> Bool { lines.withLock { $0.contains { $0.contains(text) } } }
+
     /// The members, as a running peer reports them.
     func members(of id: NodeID) throws -> [NodeID]? {
         let client = try ClusterClient(cluster.configuration)
         return try client.view(until: .now + .seconds(1)).report(of: id)?.members
+    }
+
+    /// Whether a running peer has a record of the members.
+    func hasRecord(_ id: NodeID) throws -> Bool {
+        try ClusterClient(cluster.configuration).membersReports(until: .now + .seconds(1))
+            .contains { $0.id == id && $0.record != nil }
     }
 
     /// Whether a running peer has replaced a part of its log by a snapshot.
@@ -160,3 +145,25 @@ extension Trio {
             }
     }
 }
+
+extension Peer {
+    /// Runs the peer during a test, and stops it afterwards.
+    func whileRunning(_ test: () async throws -> Void) async throws {
+        let run = Task { try await self.run() }
+        do { try await test() } catch { Issue.record(error) }
+        run.cancel()
+        try await run.value
+    }
+
+    /// Proposes this many copies of a command at the same time, and returns the responses.
+    @discardableResult
+    func propose(_ count: Int, of command: [UInt8]) async throws -> Set<[UInt8]> {
+        try await withThrowingTaskGroup(of: [UInt8].self) { group in
+            for _ in 0..<count { group.addTask { try await self.propose(command) } }
+            return try await group.reduce(into: []) { $0.insert($1) }
+        }
+    }
+}
+
+/// A command of this size that adds 1.
+func one(bytes: Int) -> [UInt8] { [UInt8](repeating: 1, count: bytes) }

@@ -2,11 +2,10 @@ import Raft
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 @Suite("Resolving the host names of peers")
 struct AddressTests {
-    private static let named = ServerSettings.Peer(
+    private static let named = ClusterFile.Peer(
         id: NodeID(2), address: "two.example:7001", endpoint: nil)
 
     private func rig() -> Rig {
@@ -40,6 +39,18 @@ struct AddressTests {
                 == ["peer 2 at two.example:7001 has the address 10.0.0.2"])
         rig.heartbeat(from: 2, term: 6)
         #expect(rig.server.node.leader == NodeID(2))
+    }
+
+    @Test(
+        "a member that the file omits keeps its known address only if its own disk answered there",
+        arguments: [(Rig.disk(2), "router:7002"), (999, "10.0.0.2:7001")])
+    func omitted(disk: UInt64, address: String) {
+        let earlier = ClusterFile.Peer(
+            id: NodeID(2), address: "router:7002", endpoint: Rig.endpoint(9))
+        var peers = PeerDirectory([earlier], family: .ipv4, at: .zero)
+        peers.hear(NodeID(2), with: disk, from: Rig.endpoint(9), isMember: true, at: .zero)
+        peers.update(listed: [Rig.peer(1)], Rig.settings().record, without: NodeID(1), at: .zero)
+        #expect(peers.address(of: NodeID(2)) == address)
     }
 
     @Test("a failed look-up keeps the addresses")
@@ -111,7 +122,7 @@ struct AddressTests {
 
     /// A rig whose two other peers have names that resolved to their usual addresses.
     private func named() -> Rig {
-        let three = ServerSettings.Peer(
+        let three = ClusterFile.Peer(
             id: NodeID(3), address: "three.example:7001", endpoint: nil)
         var rig = Rig(Rig.settings(peers: [Rig.peer(1), Self.named, three]))
         start(&rig)

@@ -3,7 +3,6 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 @Suite("Which datagrams a server accepts")
 struct BeliefTests {

@@ -1,11 +1,9 @@
 import RaftAuthentication
 import Raft
-import RaftGuard
 import RaftWire
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 @Suite("Client keys")
 struct ClientKeyTests {

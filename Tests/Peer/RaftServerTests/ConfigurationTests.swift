@@ -3,7 +3,6 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 @Suite("Peers with a different cluster.json")
 struct ConfigurationTests {
@@ -13,9 +12,14 @@ struct ConfigurationTests {
     ).digest
     private static let others = Rig.settings(peers: [1, 2, 4].map(Rig.peer)).digest
 
-    @Test("messages from a peer with a different configuration are dropped without a reply")
-    func notBelieved() {
-        var rig = Rig()
+    /// With a record, the ids of a file are only a wish.
+    private static let fixed = Rig.settings().fixed
+
+    @Test(
+        "messages from a peer with a different configuration are dropped without a reply",
+        arguments: [(Rig.settings(), slower), (fixed, larger)])
+    func notBelieved(_ settings: ServerSettings, _ other: ConfigurationDigest) {
+        var rig = Rig(settings)
         let before = rig.server.node
         let messages: [Message] = [
             .requestVote(RequestVote(term: Term(9), candidate: NodeID(2), lastLog: .zero)),
@@ -29,7 +33,7 @@ struct ConfigurationTests {
             .timeoutNow(TimeoutNow(term: Term(4), leader: NodeID(2), lease: .zero)),
         ]
         for message in messages {
-            rig.hear(message, from: 2, configuration: Self.larger)
+            rig.hear(message, from: 2, configuration: other)
             #expect(rig.actions.datagrams.isEmpty)
         }
         #expect(rig.server.node == before)
@@ -55,11 +59,11 @@ struct ConfigurationTests {
     @Test(
         "the log says once what differs, as far as it is known",
         arguments: [
-            (larger, "5 peers, this one 3"), (slower, "another heartbeat or election timeout"),
-            (others, "other ids"),
+            (Rig.settings(), slower, "another heartbeat or election timeout"),
+            (fixed, larger, "5 peers, this one 3"), (fixed, others, "other ids"),
         ])
-    func said(_ digest: ConfigurationDigest, _ difference: String) {
-        var rig = Rig()
+    func said(_ settings: ServerSettings, _ digest: ConfigurationDigest, _ difference: String) {
+        var rig = Rig(settings)
         for _ in 1...3 { rig.heartbeat(from: 2, configuration: digest) }
         #expect(
             rig.messages(of: "otherConfiguration") == [
@@ -77,7 +81,7 @@ struct ConfigurationTests {
 
     @Test("different addresses cause only a warning")
     func layout() {
-        let moved = ServerSettings.Peer(
+        let moved = ClusterFile.Peer(
             id: NodeID(3), address: "10.0.0.9:7001", endpoint: Rig.endpoint(9))
         let digest = Rig.settings(peers: [Rig.peer(1), Rig.peer(2), moved]).digest
         var rig = Rig()
@@ -87,9 +91,9 @@ struct ConfigurationTests {
         #expect(rig.dropped(.otherConfiguration) == "0")
     }
 
-    @Test("a message without a configuration digest is accepted")
+    @Test("a fixed cluster accepts a message without a configuration digest")
     func earlierVersion() {
-        var rig = Rig()
+        var rig = Rig(Self.fixed)
         rig.heartbeat(from: 2, configuration: nil)
         #expect(rig.server.node.leader == NodeID(2))
     }
@@ -103,7 +107,7 @@ struct ConfigurationTests {
             Issue.record("no message to a peer")
             return
         }
-        #expect(digest == Rig.settings().digest)
+        #expect(digest == Rig.settings().introduction(of: 1))
         #expect(rig.state()?.configuration == digest)
     }
 

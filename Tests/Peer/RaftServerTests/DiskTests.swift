@@ -3,7 +3,6 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 /// Keeps the last command, or all commands.
 private struct Shelf: StateMachine {
@@ -26,10 +25,7 @@ private struct Shelf: StateMachine {
 struct SnapshotScheduleTests {
     /// Commits 40 kB in ten commands, reports the free bytes, and returns the snapshot, if any.
     private func snapshot(afterCommands kind: UInt8, free: Int) -> Snapshot? {
-        var rig = Rig()
-        rig.server = ServiceServer(
-            Rig.settings(), restoring: Rig.voter, machine: RigMachine(Shelf()), at: rig.now,
-            using: &rig.generator)
+        var rig = Rig(machine: Shelf())
         rig.lead()
         for ticket in UInt64(1)...10 {
             rig.take(.command([UInt8](repeating: kind, count: 4_000), ticket: ticket))
@@ -54,12 +50,10 @@ struct SnapshotScheduleTests {
 
     @Test("a snapshot is taken even if every commit ends in the middle of a large value")
     func betweenLargeValues() {
-        var settings = Rig.settings()
+        // No datagram holds these entries, and only a fixed peer takes a message without one.
+        var settings = Rig.settings().fixed
         settings.leastLogBytes = 0
-        var rig = Rig(settings)
-        rig.server = ServiceServer(
-            settings, restoring: Rig.voter, machine: RigMachine(Shelf()), at: rig.now,
-            using: &rig.generator)
+        var rig = Rig(settings, machine: Shelf())
         let large = [UInt8](repeating: 7, count: Applier.longestCommand - 1)
         let commands: [[UInt8]] = [[1] + large, [0, 8], [1, 9]]
         let entries = zip(commands, UInt64(1)...).map {
@@ -77,7 +71,7 @@ struct SnapshotScheduleTests {
 
 @Suite("A data directory that cannot be written, or was lost")
 struct DiskFaultTests {
-    private static let readOnly = ServiceInput.peer(
+    private static let readOnly = RigInput.peer(
         .disk(.unwritable("open state", isReadOnly: true)))
 
     @Test("a read-only disk shows in the state, the metrics and the log until it is writable")
@@ -109,15 +103,16 @@ struct DiskFaultTests {
     func heldBack() throws {
         var rig = Rig()
         var loop = EventLoop(rig.server)
-        func effects(of input: ServiceInput) -> [EventLoop<ServiceServer<RigMachine>>.Effect] {
+        func effects(of input: RigInput) -> [EventLoop<RigServer>.Effect] {
             loop.add([input])
-            var effects: [EventLoop<ServiceServer<RigMachine>>.Effect] = []
+            var effects: [EventLoop<RigServer>.Effect] = []
             while let next = loop.next(at: rig.now, using: &rig.generator) { effects.append(next) }
             return effects
         }
-        _ = effects(
-            of: .peer(.event(.received(.probe(Probe(term: Term(9))), from: NodeID(2), sequence: 1)))
-        )
+        let probe = Datagram.peer(
+            from: NodeID(2), to: NodeID(1), sequence: 1, .probe(Probe(term: Term(9))),
+            configuration: rig.introduction(of: 2))
+        _ = effects(of: .peer(.datagram(.init(try Rig.codec.encode(probe), from: Rig.endpoint(2)))))
         _ = effects(of: Self.readOnly)
         let query = try Rig.codec.encode(.query(.state, sequence: 9))
         var receivers: [SocketAddress] = []
@@ -127,11 +122,9 @@ struct DiskFaultTests {
             receivers += output.requests.map(\.destination)
         }
         #expect(receivers == [Rig.client])
-        var statuses: [Int32?] = []
-        for case .perform(let actions) in effects(of: .signal(.terminate)) {
-            statuses.append(actions.exitStatus)
-        }
-        #expect(statuses == [0])
+        var stops: [Bool] = []
+        for case .perform(let actions) in effects(of: .stop) { stops.append(actions.hasStopped) }
+        #expect(stops == [true])
     }
 
     @Test("files that were written anew are reported for ten minutes, and the peer votes")

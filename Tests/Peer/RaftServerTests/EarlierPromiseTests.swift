@@ -3,15 +3,15 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 @Suite("A peer keeps the promises that it made under a longer election timeout")
 struct EarlierPromiseTests {
     /// A peer with a timeout of 300 ms that has just started with this span on its disk.
     private func started(
-        _ milliseconds: Int?, restoring state: DurableState = Rig.voter, peers: UInt64 = 3
+        _ milliseconds: Int?, restoring state: DurableState = Rig.voter,
+        _ settings: ServerSettings = Rig.settings()
     ) -> Rig {
-        var settings = Rig.settings(peers: (1...peers).map { Rig.peer($0) })
+        var settings = settings
         settings.promiseSpan = milliseconds.map { .milliseconds($0) }
         var rig = Rig(settings, restoring: state)
         rig.take([.peer(.started(Startup(at: Rig.endpoint(1)))), .peer(.tick)])
@@ -94,15 +94,18 @@ struct EarlierPromiseTests {
         #expect(rights(rig) == all)
     }
 
-    @Test("without a saved span, the wait ends when all others have answered this life")
-    func answers() {
-        var rig = started(nil)
+    @Test(
+        "without a saved span, the wait ends when all others have answered this incarnation",
+        // With a record, a peer without a leader keeps asking all members.
+        arguments: [(Rig.settings(), [UInt64(2), 3]), (Rig.settings().fixed, [3])])
+    func answers(_ settings: ServerSettings, askedAgain: [UInt64]) {
+        var rig = started(nil, settings)
         answer(&rig, as: 3, asked: rig.now - .milliseconds(1))
         answer(&rig, as: 2)
         var asked: Set<UInt64> = []
         rig.run(for: .milliseconds(400))
         rig.run(for: .milliseconds(200)) { asked.formUnion($0.sent.map(\.to)) }
-        #expect(asked == [3])
+        #expect(asked.sorted() == askedAgain)
         #expect(rights(rig) == none)
         answer(&rig, as: 3)
         #expect(rights(rig) == all)
@@ -113,8 +116,8 @@ struct EarlierPromiseTests {
     func lengthening() {
         let rig = started(200)
         #expect(spans(rig) == [300])
-        var commit = GroupCommit<ServiceActions>()
-        let output = ServiceOutput(durableChange: rig.saved.first)
+        var commit = GroupCommit<RigActions>()
+        let output = ServerOutput<RigActions>(durableChange: rig.saved.first)
         #expect(commit.take(output) == nil)
         _ = commit.beginWrite()
         #expect(commit.endWriteWithoutLog().persisted.promiseSpan == .milliseconds(300))
@@ -139,5 +142,5 @@ struct EarlierPromiseTests {
     }
 
     @Test("a single peer without a saved span does not wait")
-    func single() { #expect(spans(started(nil, peers: 1)) == [300]) }
+    func single() { #expect(spans(started(nil, Rig.settings(peers: [Rig.peer(1)]))) == [300]) }
 }

@@ -4,11 +4,10 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 /// Peer 1, which has keys and follows peer 2, and an eavesdropper that replays mutated traffic.
 private struct FuzzedServer {
-    private(set) var server: ServiceServer<RigMachine>
+    private(set) var server: RigServer
     private(set) var received = 0
     private(set) var answered = 0
     /// The recorded datagrams and their sources.
@@ -23,9 +22,10 @@ private struct FuzzedServer {
 
     init(seed: UInt64) {
         var generator = SplitMix64(seed: seed)
-        server = ServiceServer(
-            Rig.settings(keys: KeySettings(.test(1))), restoring: Rig.voter, reaching: .ipv4,
-            at: now, using: &generator)
+        server = EmbeddedServer(
+            RaftServer(
+                Rig.settings(keys: KeySettings(.test(1))), restoring: Rig.voter, at: now,
+                using: &generator))
         leader = Authenticator(
             id: 2, cluster: "demo", others: [1, 3], ring: .test(1), unsigned: .refused,
             using: &generator)
@@ -75,7 +75,7 @@ private struct FuzzedServer {
                 term: Term(5), leader: NodeID(2), previous: .zero, commit: .zero, cause: .timeout))
         let datagram = Datagram.peer(
             from: NodeID(2), to: NodeID(1), sequence: sequence, message,
-            configuration: Rig.settings().digest)
+            configuration: Rig.settings().introduction(of: 2))
         let bytes = (try? Rig.codec.encode(datagram)) ?? []
         var waiting = leader.sign(bytes, to: 1, at: now - .zero).map { [$0] } ?? []
         while !waiting.isEmpty {

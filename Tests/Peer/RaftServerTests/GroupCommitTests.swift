@@ -1,19 +1,19 @@
 import Raft
-import RaftGuard
 import RaftWire
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 @Suite("Group commit: one write saves all pending changes")
 struct GroupCommitTests {
     /// A step that saves `change` and is identified by its look-up of peer `number`.
-    private func step(_ number: UInt64, saving change: DurableChange? = nil) -> ServiceOutput {
+    private func step(_ number: UInt64, saving change: DurableChange? = nil) -> ServerOutput<
+        RigActions
+    > {
         var turn = Turn(at: .zero, seed: 0)
         if let change { turn.save(change) }
         turn.output.actions.lookups = [NodeID(number)]
-        return turn.end(adding: ServiceActions())
+        return turn.end(adding: RigActions())
     }
 
     private func vote(in term: UInt64) -> DurableChange {
@@ -31,13 +31,13 @@ struct GroupCommitTests {
                 }))
     }
 
-    private func numbers(_ actions: [ServiceActions]) -> [UInt64] {
+    private func numbers(_ actions: [RigActions]) -> [UInt64] {
         actions.flatMap(\.lookups).map(\.number)
     }
 
     @Test("entries do not delay their step, and pending entries are merged into one write")
     func entriesOnly() {
-        var commit = GroupCommit<ServiceActions>()
+        var commit = GroupCommit<RigActions>()
         #expect(commit.take(step(1, saving: entries(1...1)))?.lookups == [NodeID(1)])
         #expect(commit.beginWrite() == entries(1...1))
         for index in UInt64(2)...4 {
@@ -51,7 +51,7 @@ struct GroupCommitTests {
 
     @Test("a vote holds back its step and those after it, until it is on the disk")
     func vote() {
-        var commit = GroupCommit<ServiceActions>()
+        var commit = GroupCommit<RigActions>()
         #expect(commit.take(step(1, saving: vote(in: 1))) == nil)
         #expect(commit.take(step(2)) == nil)
         #expect(commit.beginWrite() == vote(in: 1))
@@ -67,7 +67,7 @@ struct GroupCommitTests {
 
     @Test("a drain holds back its step until it is on the disk", arguments: [true, false])
     func drain(_ isDrained: Bool) {
-        var commit = GroupCommit<ServiceActions>()
+        var commit = GroupCommit<RigActions>()
         let change = DurableChange(state: nil, log: nil, isDrained: isDrained)
         #expect(commit.take(step(1, saving: change)) == nil)
         #expect(commit.beginWrite() == change)
@@ -76,16 +76,17 @@ struct GroupCommitTests {
 
     @Test("while a vote hangs on the disk, only the first 1,024 steps keep their replies")
     func hungDisk() {
-        var commit = GroupCommit<ServiceActions>()
+        var commit = GroupCommit<RigActions>()
         _ = commit.take(step(0, saving: vote(in: 1)))
         _ = commit.beginWrite()
-        var reply = ServiceOutput()
+        var reply = ServerOutput<RigActions>()
         reply.actions.datagrams = [
             OutgoingDatagram(bytes: [], destination: Rig.endpoint(2), envelope: nil)
         ]
         for _ in 0..<2_000 { #expect(commit.take(reply) == nil) }
         _ = commit.take(step(1))
-        _ = commit.take(ServiceOutput(durableChange: vote(in: 2), actions: reply.actions))
+        _ = commit.take(
+            ServerOutput<RigActions>(durableChange: vote(in: 2), actions: reply.actions))
         _ = commit.take(step(2))
         let released = commit.endWrite().actions
         #expect(released.count == 1_025)
@@ -96,7 +97,7 @@ struct GroupCommitTests {
 
     @Test("a full disk delays entries until there is space, but does not delay a vote")
     func fullDisk() {
-        var commit = GroupCommit<ServiceActions>()
+        var commit = GroupCommit<RigActions>()
         _ = commit.take(step(1, saving: entries(1...1)))
         _ = commit.beginWrite()
         #expect(commit.endWriteWithoutLog().actions.isEmpty)
@@ -112,27 +113,9 @@ struct GroupCommitTests {
         #expect(commit.beginWrite() == nil)
     }
 
-    @Test("a guard order is sent at once, and only once, while its step waits for the disk")
-    func guardOrders() {
-        var commit = GroupCommit<ServiceActions>()
-        func ordering(_ order: GuardOrder, saving change: DurableChange? = nil) -> ServiceOutput {
-            var output = step(1, saving: change)
-            output.actions.guardOrders = [order]
-            return output
-        }
-        let stop = GuardOrder.stop(by: .zero), extend = GuardOrder.extend(until: .zero)
-        let first = commit.take(ordering(stop, saving: vote(in: 1)))
-        #expect(first?.guardOrders == [stop] && first?.lookups == [])
-        #expect(commit.take(ordering(extend))?.guardOrders == [extend])
-        _ = commit.beginWrite()
-        let released = commit.endWrite().actions
-        #expect(numbers(released) == [1, 1])
-        #expect(released.flatMap(\.guardOrders) == [])
-    }
-
     @Test("a tail that was replaced before it was written is never written")
     func replacedTail() {
-        var commit = GroupCommit<ServiceActions>()
+        var commit = GroupCommit<RigActions>()
         for change in [entries(1...5), entries(3...4, term: 2)] {
             _ = commit.take(step(0, saving: change))
         }
@@ -143,7 +126,7 @@ struct GroupCommitTests {
 
     @Test("a snapshot takes the place of the entries before it, and leaves those after it")
     func snapshot() {
-        var commit = GroupCommit<ServiceActions>()
+        var commit = GroupCommit<RigActions>()
         let last = LogPosition(term: Term(1), index: LogIndex(3))
         let snapshot = Snapshot(last: last, data: [7])
         let compaction = DurableChange(state: nil, snapshot: snapshot, log: nil)
@@ -164,7 +147,9 @@ struct GroupCommitTests {
             term: Term(isGranted ? 5 : 3), candidate: NodeID(2), lastLog: .zero,
             isPreVote: isPreVote)
         let bytes = try Rig.codec.encode(
-            .peer(from: NodeID(2), to: NodeID(1), sequence: 7, .requestVote(request)))
+            .peer(
+                from: NodeID(2), to: NodeID(1), sequence: 7, .requestVote(request),
+                configuration: rig.introduction(of: 2)))
         let output = rig.server.handle(
             [.peer(.datagram(ArrivedDatagram(bytes, from: Rig.endpoint(2))))],
             at: rig.now + .seconds(1),

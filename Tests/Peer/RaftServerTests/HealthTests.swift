@@ -3,7 +3,6 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 @Suite("What an operator reads at 3 a.m.")
 struct HealthTests {
@@ -63,7 +62,7 @@ struct HealthTests {
 
     @Test("a witness or drained peer without a leader logs why it does not campaign")
     func unwilling() {
-        let witness = ServerSettings.Peer(
+        let witness = ClusterFile.Peer(
             id: NodeID(1), address: "10.0.0.1:7001", endpoint: Rig.endpoint(1), priority: 0)
         var drained = Rig.settings()
         drained.isDrained = true
@@ -126,7 +125,6 @@ struct HealthTests {
                 "made a new data directory",
                 "listens at 10.0.0.1:7001, one of 3 peers of cluster demo; saved state is at term 4",
             ])
-        #expect(rig.actions.notifications == [.ready, .status("no leader is known yet")])
         var empty = Rig(restoring: .empty)
         empty.take(.started(Startup(at: Rig.endpoint(1))))
         #expect(empty.log[0].message.hasSuffix("; data directory is empty"))
@@ -153,13 +151,6 @@ struct HealthTests {
         #expect(rig.messages(of: "evenNumber") == (count.isMultiple(of: 2) ? [words] : []))
     }
 
-    @Test("the service manager is notified of the leader")
-    func status() {
-        var rig = Rig()
-        rig.heartbeat(from: 2)
-        #expect(rig.actions.notifications == [.status("follows peer 2 in term 5")])
-    }
-
     @Test("node events are logged with a name and machine-readable fields")
     func fields() {
         var rig = Rig()
@@ -169,7 +160,7 @@ struct HealthTests {
         #expect(
             record?.fields
                 == [.number("term", 5), .number("leader", 2), .text("reason", "timeout")])
-        let awaited = LogRecord(Observation.votingRightsAwaited([NodeID(2), NodeID(3)]))
+        let awaited = LogLine(Observation.votingRightsAwaited([NodeID(2), NodeID(3)]))
         #expect(awaited.fields == [.text("others", "2, 3")], "no field stands there twice")
     }
 
@@ -183,10 +174,10 @@ struct HealthTests {
             (.transferRefused(.underWay(to: peer)), "underWay"),
         ]
         for (observation, word) in observations {
-            #expect(LogRecord(observation).fields.last == .text("reason", word))
+            #expect(LogLine(observation).fields.last == .text("reason", word))
         }
         #expect(
-            LogRecord.configurationRefused("line 3: no such key").fields
+            LogLine.configurationRefused("line 3: no such key").fields
                 == [.text("detail", "line 3: no such key")])
     }
 }

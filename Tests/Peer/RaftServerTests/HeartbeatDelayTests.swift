@@ -2,7 +2,6 @@ import Raft
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 @Suite("A leader that is starved of CPU time")
 struct HeartbeatDelayTests {

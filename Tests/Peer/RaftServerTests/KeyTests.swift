@@ -1,11 +1,9 @@
 import RaftAuthentication
 import Raft
-import RaftGuard
 import RaftWire
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 @Suite("Keys between peers")
 struct KeyTests {
@@ -190,17 +188,15 @@ struct KeyTests {
         }
     }
 
-    @Test("SIGHUP reloads the keys; an invalid file is logged, and the old keys stay")
+    @Test("a reload replaces the keys; an invalid file is logged, and the old keys stay")
     func reload() {
         var keyed = KeyedRig(others: .test(2))
-        #expect(keyed.rig.take(.signal(.hangUp)).readsFiles)
         keyed.rig.take(.keysRefused("cluster.key: line 2: expected a key"))
         #expect(
             keyed.rig.messages(of: "keysRefused") == [
                 "key file refused, the old keys stay: cluster.key: line 2: expected a key"
             ])
         #expect(keyed.rig.state()?.key == "\(KeyRing.test(1).signing.id)")
-        keyed.rig.take(.signal(.hangUp))
         keyed.rig.take(.keysRead(.test(2, 1)))
         #expect(keyed.rig.state()?.key == "\(KeyRing.test(2).signing.id)")
         keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)

@@ -1,11 +1,9 @@
 import RaftAuthentication
 import Raft
-import RaftGuard
 import RaftWire
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 /// Peer 1 with keys, plus the authenticators of peers 2 and 3.
 struct KeyedRig {
@@ -33,7 +31,7 @@ struct KeyedRig {
     mutating func signed(_ message: Message, from id: UInt64) -> [UInt8] {
         let datagram = Datagram.peer(
             from: NodeID(id), to: NodeID(1), sequence: 7, message,
-            configuration: Rig.settings().digest)
+            configuration: rig.introduction(of: id))
         let bytes = (try? Rig.codec.encode(datagram)) ?? []
         return others[id]?.sign(bytes, to: 1, at: .zero) ?? []
     }
@@ -102,13 +100,6 @@ struct KeyedRig {
 
     static func query(_ query: Query) -> [UInt8] {
         (try? Rig.codec.encode(.query(query, sequence: 9))) ?? []
-    }
-
-    /// The versions of the will for a peer, best first.
-    func message(to id: UInt64) -> [[UInt8]] {
-        let address = Array("\(Rig.endpoint(id))".utf8)
-        let message = rig.wills.last?.messages.first { $0.address == address }
-        return message?.versions.map(\.bytes) ?? []
     }
 
     mutating func verdict(on bytes: [UInt8], by id: UInt64) -> Verdict? {

@@ -3,15 +3,12 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 extension Rig {
     fileprivate init(appliedBytesPerTurn: Int) {
         var settings = Rig.settings()
         settings.appliedBytesPerTurn = appliedBytesPerTurn
-        self.init(settings)
-        server = ServiceServer(
-            settings, restoring: Rig.voter, machine: RigMachine(Tape()), at: now, using: &generator)
+        self.init(settings, machine: Tape())
     }
 
     fileprivate var tape: [UInt8]? { (server.peer.machine?.base as? Tape)?.bytes }
@@ -32,10 +29,10 @@ struct LargeValueTests {
                 commit: LogIndex(commit)))
     }
 
-    private func input(_ message: Message, from source: UInt64 = 2) throws -> ServiceInput {
+    private func input(_ message: Message, from source: UInt64 = 2) throws -> RigInput {
         let datagram = Datagram.peer(
             from: NodeID(2), to: NodeID(1), sequence: 7, message,
-            configuration: Rig.settings().digest)
+            configuration: Rig.settings().introduction(of: 2))
         let bytes = try Rig.codec.encode(datagram)
         return .peer(.datagram(ArrivedDatagram(bytes, from: Rig.endpoint(source))))
     }

@@ -1,16 +1,14 @@
 import Raft
-import RaftGuard
 import RaftWire
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 @Suite("What peers remember of each other")
 struct MemoryTests {
-    /// Peer 1 of `peers`, which last followed a leader under the membership `known`.
+    /// Peer 1 of a fixed cluster, which last followed a leader under the membership `known`.
     private func rig(_ peers: [UInt64] = [1, 2, 3], knowing known: [UInt64]) -> Rig {
-        var settings = Rig.settings(peers: peers.map { Rig.peer($0) })
+        var settings = Rig.settings(peers: peers.map { Rig.peer($0) }).fixed
         settings.memory = ClusterMemory(members: known.map { NodeID($0) })
         return Rig(settings)
     }
@@ -61,7 +59,9 @@ struct MemoryTests {
 
     @Test("new terms are saved together after a delay, and only if they changed")
     func savesTerms() {
-        var rig = rig(knowing: [1, 2, 3])
+        var settings = Rig.settings()
+        settings.memory = ClusterMemory(members: settings.peers.map(\.id))
+        var rig = Rig(settings)
         rig.heartbeat(from: 2, term: 5)
         #expect(rig.actions.memory == nil)
         var saved: [ClusterMemory] = []
@@ -169,40 +169,5 @@ struct MemoryTests {
         #expect(probes(after: .milliseconds(50)) == 1)
         rig.hear(reply(remembering: 4), from: 2)
         #expect(probes(after: .seconds(1)) == 0)
-    }
-
-    @Test("a new cluster with a command warns that the fencing token begins at 1")
-    func newCluster() {
-        for command in [nil, CommandSettings(name: "./svc", exitPolicy: .restart)] {
-            var rig = Rig(command: command, restoring: .empty)
-            rig.take(.tick)
-            let sequence = rig.sent.first?.sequence ?? 0
-            let empty = Probe.Reply(term: .zero, isLeader: false, isEmpty: true, lastLog: .zero)
-            rig.hear(.probeReply(empty), from: 2, sequence: sequence)
-            #expect(rig.messages(of: "bootstrapped").count == 1)
-            #expect(rig.messages(of: "tokenBegins").count == (command == nil ? 0 : 1))
-        }
-    }
-
-    @Test("the time for which a peer reports a failed command doubles with each failure")
-    func failsAgain() {
-        var rig = Rig.running(.resign)
-        var spans: [Duration] = []
-        for _ in 1...3 {
-            let end = CommandEnd(.status(1), because: .itself)
-            rig.take(.guardReport(.ended(rig.server.node.durable.term, end)))
-            spans.append(rig.server.peer.unpreferred(at: rig.now))
-            rig.heartbeat(from: 2, term: rig.server.node.durable.term.number + 1)
-            guard case .appendEntriesReply(let reply)? = rig.sent.last?.message else {
-                Issue.record("\(rig.sent)")
-                return
-            }
-            #expect(reply.hasFailedLately)
-            rig.take(.refused(by: Rig.endpoint(2)))
-            rig.now = rig.now + .seconds(11)
-            rig.lead()
-            rig.take(.guardReport(.started(rig.server.node.durable.term, process: 812)))
-        }
-        #expect(spans == [.seconds(10), .seconds(20), .seconds(40)])
     }
 }

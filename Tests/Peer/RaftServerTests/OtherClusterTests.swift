@@ -4,7 +4,6 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 @Suite("Peers with a different cluster name in cluster.json")
 struct OtherClusterTests {
@@ -36,7 +35,7 @@ struct OtherClusterTests {
             using: &generator)
         let datagram = Datagram.peer(
             from: NodeID(2), to: NodeID(1), sequence: 7, KeyedRig.heartbeat(from: 2),
-            configuration: Rig.settings().digest)
+            configuration: Rig.settings().introduction(of: 2))
         let bytes = try DatagramCodec(cluster: "Demo").encode(datagram)
         let signed = other.sign(bytes, to: 1, at: .zero)
         keyed.deliver(try #require(signed), from: 2)

@@ -1,10 +1,8 @@
 import Raft
-import RaftGuard
 import RaftWire
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 @Suite("Client queries")
 struct QueryTests {
@@ -37,32 +35,6 @@ struct QueryTests {
         let report = rig.state()
         #expect(report?.mayVote == false)
         #expect(report?.awaitedPeers == [NodeID(2), NodeID(3)])
-    }
-
-    @Test("a reply omits optional fields so that it is no larger than its query")
-    func room() throws {
-        let command = CommandSettings(
-            name: "./svc", exitPolicy: .restart, plan: GuardPlan(grace: .seconds(1)))
-        var rig = Rig(command: command)
-        let state = rig.state()
-        let report = try #require(state)
-        #expect(report.command?.state == .idle)
-        let whole = try Rig.codec.encode(.reply(.state(report), from: NodeID(1), sequence: 9))
-        guard case .state(let shorter)? = rig.ask(.state, bytes: whole.count - 1) else {
-            Issue.record("no answer")
-            return
-        }
-        #expect(report.electionTimer != nil)
-        #expect(shorter.electionTimer == nil)
-        #expect(shorter.command?.state == .idle)
-        let most = try Rig.codec.encode(.reply(.state(shorter), from: NodeID(1), sequence: 9))
-        guard case .state(let least)? = rig.ask(.state, bytes: most.count - 1) else {
-            Issue.record("no answer")
-            return
-        }
-        #expect(least.command == nil)
-        #expect(rig.ask(.state, bytes: 100) == nil)
-        #expect(rig.dropped(.shortQuery) == "1")
     }
 
     @Test("Transfer is accepted only from a loopback address")
@@ -113,7 +85,7 @@ struct QueryTests {
         var leader = Rig()
         leader.lead()
         #expect(transfer(&leader, to: 1)?.reason == "it leads already")
-        leader.take(.signal(.terminate))
+        leader.take(.stop)
         #expect(
             transfer(&leader, to: 2)?.reason
                 == "it is stopping, resigning or handing over to another peer")

@@ -3,19 +3,18 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 @Suite("A peer whose log is damaged")
 struct RepairTests {
-    private static let voted = DurableState(
+    static let voted = DurableState(
         term: Term(4), vote: NodeID(3), votingRights: .unlimited)
 
-    private static func position(_ index: UInt64) -> LogPosition {
+    static func position(_ index: UInt64) -> LogPosition {
         LogPosition(term: Term(4), index: LogIndex(index))
     }
 
     /// The reply of a peer whose log ends at this index; an earlier version has `isWhole: nil`.
-    private static func reply(
+    static func reply(
         _ index: UInt64, isWhole: Bool? = true, isLeader: Bool = false, term: UInt64 = 4,
         isEmpty: Bool = false, remembers: Bool = true
     ) -> Probe.Reply {
@@ -26,47 +25,63 @@ struct RepairTests {
         return reply
     }
 
-    private func damaged(members: [UInt64] = [1, 2, 3]) -> Rig {
-        var settings = Rig.settings()
+    func damaged(
+        _ settings: ServerSettings = Rig.settings(), _ state: DurableState = voted,
+        members: [UInt64] = [1, 2, 3]
+    ) -> Rig {
+        var settings = settings
         settings.logDamage = "log, byte 132: the snapshot is damaged"
         settings.memory = ClusterMemory(
             members: members.map(NodeID.init), answers: [.init(NodeID(2), in: Term(4))])
-        var rig = Rig(settings, restoring: Self.voted)
+        var rig = Rig(settings, restoring: state)
         rig.take(.started(Startup(at: Rig.endpoint(1))))
         return rig
     }
 
     /// Lets the others answer every question for this long; a missing reply is silence.
-    private func answer(_ replies: [UInt64: Probe.Reply], to rig: inout Rig, seconds: Int = 2) {
+    func answer(
+        _ replies: [UInt64: Probe.Reply], standings: [UInt64: Standing] = [:], to rig: inout Rig,
+        seconds: Int = 2
+    ) {
         rig.run(for: .seconds(seconds)) { rig in
             for sent in rig.sent {
                 guard case .probe(let probe) = sent.message, probe.isLogDamaged,
                     let reply = replies[sent.to]
                 else { continue }
-                rig.hear(.probeReply(reply), from: sent.to, sequence: sent.sequence)
+                var file = rig.server.peer.digest
+                file.standing = standings[sent.to]
+                rig.hear(
+                    .probeReply(reply), from: sent.to, sequence: sent.sequence, configuration: file)
             }
         }
     }
 
-    private func expectWait(
+    func expectWait(
         _ replies: [UInt64: Probe.Reply], for peers: [UInt64], _ reason: LogRepair.Wait,
+        _ settings: ServerSettings = Rig.settings().fixed, standings: [UInt64: Standing] = [:],
         members: [UInt64] = [1, 2, 3]
     ) {
-        var rig = damaged(members: members)
-        answer(replies, to: &rig)
+        var rig = damaged(settings, members: members)
+        answer(replies, standings: standings, to: &rig)
         #expect(rig.saved == [])
+        let step =
+            ". If that does not end, stop this peer, move its data files away and start it. If "
+            + "there is no leader then, run raftctl recover; the last changes may be lost"
         let (state, ids) = (rig.state(), peers.map(NodeID.init))
         #expect(state?.awaitedPeers == ids && state?.mayVote == false)
         #expect(state?.diskFault == .damaged && rig.metric("raft_disk_fault") == "1")
         #expect(
             rig.messages(of: "repairWaits") == [
                 "cannot replace its damaged log yet: waits for \(ids.asPeers) (\(reason.rawValue))"
+                    + (settings.record == nil ? "" : step)
             ])
     }
 
-    @Test("it keeps its term and its vote, and votes only for the newest log of the others")
-    func repaired() {
-        var rig = damaged()
+    @Test(
+        "it keeps its term and its vote, and votes only for the newest log of the others",
+        arguments: [Rig.settings(), Rig.settings().fixed])
+    func repaired(_ settings: ServerSettings) {
+        var rig = damaged(settings)
         answer([2: Self.reply(9), 3: Self.reply(5)], to: &rig, seconds: 1)
         let rights = VotingRights(floor: .zero, log: Self.position(9))
         let state = DurableState(term: Term(4), vote: NodeID(3), votingRights: rights)
@@ -79,7 +94,8 @@ struct RepairTests {
         #expect(rig.server.node.durable.term == Term(5) && rig.server.node.durable.vote == nil)
     }
 
-    @Test("it waits for a peer that is silent, empty or getting its log back, even under a leader")
+    @Test(
+        "in a fixed cluster, it waits for a silent, empty or incomplete peer, even under a leader")
     func waits() {
         let leader = Self.reply(9, isLeader: true)
         expectWait([2: leader], for: [3], .silent)
@@ -93,7 +109,7 @@ struct RepairTests {
         expectWait([2: Self.reply(9), 3: old], for: [3], .leaderless)
         expectWait([2: Self.reply(9, isLeader: true, term: 3), 3: old], for: [3], .leaderless)
         expectWait([2: leader, 3: Self.reply(8, isWhole: nil)], for: [3], .incomplete)
-        var rig = damaged()
+        var rig = damaged(Rig.settings().fixed)
         answer([2: leader, 3: old], to: &rig, seconds: 1)
         #expect(rig.saved.count == 1)
     }
@@ -106,7 +122,22 @@ struct RepairTests {
         expectWait([2: new, 3: new], for: [2, 3], .unacquainted)
     }
 
-    @Test("a reply counts neither if it is old nor if it answers an earlier life")
+    @Test("a peer that has never had the right to vote does not wait to be remembered")
+    func neverHeard() {
+        let state = DurableState(term: Term(4), vote: nil, votingRights: nil)
+        var rig = damaged(Rig.settings().fixed, state)
+        let stranger = Self.reply(9, remembers: false)
+        answer([2: stranger, 3: stranger], to: &rig, seconds: 1)
+        #expect(rig.messages(of: "logReplaced").count == 1 && rig.saved.first?.state == state)
+    }
+
+    @Test("a peer that has never been in a term has no entries, and waits for no other peer")
+    func neverInTerm() {
+        let rig = damaged(Rig.settings(), .empty)
+        #expect(rig.messages(of: "logReplaced").count == 1 && rig.saved.first?.state == .empty)
+    }
+
+    @Test("a reply counts neither if it is old nor if it answers an earlier incarnation")
     func staleReplies() {
         var rig = damaged()
         answer([2: Self.reply(9)], to: &rig)
@@ -116,7 +147,7 @@ struct RepairTests {
         #expect(rig.saved == [] && rig.state()?.awaitedPeers == [NodeID(2)])
     }
 
-    @Test("while it waits, it answers no peer and saves nothing, and a signal still stops it")
+    @Test("while it waits, it answers no peer and saves nothing, and can still be stopped")
     func untouched() {
         var rig = damaged()
         let request = RequestVote(term: Term(9), candidate: NodeID(3), lastLog: Self.position(5))
@@ -126,7 +157,7 @@ struct RepairTests {
         }
         rig.heartbeat(from: 2, term: 9)
         _ = (rig.ask(.drain), rig.ask(.vouch))
-        #expect(rig.take(.signal(.terminate)).exitStatus == 0)
+        #expect(rig.take(.stop).hasStopped)
         #expect(rig.saved == [])
     }
 
@@ -136,9 +167,9 @@ struct RepairTests {
         return .probe(probe)
     }
 
-    private func hasWholeLog(_ rig: inout Rig) -> Bool? {
+    func replyToDamagedPeer(_ rig: inout Rig) -> Probe.Reply? {
         rig.hear(Self.question, from: 2)
-        for case .probeReply(let reply) in rig.sent.map(\.message) { return reply.hasWholeLog }
+        for case .probeReply(let reply) in rig.sent.map(\.message) { return reply }
         return nil
     }
 
@@ -148,9 +179,9 @@ struct RepairTests {
         for (rights, isWhole) in [(VotingRights?.none, false), (behind, false), (.unlimited, true)]
         {
             var rig = Rig(restoring: DurableState(term: Term(4), vote: nil, votingRights: rights))
-            #expect(hasWholeLog(&rig) == isWhole)
+            #expect(replyToDamagedPeer(&rig)?.hasWholeLog == isWhole)
             rig.take(.disk(.unwritable("gone", isReadOnly: false)))
-            #expect(hasWholeLog(&rig) == false)
+            #expect(replyToDamagedPeer(&rig)?.hasWholeLog == false)
         }
     }
 

@@ -1,21 +1,55 @@
 import Raft
-import RaftStore
+import RaftWire
 
 @testable import RaftServer
-@testable import RaftService
 
-/// Any state machine of a test; a snapshot can restore only a store.
-struct RigMachine: StoreKeeper {
+typealias RigServer = EmbeddedServer<RigMachine>
+typealias RigInput = RigServer.Input
+typealias RigActions = RigServer.Actions
+
+extension Rig {
+    /// This peer has no work, and so no jobs for it.
+    struct Work {
+        func note(_ actions: RigActions) -> [RigInput] { [] }
+    }
+
+    init(
+        _ settings: ServerSettings = settings(), restoring durable: DurableState = voter,
+        log: Log = Log(), machine: (any StateMachine)? = nil,
+        reaching family: SocketAddress.Family = .ipv4
+    ) {
+        self.init(starting: { now, generator in
+            // An empty data directory has no record.
+            EmbeddedServer(
+                RaftServer(
+                    durable.isEmpty ? settings.fixed : settings, restoring: durable, log: log,
+                    machine: machine.map { RigMachine($0) }, reaching: family, at: now,
+                    using: &generator))
+        })
+    }
+
+    var metrics: PrometheusText { server.prometheus(at: now) }
+
+    func prepareWork() {}
+}
+
+extension EmbeddedServer {
+    var node: RaftNode { peer.node }
+
+    func state(at now: Instant) -> StateReport { peer.state(at: now) }
+
+    func prometheus(at now: Instant) -> PrometheusText { peer.prometheus(at: now) }
+}
+
+/// Any state machine of a test; a snapshot can restore only a tape.
+struct RigMachine: StateMachine {
     var base: any StateMachine
-
-    var store: Store? { base as? Store }
 
     init(_ base: any StateMachine) { self.base = base }
 
     init?(snapshot: [UInt8]) {
-        guard let machine: any StateMachine = Store(snapshot: snapshot) ?? Tape(snapshot: snapshot)
-        else { return nil }
-        base = machine
+        guard let tape = Tape(snapshot: snapshot) else { return nil }
+        base = tape
     }
 
     mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
@@ -48,15 +82,4 @@ struct Tape: StateMachine {
     }
 
     func snapshot() -> [UInt8] { bytes }
-}
-
-// Short names for the actions of the peer.
-extension ServiceActions {
-    var datagrams: [OutgoingDatagram] {
-        get { peer.datagrams }
-        set { peer.datagrams = newValue }
-    }
-
-    var lookups: [NodeID] { peer.lookups }
-    var memory: ClusterMemory? { peer.memory }
 }

@@ -1,37 +1,31 @@
 import Raft
-import RaftGuard
 import RaftWire
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
-/// Peer 1 in a cluster of three, with a manual clock and a record of everything it did.
+/// Peer 1 in a recorded cluster of three, with a manual clock and a note of everything it did.
+///
+/// The tests of the service share this file, and have their own `Rig+Server.swift`.
 struct Rig {
-    var server: ServiceServer<RigMachine>
+    var server: RigServer
     var now: Instant
     var generator = SplitMix64(seed: 1)
 
     /// The actions from the last input.
-    private(set) var actions = ServiceActions()
+    private(set) var actions = RigActions()
 
     /// What was written into the log since the start.
-    private(set) var log: [LogRecord] = []
+    private(set) var log: [LogLine] = []
 
     /// What was saved, in order.
     private(set) var saved: [DurableChange] = []
 
-    /// All wills since the start.
-    private(set) var wills: [Will] = []
+    /// The notes on the work that follows the lease.
+    private(set) var work = Work()
 
-    /// All other orders to the guard since the start.
-    private(set) var orders: [GuardOrder] = []
-
-    /// All runs of the hook since the start.
-    private(set) var notices: [ChangeNotice] = []
-
-    /// The results of all snapshots and listings that the test has not handed in yet.
-    var jobs: [ServiceInput] = []
+    /// The results of all snapshots and other jobs that the test has not handed in yet.
+    var jobs: [RigInput] = []
 
     /// Whether the others say that they would lead.
     var isWillingToLead = true
@@ -44,67 +38,67 @@ struct Rig {
         SocketAddress(.ipv4(0x0A00_0000 | UInt32(id)), port: 7_001)
     }
 
-    static func peer(_ id: UInt64) -> ServerSettings.Peer {
+    static func peer(_ id: UInt64) -> ClusterFile.Peer {
         .init(id: NodeID(id), address: "10.0.0.\(id):7001", endpoint: endpoint(id))
     }
 
     static func settings(
-        peers: [ServerSettings.Peer] = [peer(1), peer(2), peer(3)], timing: Timing = Timing(),
+        peers: [ClusterFile.Peer] = [peer(1), peer(2), peer(3)], timing: Timing = Timing(),
         keys: KeySettings? = nil
     ) -> ServerSettings {
         ServerSettings(
-            cluster: "demo", id: NodeID(1), peers: peers, timing: timing, keys: keys)
+            cluster: "demo", id: NodeID(1), peers: peers, timing: timing, keys: keys
+        ).recorded
     }
 
     static let voter = DurableState(term: Term(4), vote: nil, votingRights: .unlimited)
 
-    init(
-        _ settings: ServerSettings = settings(), command: CommandSettings? = nil,
-        hasHook: Bool = false, restoring durable: DurableState = voter,
-        reaching family: SocketAddress.Family = .ipv4
-    ) {
+    static func peers(_ priorities: Int...) -> [ClusterFile.Peer] {
+        zip(UInt64(1)..., priorities).map { id, priority in
+            .init(
+                id: NodeID(id), address: "10.0.0.\(id):7001", endpoint: endpoint(id),
+                priority: priority)
+        }
+    }
+
+    init(starting start: (Instant, inout SplitMix64) -> RigServer) {
         now = .zero + .seconds(1_000)
-        server = ServiceServer(
-            settings, command: command, hasHook: hasHook, restoring: durable, reaching: family,
-            at: now, using: &generator)
+        server = start(now, &generator)
     }
 
     @discardableResult
-    mutating func take(_ input: ServiceInput) -> ServiceActions { take([input]) }
+    mutating func take(_ input: RigInput) -> RigActions { take([input]) }
 
     @discardableResult
-    mutating func take(_ input: ServerInput) -> ServiceActions { take([.peer(input)]) }
+    mutating func take(_ input: ServerInput) -> RigActions { take([.peer(input)]) }
 
     @discardableResult
-    mutating func take(_ inputs: [ServiceInput]) -> ServiceActions {
+    mutating func take(_ inputs: [RigInput]) -> RigActions {
         let output = server.handle(inputs, at: now, using: &generator)
         log += output.log
         if let change = output.durableChange { saved.append(change) }
         actions = output.actions
         actions.datagrams = output.requests + actions.datagrams
-        for order in actions.guardOrders {
-            if case .will(let will) = order { wills.append(will) } else { orders.append(order) }
-        }
-        jobs += actions.peer.snapshotJobs.map { .peer($0.run()) }
-        if let job = actions.listingJob { jobs.append(job.run()) }
-        for case .run(let notice) in actions.hook { notices.append(notice) }
-        return confirming(output.durableChange, after: actions)
+        jobs += actions.peer.snapshotJobs.map { .peer($0.run()) } + work.note(actions)
+        let saves = output.durableChange.map { [ServerInput.event(.persisted($0))] } ?? []
+        let record = actions.peer.record == nil ? [] : [ServerInput.recordSaved(failure: nil)]
+        return confirming(saves + record, after: actions)
     }
 
-    /// Confirms the save to the server and returns the resulting actions.
-    private mutating func confirming(_ change: DurableChange?, after first: ServiceActions)
-        -> ServiceActions
+    /// Confirms the saves to the server and returns the resulting actions.
+    private mutating func confirming(_ saves: [ServerInput], after first: RigActions)
+        -> RigActions
     {
-        guard let change else { return first }
-        let next = take(.event(.persisted(change)))
-        actions = next == ServiceActions() ? first : next
+        guard !saves.isEmpty else { return first }
+        let next = take(saves.map(RigInput.peer))
+        actions = next == RigActions() ? first : next
         actions.datagrams = first.datagrams + next.datagrams
         return actions
     }
 
     /// Lets time pass, with a tick at its end only.
     @discardableResult
-    mutating func pass(_ span: Duration) -> ServiceActions {
+    mutating func pass(_ span: Duration) -> RigActions {
         now = now + span
         return take(.tick)
     }
@@ -136,10 +130,10 @@ struct Rig {
         _ message: Message, from: UInt64, to: UInt64 = 1, sequence: UInt64 = 7,
         at source: SocketAddress? = nil, cluster: String = "demo",
         configuration: ConfigurationDigest? = settings().digest
-    ) -> ServiceActions {
+    ) -> RigActions {
         let datagram = Datagram.peer(
             from: NodeID(from), to: NodeID(to), sequence: sequence, message,
-            configuration: configuration)
+            configuration: configuration.map { introduction(of: from, with: $0) })
         let bytes = (try? DatagramCodec(cluster: cluster).encode(datagram)) ?? []
         return take(.datagram(ArrivedDatagram(bytes, from: source ?? Self.endpoint(from))))
     }
@@ -148,7 +142,7 @@ struct Rig {
     mutating func heartbeat(
         from leader: UInt64, term: UInt64 = 5, at source: SocketAddress? = nil,
         configuration: ConfigurationDigest? = settings().digest
-    ) -> ServiceActions {
+    ) -> RigActions {
         let message = AppendEntries(
             term: Term(term), leader: NodeID(leader), previous: .zero, commit: .zero,
             cause: .timeout)
@@ -181,10 +175,20 @@ struct Rig {
         if case .state(let report)? = ask(.state) { report } else { nil }
     }
 
+    /// Sends an operator's request, and returns the reply.
+    mutating func steer(_ query: Query = .drain, from client: SocketAddress = client)
+        -> TransferReport?
+    {
+        switch ask(query, from: client) {
+        case .drain(let report)?, .undrain(let report)?, .vouch(let report)?: report
+        case .state?, .transfer?, .history?, .metrics?, .store?, .members?, .recover?, nil: nil
+        }
+    }
+
     /// The value of a metric; `labels` excludes the cluster and peer labels.
     func metric(_ name: String, _ labels: String = "") -> String? {
         let start = "\(name){cluster=\"demo\",peer=\"1\"\(labels)} "
-        return server.prometheus(at: now).lines.first { $0.hasPrefix(start) }
+        return metrics.lines.first { $0.hasPrefix(start) }
             .map { String($0.dropFirst(start.count)) }
     }
 
@@ -244,9 +248,9 @@ extension Rig {
         }
     }
 
-    /// Starts a guard, wins an election with these peers' votes, and waits for the lease.
+    /// Wins an election with these peers' votes, and waits for the lease.
     mutating func lead(_ peers: [UInt64] = [2, 3]) {
-        if server.run == nil { take(.guardReport(.ready)) }
+        prepareWork()
         while server.node.lease(at: now) == nil {
             now = max(server.deadline, now + .microseconds(1))
             take(.tick)
@@ -258,4 +262,19 @@ extension Rig {
     mutating func leadOn(for span: Duration, _ peers: [UInt64] = [2, 3]) {
         run(for: span) { $0.oblige(peers) }
     }
+}
+
+// Short names for the actions of the peer.
+extension HeldActions {
+    var datagrams: [OutgoingDatagram] {
+        get { peer.datagrams }
+        set { peer.datagrams = newValue }
+    }
+
+    var lookups: [NodeID] {
+        get { peer.lookups }
+        set { peer.lookups = newValue }
+    }
+
+    var memory: ClusterMemory? { peer.memory }
 }

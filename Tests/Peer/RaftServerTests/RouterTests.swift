@@ -4,7 +4,6 @@ import RaftWire
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 @Suite("Peers behind a router")
 struct RouterTests {

@@ -3,7 +3,6 @@ import Raft
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 @Suite("The names of sessions come from the shell's generator")
 struct SessionNameTests {

@@ -2,7 +2,6 @@ import Raft
 import Testing
 
 @testable import RaftServer
-@testable import RaftService
 
 /// Records every command and responds with the count so far.
 private struct Diary: StateMachine {
@@ -26,10 +25,7 @@ struct StateMachineTests {
     private func leader(_ log: Log = Log(), leastLogBytes: Int = 1 << 20) -> Rig {
         var settings = Rig.settings()
         settings.leastLogBytes = leastLogBytes
-        var rig = Rig(settings)
-        rig.server = ServiceServer(
-            settings, restoring: Rig.voter, log: log, machine: RigMachine(Diary()), at: rig.now,
-            using: &rig.generator)
+        var rig = Rig(settings, log: log, machine: Diary())
         rig.lead()
         return rig
     }
@@ -85,7 +81,7 @@ struct StateMachineTests {
                 == [ClientAnswer(ticket: 3, outcome: tooLong)])
         var follower = Rig()
         let refusal = ClientAnswer.Outcome.refused(.notLeader(nil))
-        for input in [ServiceInput.command([], ticket: 4), .read(ticket: 4)] {
+        for input in [RigInput.command([], ticket: 4), .read(ticket: 4)] {
             #expect(follower.take(input).answers == [ClientAnswer(ticket: 4, outcome: refusal)])
         }
     }
@@ -116,10 +112,7 @@ struct StateMachineTests {
 
     @Test("a long log is applied in turns of 64 KiB, and a read waits for the last one")
     func longLog() {
-        var leader = Rig()
-        leader.server = ServiceServer(
-            Rig.settings(peers: [Rig.peer(1)]), restoring: Rig.voter, machine: RigMachine(Diary()),
-            at: leader.now, using: &leader.generator)
+        var leader = Rig(Rig.settings(peers: [Rig.peer(1)]), machine: Diary())
         leader.lead()
         func applied() -> Int { (leader.server.peer.machine?.base as? Diary)?.commands.count ?? 0 }
         // A peer that is alone commits all 250 commands of 4 KiB with one write.

@@ -45,7 +45,9 @@ struct CrashTests {
 
     @Test("a power cut while the members are saved leaves the old or the new ones, and the disk id")
     func members() throws {
-        func life(_ disk: SimulatedDisk, saving records: [[UInt8]]) throws -> ([UInt8]?, UInt64?) {
+        func incarnation(_ disk: SimulatedDisk, saving records: [[UInt8]]) throws -> (
+            [UInt8]?, UInt64?
+        ) {
             let files = SimulatedFiles(disk: disk)
             var storage = try DataDirectory.open(path, of: owner, in: files, newDisk: 8)
             for record in records { try storage.save(record: record) }
@@ -55,22 +57,49 @@ struct CrashTests {
         let earlier = SimulatedDisk()
         _ = earlier.run(script)
         let (whole, records) = (SimulatedDisk(earlier.image), [[1], [2, 2]] as [[UInt8]])
-        _ = try life(whole, saving: records)
+        _ = try incarnation(whole, saving: records)
         let memory = try SimulatedDisk(earlier.image).readBack()
         var found: Set<[UInt8]?> = []
         for call in Self.changes(among: whole.calls) {
             for fault in Self.faults(at: call) {
                 let disk = SimulatedDisk(earlier.image, (call, fault), chance: generator.next())
-                _ = try? life(disk, saving: records)
+                _ = try? incarnation(disk, saving: records)
                 for image in powerCuts(of: disk.image, limit: 8, &generator) {
                     #expect(try SimulatedDisk(image).readBack() == memory)
-                    let (record, id) = try life(SimulatedDisk(image), saving: [])
+                    let (record, id) = try incarnation(SimulatedDisk(image), saving: [])
                     #expect(id == 8)
                     found.insert(record)
                 }
             }
         }
         #expect(found == [nil, [1], [2, 2]])
+    }
+
+    @Test("room that is only reserved survives a power cut, even after a kill and a start")
+    func reservedRoom() throws {
+        let changes = [save(entries: [1], from: 1), save(entries: [1], from: 2, bytes: 1 << 15)]
+        func open(_ disk: SimulatedDisk) throws -> DataDirectory<SimulatedFiles> {
+            disk.freeBytes = 1 << 17
+            return try DataDirectory.open(path, of: owner, in: SimulatedFiles(disk: disk))
+        }
+        func incarnation(_ disk: SimulatedDisk) throws {
+            var storage = try open(disk)
+            for change in changes { try storage.save(change) }
+        }
+        func lastIndex(afterPowerCutOf disk: SimulatedDisk) throws -> UInt64 {
+            var nothing = Choices(0)
+            return try SimulatedDisk(disk.image.afterPowerLoss(&nothing)).readBack().log.last.index
+                .number
+        }
+        let whole = SimulatedDisk()
+        try incarnation(whole)
+        #expect(try lastIndex(afterPowerCutOf: whole) == 2)
+        let call = try #require(whole.calls.firstIndex(of: "reserve log.new"))
+        let killed = SimulatedDisk(DiskImage(), (call + 1, .stop))
+        try? incarnation(killed)
+        let restarted = SimulatedDisk(killed.image)
+        _ = try open(restarted)
+        #expect(try lastIndex(afterPowerCutOf: restarted) == 1)
     }
 
     @Test("after a kill, a second crash at any call of the next start loses nothing either")

@@ -21,7 +21,7 @@ struct DamageTests {
         let newest = try Self.state.recover(Self.stateBytes, of: "state").newest
         #expect(newest.state.term == Term(7))
         let copies = [0, 2048, 4096, 6144]
-        for offset in copies.flatMap({ $0..<($0 + StateRecord.size) }) {
+        for offset in copies.flatMap({ $0..<($0 + StateRevision.size) }) {
             for bit in 0..<8 {
                 var bytes = Self.stateBytes
                 bytes[offset] ^= 1 << bit
@@ -36,7 +36,7 @@ struct DamageTests {
     func flippedPadding() throws {
         var bytes = Self.stateBytes
         let newest = try Self.state.recover(bytes, of: "state").newest
-        for offset in bytes.indices where offset % 2048 >= StateRecord.size {
+        for offset in bytes.indices where offset % 2048 >= StateRevision.size {
             bytes[offset] ^= 0xFF
         }
         let read = try Self.state.recover(bytes, of: "state")
@@ -50,7 +50,7 @@ struct DamageTests {
             for bits in [0..<1, 4..<8] {
                 var bytes = Self.stateBytes
                 for copy in [slot, slot + 2048] { bytes[copy + 104] ^= UInt8(bits.upperBound) }
-                #expect(throws: StorageError.damaged(file: "state", offset: slot, .record)) {
+                #expect(throws: StorageError.damaged(file: "state", offset: slot, .revision)) {
                     try Self.state.recover(bytes, of: "state")
                 }
             }
@@ -71,9 +71,9 @@ struct DamageTests {
 
     @Test("the maximum sequence number counts as damage, even with a valid checksum")
     func lastNumber() {
-        let record = StateRecord(sequence: .max, state: .empty, logEnd: FileHeader.size)
+        let record = StateRevision(sequence: .max, state: .empty, logEnd: FileHeader.size)
         let slots = Self.state.blank.prefix(StateImage.slotSize) + Self.state.slot(with: record)
-        #expect(throws: StorageError.damaged(file: "state", offset: 4096, .record)) {
+        #expect(throws: StorageError.damaged(file: "state", offset: 4096, .revision)) {
             try Self.state.recover(Array(slots), of: "state")
         }
     }

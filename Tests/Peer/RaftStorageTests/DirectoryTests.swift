@@ -22,7 +22,7 @@ struct DirectoryTests {
     func drained() throws {
         let files = SimulatedFiles(disk: SimulatedDisk())
         /// Opens the directory, saves something, and says whether the peer is drained.
-        func life(
+        func incarnation(
             _ body: (inout DataDirectory<SimulatedFiles>) throws(StorageError) -> Void = { _ in }
         ) throws -> [Bool] {
             var storage = try DataDirectory.open(path, of: owner, in: files)
@@ -30,34 +30,35 @@ struct DirectoryTests {
             try body(&storage)
             return [before, storage.isDrained]
         }
-        let first = try life { storage throws(StorageError) in
+        let first = try incarnation { storage throws(StorageError) in
             try storage.save(DurableChange(state: nil, log: nil, isDrained: true))
             try storage.save(RaftStorageTests.save(.unlimited, term: 7, vote: 2))
         }
         #expect(first == [false, true])
         // Each start writes the newest record again.
-        #expect(try life() == [true, true])
-        let third = try life { storage throws(StorageError) in
+        #expect(try incarnation() == [true, true])
+        let third = try incarnation { storage throws(StorageError) in
             try storage.save(DurableChange(state: nil, log: nil, isDrained: false))
         }
         #expect(third == [true, false])
-        #expect(try life() == [false, false])
+        #expect(try incarnation() == [false, false])
     }
 
     @Test("the span of the promises survives votes and restarts")
     func promiseSpan() throws {
         let files = SimulatedFiles(disk: SimulatedDisk())
-        func life(saving changes: DurableChange...) throws -> Duration? {
+        func incarnation(saving changes: DurableChange...) throws -> Duration? {
             var storage = try DataDirectory.open(path, of: owner, in: files)
             let found = storage.promiseSpan
             for change in changes { try storage.save(change) }
             return found
         }
         let vote = RaftStorageTests.save(.unlimited, term: 7, vote: 2)
-        #expect(try life(saving: DurableChange(promiseSpan: .seconds(3)), vote) == nil)
-        #expect(try life() == .seconds(3))
-        #expect(try life(saving: DurableChange(promiseSpan: .milliseconds(300))) == .seconds(3))
-        #expect(try life() == .milliseconds(300))
+        #expect(try incarnation(saving: DurableChange(promiseSpan: .seconds(3)), vote) == nil)
+        #expect(try incarnation() == .seconds(3))
+        #expect(
+            try incarnation(saving: DurableChange(promiseSpan: .milliseconds(300))) == .seconds(3))
+        #expect(try incarnation() == .milliseconds(300))
     }
 
     @Test("creating a directory is reported once")
@@ -131,7 +132,7 @@ struct DirectoryTests {
     func zeroedState() {
         var image = disk()
         image.replace("\(path)/state", with: [UInt8](repeating: 0, count: StateImage.size))
-        #expect(throws: StorageError.damaged(file: "\(path)/state", offset: 0, .record)) {
+        #expect(throws: StorageError.damaged(file: "\(path)/state", offset: 0, .revision)) {
             try open(image)
         }
     }

@@ -72,7 +72,7 @@ struct ExaminationTests {
 
     @Test("a zeroed state file is reported as damage")
     func damaged() {
-        #expect(throws: StorageError.damaged(file: "\(path)/state", offset: 0, .record)) {
+        #expect(throws: StorageError.damaged(file: "\(path)/state", offset: 0, .revision)) {
             try examine {
                 $0.replace("\(path)/state", with: [UInt8](repeating: 0, count: StateImage.size))
             }

@@ -44,7 +44,7 @@ struct FormatTests {
             term: Term(3), vote: NodeID(4),
             votingRights: VotingRights(
                 floor: Term(5), log: LogPosition(term: Term(6), index: LogIndex(7))))
-        var record = StateRecord(sequence: 2, state: state, logEnd: 0x0809)
+        var record = StateRevision(sequence: 2, state: state, logEnd: 0x0809)
         (record.logSize, record.disk) = (0x0A0B, 0x0C0D)
         let bytes = record.encoded(for: owner)
         #expect(bytes.count == 184)
@@ -54,37 +54,37 @@ struct FormatTests {
         #expect(bytes[168...].number(at: 0) == Checksum.of(bytes[160..<168]))
         // An earlier program writes zeros after the first checksum.
         let earlier = Array(bytes[..<160]) + [UInt8](repeating: 0, count: 24)
-        #expect(StateRecord(copy: earlier[...])?.disk == nil)
-        #expect(StateRecord(copy: earlier[...])?.log == LogExtent(end: 0x0809, size: 0x0809))
+        #expect(StateRevision(copy: earlier[...])?.disk == nil)
+        #expect(StateRevision(copy: earlier[...])?.log == LogExtent(end: 0x0809, size: 0x0809))
         #expect(Array(bytes[..<96]) == FileHeader(kind: .state, owner: owner).encoded)
         let numbers = stride(from: 96, to: 152, by: 8).map { bytes[...].number(at: $0) as UInt64 }
         #expect(numbers == [2, 3, 4, 5, 6, 7, 0x0809])
         #expect(Array(bytes[152..<156]) == [3, 0, 0, 0])
         #expect(bytes[156...].number(at: 0) == Checksum.of(bytes[..<156]))
-        #expect(StateRecord(copy: bytes[...])?.state == state)
+        #expect(StateRevision(copy: bytes[...])?.state == state)
     }
 
     @Test("the span of the promises follows the flags, and zero means that none is saved")
     func promiseSpan() {
-        var record = StateRecord(sequence: 0, state: .empty, logEnd: 96)
+        var record = StateRevision(sequence: 0, state: .empty, logEnd: 96)
         for (span, bytes) in [(nil, [0, 0]), (.milliseconds(0x0B04), [4, 11])]
             as [(Duration?, [UInt8])]
         {
             record.promiseSpan = span
             #expect(Array(record.encoded(for: owner)[154..<156]) == bytes)
-            #expect(StateRecord(copy: record.encoded(for: owner)[...]) == record)
+            #expect(StateRevision(copy: record.encoded(for: owner)[...]) == record)
         }
     }
 
     @Test("the drained flag is one bit, and zero means not drained")
     func drained() {
         for isDrained in [false, true] {
-            let bytes = StateRecord(
+            let bytes = StateRevision(
                 sequence: 0, state: .empty, isDrained: isDrained, logEnd: 96
             ).encoded(for: owner)
             #expect(Array(bytes[152..<156]) == [isDrained ? 4 : 0, 0, 0, 0])
-            #expect(StateRecord(copy: bytes[...])?.isDrained == isDrained)
-            #expect(StateRecord(copy: bytes[...])?.state == .empty)
+            #expect(StateRevision(copy: bytes[...])?.isDrained == isDrained)
+            #expect(StateRevision(copy: bytes[...])?.state == .empty)
         }
     }
 
@@ -92,9 +92,9 @@ struct FormatTests {
     func nobody() {
         for vote in [nil, NodeID(0)] {
             let state = DurableState(term: Term(1), vote: vote, votingRights: nil)
-            let bytes = StateRecord(sequence: 0, state: state, logEnd: 96).encoded(for: owner)
+            let bytes = StateRevision(sequence: 0, state: state, logEnd: 96).encoded(for: owner)
             #expect(bytes[152] == (vote == nil ? 0 : 1))
-            #expect(StateRecord(copy: bytes[...])?.state == state)
+            #expect(StateRevision(copy: bytes[...])?.state == state)
         }
     }
 
@@ -102,7 +102,7 @@ struct FormatTests {
     func log() {
         let entry = LogEntry(term: Term(9), index: LogIndex(3), command: [0xAA, 0xBB])
         let change = LogChange(start: LogIndex(3), entries: [entry])
-        let bytes = LogRecord.encode(change, at: 96, LogLayout(original: owner))
+        let bytes = LogBatch.encode(change, at: 96, LogLayout(original: owner))
         #expect(Array(bytes[..<8]) == Array("RAFT".utf8) + [14, 0, 0, 0])
         #expect(Array(bytes[8..<24]) == [96] + [0, 0, 0, 0, 0, 0, 0, 3] + [0, 0, 0, 0, 0, 0, 0])
         #expect(bytes[24...].number(at: 0) == Checksum.of(bytes[32...]))

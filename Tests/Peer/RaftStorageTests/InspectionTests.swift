@@ -74,6 +74,35 @@ final class InspectionTests {
         #expect(try readBack(disk) == Self.after)
     }
 
+    @Test(
+        "a file that is cut before any call of a save is written anew, even if the save makes it grow",
+        arguments: ["state", "log"], [0, 100])
+    func cutAndGrown(name: String, size: Int) throws {
+        // The votes go to both slots of the state, and the entries outgrow the log's spare room.
+        let changes = [
+            save(.unlimited, term: 8, vote: 1), save(.unlimited, term: 9, vote: 1),
+            save(entries: [9], from: 12, bytes: 9_000),
+        ]
+        for (index, change) in changes.enumerated() {
+            let expected = changes[...index].reduce(Self.before) { $0.steps(of: $1)[1] }
+            // A cut that leaves the header is certain to show only if it comes before the save.
+            for delay in 0..<(size == 0 ? 4 : 1) {
+                let disk = SimulatedDisk()
+                var storage = try running(on: disk)
+                for earlier in changes[..<index] { try storage.save(earlier) }
+                let cut = { (image: inout DiskImage) in
+                    let kept = image.contents(of: "\(path)/\(name)")?.prefix(size) ?? []
+                    image.replace("\(path)/\(name)", with: Array(kept))
+                }
+                if delay == 0 { cut(&disk.image) }
+                if delay > 0 { disk.interference = (disk.calls.count + delay - 1, cut) }
+                try storage.save(change)
+                storage.inspect()
+                #expect(try readBack(disk) == expected, "change \(index), call \(delay)")
+            }
+        }
+    }
+
     @Test("a read-only disk saves nothing until it is writable", arguments: [false, true])
     func readOnly(isIdle: Bool) throws {
         let disk = SimulatedDisk()

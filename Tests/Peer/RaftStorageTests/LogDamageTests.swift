@@ -29,7 +29,7 @@ struct LogSample: Sendable, CustomTestStringConvertible {
         ] {
             let change = change(
                 terms.map { UInt64($0) }, from: base.index.number + UInt64(start), bytes: size)
-            bytes += LogRecord.encode(change, at: bytes.count, layout)
+            bytes += LogBatch.encode(change, at: bytes.count, layout)
             log.make(change)
             records.append((bytes.count, log))
         }
@@ -134,7 +134,7 @@ struct LogDamageTests {
         let sample = LogSample.all[0]
         let blank = sample.bytes.prefix(sample.layout.start)
         #expect(throws: StorageError.damaged(file: "log", offset: blank.count, .entries)) {
-            try sample.recover(blank + LogRecord.encode(change, at: blank.count, sample.layout))
+            try sample.recover(blank + LogBatch.encode(change, at: blank.count, sample.layout))
         }
     }
 

@@ -6,13 +6,13 @@ import Testing
 
 @Suite("The order of calls")
 struct OrderTests {
-    /// The calls needed to save these changes in an existing directory.
+    /// The calls needed to save these changes in an existing directory, except those that only read.
     private func calls(_ durableChange: DurableChange...) throws -> [String] {
         let made = SimulatedDisk()
         _ = try made.readBack()
         let disk = SimulatedDisk(made.image)
         #expect(disk.run(durableChange).error == nil)
-        return Array(disk.calls.dropFirst(made.callsToOpen))
+        return disk.calls.dropFirst(made.callsToOpen).filter { !$0.hasPrefix("read") }
     }
 
     @Test("a vote takes one write and one flush")

@@ -71,10 +71,10 @@ struct PeersFileTests {
 
     @Test("101 peers fit in a slot")
     func largest() {
-        let ids = (0..<101).map { NodeID(UInt64.max - $0) }
+        let ids = (0..<101).map { NodeID(Term.last.number - $0) }
         let memory = ClusterMemory(
             members: ids, answers: ids.map { .init($0, in: .last) },
-            leadership: .init(of: ids[0], in: .last, sequence: .max))
+            leadership: .init(of: ids[0], in: .last, sequence: Term.last.number))
         let image = PeersImage(owner: Owner(cluster: String(repeating: "x", count: 64), id: ids[0]))
         let slot = image.slot(with: .init(sequence: 1, memory: memory))
         #expect(slot.count <= PeersImage.slotSize)

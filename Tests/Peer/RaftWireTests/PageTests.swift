@@ -40,7 +40,7 @@ struct PageTests {
             Issue.record("no history")
             return
         }
-        let one = HistoryPage(
+        let one = LeaderChangePage(
             changes: Array(changes.prefix(page.changes.count + 1)), hasMore: true)
         #expect(throws: WireError.self) {
             try codec.encode(.reply(.history(one), from: NodeID(1), sequence: 2))
@@ -50,7 +50,7 @@ struct PageTests {
     @Test("an empty history gives an empty page")
     func noHistory() throws {
         let bytes = try codec.encode([], from: NodeID(1), sequence: 2, maximumBytes: 1_200)
-        let page = HistoryPage(changes: [], hasMore: false)
+        let page = LeaderChangePage(changes: [], hasMore: false)
         #expect(try codec.decode(bytes) == .reply(.history(page), from: NodeID(1), sequence: 2))
     }
 

@@ -38,8 +38,21 @@ struct BackupReaderTests {
     }
 
     @Test(
+        "a field flags is ignored unless the whole line is like Consul's",
+        arguments: [
+            (#"{"key":"c","flags":0,"value":"42"}"#, "42"),
+            (#"{"key":"c","flags":"rw","value":"test"}"#, "test"),
+            (#"{"key":"c","value":"test","flags":0}"#, "test"),
+            (#"{"key":"c","flags":0,"value":"test","owner":"me"}"#, "test"),
+        ])
+    func ownFlags(line: String, value: String) throws {
+        #expect(try read(Array(line.utf8), by: 1_000).map(\.value) == [Array(value.utf8)])
+    }
+
+    @Test(
         "an error names the line and the mistake",
         arguments: [
+            (#"{"key":"c","flags":0,"value":null}"#, ": flags shows that this is Consul's"),
             (#"{"key":"c","flags":0,"value":"NDI="}"#, ": flags shows that this is Consul's"),
             (#"{"key":"Yw==","create_revision":2,"value":"NDI="}"#, ": create_revision shows"),
             (#"{"key":"c","value":"41","value":"42"}"#, ": value is there twice"),

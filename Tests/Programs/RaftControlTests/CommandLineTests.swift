@@ -22,14 +22,15 @@ struct CommandLineTests {
     }
 
     private static let list =
-        "the commands are state, leader, wait, transfer, drain, undrain, members, recover, vouch, watch, "
+        "the commands are init, invite, join, leave, "
+        + "state, leader, wait, transfer, drain, undrain, members, recover, vouch, watch, "
         + "history, metrics, get, put, delete, keys, export, import, lead, check, serve, keygen, completions"
     private static let usage =
-        "usage: raftctl [--config FILE] [--key-file FILE] [--timeout TIME] [--json]\n"
-        + "               COMMAND"
+        "usage: raftctl [--config FILE] [--cluster NAME] [--key-file FILE]\n"
+        + "               [--timeout TIME] [--json] COMMAND"
     private static let stateUsage =
-        "usage: raftctl state [--all] [--config FILE] [--key-file FILE] [--timeout TIME]\n"
-        + "                     [--json]"
+        "usage: raftctl state [--all] [--config FILE] [--cluster NAME] [--key-file FILE]\n"
+        + "                     [--timeout TIME] [--json]"
 
     @Test(
         "a usage error prints one line about the mistake, and then the usage",
@@ -51,8 +52,8 @@ struct CommandLineTests {
             ),
             (
                 ["metrics", "--json"], "metrics has no flag --json",
-                "usage: raftctl metrics [--here [ID]] [--all] [--config FILE] [--key-file FILE]\n"
-                    + "                       [--timeout TIME]"
+                "usage: raftctl metrics [--here [ID]] [--all] [--config FILE] [--cluster NAME]\n"
+                    + "                       [--key-file FILE] [--timeout TIME]"
             ),
             (
                 ["completions", "csh"], "completions needs a shell: bash, zsh or fish, not csh",

@@ -50,6 +50,22 @@ extension CommandTests {
         }
     }
 
+    @Test(
+        "if the file has swapped two addresses, no request changes the other peer",
+        arguments: ["drain 3", "undrain 3", "vouch 3 --never-ran"])
+    func swappedAddresses(_ line: String) throws {
+        try with { peers in
+            let file = try String(contentsOfFile: peers.path, encoding: .utf8)
+            let swapped = file.replacing(#""id": 2"#, with: "two")
+                .replacing(#""id": 3"#, with: #""id": 2"#).replacing("two", with: #""id": 3"#)
+            try WholeFile.write(swapped, to: peers.path)
+            #expect(
+                peers.run("\(line) --timeout 20s").error
+                    .hasPrefix("peer 3 cannot be asked: peer 2 answers there"))
+            #expect(peers.change { $0.asked.allSatisfy { $0.query == .state } })
+        }
+    }
+
     @Test("drain, undrain and vouch ask the given peer, and print the result")
     func steering() throws {
         try with { peers in
@@ -58,7 +74,7 @@ extension CommandTests {
             #expect(peers.run("undrain 3").text == "peer 3 may lead; peer 2 leads term 5\n")
             #expect(peers.change { $0.drained } == [1])
             #expect(peers.run("vouch 3 --never-ran").text == "peer 3 may vote\n")
-            #expect(peers.asked(of: 3).last == .vouch)
+            #expect(peers.asked(of: 3).filter(\.changesSomething).last == .vouch)
             #expect(peers.run("vouch 3").status == .usage)
             #expect(
                 peers.run("drain").error.hasPrefix(

@@ -25,11 +25,11 @@ struct CommandTests {
             #expect(
                 table.text.hasSuffix(
                     "peer 1 leads term 4; 3 of 3 peers agree; the cluster can lose 1 more peer\n"))
-            #expect(peers.asked(of: 1) == [.state])
+            #expect(peers.asked(of: 1) == [.paths])
             let json = peers.run("state --json")
             #expect(json.text.contains(#","lease":1"#) && json.text.contains(#""holdsLease":true"#))
             #expect(json.text.contains(#","lease":null,"holdsLease":false"#))
-            #expect(peers.asked(of: 1) == [.state, .lease])
+            #expect(peers.asked(of: 1) == [.paths, .lease])
             peers.change { $0.leader = nil }
             #expect(peers.run("state").status == .no)
         }
@@ -115,7 +115,8 @@ struct CommandTests {
             #expect(here.status == .no && here.error.hasPrefix("peer 2 does not answer"))
             #expect(peers.asked(of: 1) == [])
             let all = peers.run("metrics --timeout 20")
-            #expect(all.text.hasSuffix("peer=\"3\"} 0\n"))
+            #expect(all.text.contains("peer=\"3\"} 0\n"))
+            #expect(all.text.hasSuffix("\nraft_healthy{cluster=\"demo\"} 0\n"))
             #expect(all.status == .no && all.error.hasPrefix("none of the 3 peers answer"))
             #expect(peers.run("history --timeout 20").error.hasPrefix("none of the 3 peers answer"))
         }

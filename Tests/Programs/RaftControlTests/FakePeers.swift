@@ -29,8 +29,13 @@ final class FakePeers: Sendable {
         /// Why peers refuse to change anything; `nil` if they obey.
         var refusal: String?
         var command: CommandReport?
+        /// What the followers report of their commands.
+        var standby: CommandReport?
         /// Whether the peers support store requests.
         var hasStore = true
+
+        /// Whether the peers run the library, which refuses store requests.
+        var isLibrary = false
         var fullDisks: Set<UInt64> = []
         var version: String?
         /// The store, and its last entry in the log.
@@ -128,7 +133,7 @@ extension FakePeers.World {
         asked.append((peer, query))
         guard !silent.contains(peer) else { return nil }
         switch query {
-        case .state, .lease: return .state(report(of: peer, tellsLease: query == .lease))
+        case .state, .paths, .lease: return .state(report(of: peer, tellsLease: query == .lease))
         case .transfer(let target): return .transfer(change { $0.elect(target) })
         case .drain:
             return .drain(
@@ -139,7 +144,7 @@ extension FakePeers.World {
         case .undrain: return .undrain(change { $0.drained.remove(peer) })
         case .vouch, .vouchForFile: return .vouch(change { _ in })
         case .members, .recover: return nil
-        case .history: return .history(HistoryPage(changes: [lastChange], hasMore: false))
+        case .history: return .history(LeaderChangePage(changes: [lastChange], hasMore: false))
         case .metrics:
             let text = "raft_term{peer=\"\(peer)\"} \(term)\n"
             return .metrics(MetricsPage(text: text, next: nil))
@@ -150,6 +155,7 @@ extension FakePeers.World {
     /// Answers a single-datagram store request, as a lone leader does.
     private mutating func store(_ inquiry: StoreDatagram, at peer: UInt64) -> Reply? {
         guard hasStore else { return nil }
+        guard !isLibrary else { return .store(.noStore) }
         guard leader == peer else { return .store(.notLeader(leader.map { NodeID($0) })) }
         guard case .question(let piece) = inquiry.part, let question = StoreQuestion(piece.data)
         else { return .store(.unknownQuestion) }
@@ -171,6 +177,7 @@ extension FakePeers.World {
         report.isDrained = drained.contains(peer)
         report.isDiskFull = fullDisks.contains(peer)
         report.version = version
+        report.command = standby
         guard leader == peer else { return report }
         report.command = command
         report.holdsLease = !tellsLease

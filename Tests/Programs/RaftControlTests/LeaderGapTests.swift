@@ -8,8 +8,8 @@ struct LeaderGapTests {
     /// Peer 1 leads term 1; this peer loses it at `end` for a reason, and hears of peer 2 at `next`.
     private func history(
         of peer: UInt64, end: UInt64, _ cause: String, next: UInt64
-    ) -> PeerHistory {
-        PeerHistory(
+    ) -> RememberedChanges {
+        RememberedChanges(
             peer: NodeID(peer),
             changes: [
                 .init(
@@ -23,7 +23,7 @@ struct LeaderGapTests {
     }
 
     /// The cells of the last row, from the length of the leadership on.
-    private func cells(_ histories: PeerHistory...) -> [String] {
+    private func cells(_ histories: RememberedChanges...) -> [String] {
         let line = LeaderTimeline(histories).lines(Paint(isOn: false), at: instant(9_000)) { _ in
             "x"
         }

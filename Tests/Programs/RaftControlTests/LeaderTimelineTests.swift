@@ -10,17 +10,17 @@ import Testing
 struct LeaderTimelineTests {
     private func history(
         of peer: UInt64, _ changes: [(time: UInt64, term: UInt64, leader: UInt64?)]
-    ) -> PeerHistory {
-        PeerHistory(
+    ) -> RememberedChanges {
+        RememberedChanges(
             peer: NodeID(peer),
             changes: changes.map { change in
-                PeerHistory.Change(
+                RememberedChanges.Change(
                     term: Term(change.term), leader: change.leader.map { NodeID($0) },
                     cause: change.term == 1 ? "start" : "refused", at: instant(change.time))
             })
     }
 
-    private func story(_ histories: [PeerHistory], at now: UInt64) -> String {
+    private func story(_ histories: [RememberedChanges], at now: UInt64) -> String {
         LeaderTimeline(histories).lines(Paint(isOn: false), at: instant(now)) {
             "\($0.microseconds / 1_000)"
         }.joined(separator: "\n")
@@ -55,18 +55,19 @@ struct LeaderTimelineTests {
     /// Three leaders, each of whom remembers when its command was first started.
     private func services() -> LeaderTimeline {
         func change(_ time: UInt64, _ term: UInt64, _ leader: UInt64?, _ command: UInt64? = nil)
-            -> PeerHistory.Change
+            -> RememberedChanges.Change
         {
-            PeerHistory.Change(
+            RememberedChanges.Change(
                 term: Term(term), leader: leader.map { NodeID($0) }, cause: "refused",
                 at: instant(time), commandSince: command.map(instant))
         }
         return LeaderTimeline([
-            PeerHistory(peer: NodeID(1), changes: [change(100, 1, 1, 200), change(560, 2, 2)]),
-            PeerHistory(
+            RememberedChanges(
+                peer: NodeID(1), changes: [change(100, 1, 1, 200), change(560, 2, 2)]),
+            RememberedChanges(
                 peer: NodeID(2),
                 changes: [change(101, 1, 1), change(500, 1, nil), change(555, 2, 2, 900)]),
-            PeerHistory(
+            RememberedChanges(
                 peer: NodeID(3),
                 changes: [change(561, 2, 2), change(1_500, 2, nil), change(1_510, 3, 3)]),
         ])
@@ -86,13 +87,13 @@ struct LeaderTimelineTests {
         LeaderTimeline(
             zip(UInt64(1)..., leaders).map { term, leader in
                 func change(_ id: UInt64?, _ time: UInt64, _ command: UInt64? = nil)
-                    -> PeerHistory.Change
+                    -> RememberedChanges.Change
                 {
                     .init(
                         term: Term(term), leader: id.map { NodeID($0) }, cause: "silent",
                         at: instant(time), commandSince: command.map(instant))
                 }
-                return PeerHistory(
+                return RememberedChanges(
                     peer: NodeID(leader.peer),
                     changes: [change(leader.peer, leader.from, leader.command)]
                         + (leader.to.map { [change(nil, $0)] } ?? []))
@@ -151,7 +152,7 @@ struct LeaderTimelineTests {
     }
 
     /// A peer that started while another one led.
-    private let newcomer = PeerHistory(
+    private let newcomer = RememberedChanges(
         peer: NodeID(3),
         changes: [
             .init(
@@ -191,9 +192,9 @@ struct LeaderTimelineTests {
                 LeaderChange(
                     number: 1, term: Term(1), leader: leader, text: "", age: .milliseconds(500))
             }
-            let page = Reply.history(HistoryPage(changes: changes, hasMore: hasMore))
+            let page = Reply.history(LeaderChangePage(changes: changes, hasMore: hasMore))
             return LeaderTimeline([
-                PeerHistory(
+                RememberedChanges(
                     of: NodeID(1), [.init(reply: page, at: instant(1_000), asked: instant(999))])
             ])
         }
@@ -238,8 +239,8 @@ struct LeaderTimelineTests {
         let change = LeaderChange(
             number: 1, term: Term(1), leader: NodeID(1), text: "", age: .milliseconds(900),
             commandAge: .milliseconds(300))
-        let page = Reply.history(HistoryPage(changes: [change], hasMore: false))
-        let history = PeerHistory(
+        let page = Reply.history(LeaderChangePage(changes: [change], hasMore: false))
+        let history = RememberedChanges(
             of: NodeID(1), [.init(reply: page, at: instant(1_000), asked: instant(999))])
         #expect(history.changes.map(\.at) == [instant(100)])
         #expect(history.changes.map(\.commandSince) == [instant(700)])

@@ -29,7 +29,7 @@ struct ServiceViewTests {
             (CommandReport(state: .running, process: 8, since: .zero), ""),
         ]
         for (report, words) in troubles {
-            let view = try changedView { $0[0].command = report }
+            let view = try changedView { ($0[0].command, $0[0].holdsLease) = (report, true) }
             #expect(
                 view.verdict
                     == "peer 1 leads term 4\(words); 3 of 3 peers agree; the cluster can lose 1 more peer"
@@ -37,7 +37,9 @@ struct ServiceViewTests {
             #expect(view.isHealthy == words.isEmpty)
             #expect(view.agreement.leadership != nil, "also where the service does not run")
             let end = try #require(view.table(Paint(isOn: true)).last)
-            #expect(end == Paint(isOn: true)(view.verdict, words.isEmpty ? .good : .bad))
+            let colour: Colour =
+                !words.isEmpty ? .bad : report.state == .running ? .good : .doubtful
+            #expect(end == Paint(isOn: true)(view.verdict, colour))
         }
     }
 
@@ -74,7 +76,11 @@ struct ServiceViewTests {
                     state: .cannotStart, since: .zero, reason: "not found")
             }
         }
-        #expect(view.verdict.hasSuffix("; peers 2 and 3 could not start the service"))
+        #expect(
+            view.verdict.hasSuffix(
+                "; peers 2 and 3 could not start the service; no other peer can start the service: "
+                    + "correct what their logs name, then try one with raftctl transfer"
+            ))
         #expect(view.isHealthy)
     }
 

@@ -20,8 +20,25 @@ struct ServiceWatchTests {
         let lonely = desk.look([.leads(.running, for: 8), .refuses, .follows], at: 11)
         #expect(lonely.text == headline.text)
         #expect(lonely.tone == .warning)
+        #expect(lonely.facts == ["the cluster cannot lose another peer"])
         #expect(
-            lonely.advice == ["the cluster cannot lose another peer", "raftd does not run on db-2"])
+            lonely.findings.map(\.text) == [
+                "raftd does not run on db-2: read in its log why it ended, and start it"
+            ])
+        #expect(
+            lonely.places.map { "\($0.machine) \($0.text) \($0.tone)" } == [
+                "db-1 running good", "db-2 unreachable bad", "db-3 follower unknown",
+            ])
+    }
+
+    @Test("it names the floating address, and the machine that has it")
+    func address() throws {
+        var desk = try Desk()
+        desk.addresses = "10.0.1.99/24"
+        let headline = desk.look([.follows, .leads(.running), .silent], at: 1)
+        #expect(headline.facts.first == "clients reach it at 10.0.1.99/24")
+        #expect(
+            headline.places.map(\.text) == ["follower", "running at 10.0.1.99/24", "unreachable"])
     }
 
     @Test("without a guarded command, it says who leads")
@@ -58,7 +75,8 @@ struct ServiceWatchTests {
         var desk = try Desk()
         let first = desk.look([.leads(.backingOff, exits: 1), .follows, .follows], at: 1)
         #expect(first.text == "billing has ended on db-1: status 3")
-        #expect(desk.look([.leads(.starting, exits: 1), .follows, .follows], at: 2) == first)
+        let next = desk.look([.leads(.starting, exits: 1), .follows, .follows], at: 2)
+        #expect(next.text == first.text && next.tone == first.tone)
         #expect(desk.look([.leads(.running, exits: 1), .follows, .follows], at: 2).tone == .good)
         for state in [CommandReport.State.backingOff, .running, .starting, .backingOff] {
             let headline = desk.look([.leads(state, exits: 8), .follows, .follows], at: 3)
@@ -70,7 +88,7 @@ struct ServiceWatchTests {
                 == .good)
     }
 
-    @Test("it is red only if the majority is certainly lost; silent peers prove nothing")
+    @Test("without a majority it says what to do, and is red only if that is certainly lost")
     func down() throws {
         var desk = try Desk()
         _ = desk.look([.follows, .leads(.running, for: 1), .follows], at: 10)
@@ -83,13 +101,22 @@ struct ServiceWatchTests {
             desk.look([.refuses, .refuses, .refuses], at: 23).text.hasSuffix(
                 "start raftd on db-1, db-2 and db-3"))
         for (answers, text) in [
-            ([Answer.follows, .silent, .silent], "Cannot tell: only db-1 answers"),
-            ([.follows, .silent, .refuses], "Cannot tell: only db-1 answers"),
-            ([.silent, .silent, .silent], "Cannot tell: no peer answers"),
+            (
+                [Answer.follows, .silent, .silent],
+                "No majority of billing answers: bring back db-2 or db-3"
+            ),
+            (
+                [.silent, .follows, .refuses],
+                "No majority of billing answers: bring back db-1 or db-3"
+            ),
+            (
+                [.silent, .silent, .silent],
+                "No peer of billing answers: check the network of this machine"
+            ),
         ] {
             let headline = desk.look(answers, at: 40)
             #expect(headline.text == text)
-            #expect(headline.tone == .unknown)
+            #expect(headline.tone == .warning)
         }
     }
 
@@ -124,7 +151,7 @@ struct ServiceWatchTests {
         var desk = try Desk()
         #expect(
             desk.look([.leads(.running), .silent, .follows], at: 1).advice.last
-                == "db-2 does not answer")
+                == "db-2 does not answer: check the power, the network and the firewall there")
     }
 
     @Test("peers on one host are told apart by number and port")
@@ -156,6 +183,7 @@ private enum Answer {
 private struct Desk {
     private let configuration: ClusterConfiguration
     private var watch: ServiceWatch
+    var addresses: String?
 
     init() throws {
         let peers = (1...3).map { #"{ "id": \#($0), "address": "db-\#($0):7001" }"# }
@@ -188,6 +216,8 @@ private struct Desk {
                     state: $0, since: .seconds(seconds), exits: exits,
                     lastStatus: exits > 0 ? 3 : nil)
             }
+            report.command?.addresses = addresses
+            report.command?.holdsAddresses = addresses != nil
             return .answered(report)
         case .follows: return .answered(report(id, .follower, 4, leader: leader))
         case .stands: return .answered(report(id, .candidate, 5, leader: nil))

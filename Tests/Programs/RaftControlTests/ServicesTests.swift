@@ -65,6 +65,37 @@ struct ServicesTests {
         }
     }
 
+    private func path(_ line: String, in directory: String) throws -> String? {
+        let words = line.split(separator: " ").map(String.init)
+        guard case .run(let arguments) = try Raftctl.syntax.parse(words) else { return nil }
+        return try arguments.configurationPath(in: directory) { $0 }
+    }
+
+    @Test("--cluster names a file of /etc/raft, and the only one there needs no name")
+    func namedCluster() throws {
+        #expect(try path("--cluster web state", in: "/etc/raft") == "/etc/raft/web.json")
+        try with(["web.json": "", "web.key": ""]) { directory in
+            #expect(try path("state", in: directory) == "\(directory)/web.json")
+            #expect(try path("state --config a.json", in: directory) == "a.json")
+            try WholeFile.write("", to: "\(directory)/mail.json")
+            #expect(try path("state", in: directory) == "cluster.json")
+        }
+    }
+
+    @Test(
+        "--cluster takes only a name, and neither --config nor --all",
+        arguments: [
+            ("../web", "such as web"), ("web.json", "such as web"),
+            ("web --all", "--cluster and --all exclude each other"),
+            ("web --config a.json", "--cluster and --config exclude each other"),
+        ])
+    func badCluster(_ rest: String, _ reason: String) {
+        let error = #expect(throws: UsageError.self) {
+            try path("state --cluster \(rest)", in: "/")
+        }
+        #expect(error.map { "\($0)" }?.contains(reason) == true)
+    }
+
     @Test("with --all, a flag with two values is an error")
     func twice() {
         let error = #expect(throws: UsageError.self) {

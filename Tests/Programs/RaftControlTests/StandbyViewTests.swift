@@ -38,6 +38,7 @@ struct StandbyViewTests {
     func mixed() throws {
         #expect(try view([nil, nil, nil]).mixedStandbys == nil)
         #expect(try view([.answered, .ready, .warming]).mixedStandbys == nil)
-        #expect(try view([.answered, nil, .ready]).mixedStandbys?.contains("on peer 2,") == true)
+        #expect(
+            try view([.answered, nil, .ready]).mixedStandbys?.text.contains("on peer 2,") == true)
     }
 }

@@ -149,6 +149,17 @@ struct StoreCommandTests {
         }
     }
 
+    @Test("peers without a store are not told to install another version")
+    func library() throws {
+        try with { peers in
+            peers.change { $0.isLibrary = true }
+            let refused = peers.run("get a")
+            #expect(refused.status == .tryAgain)
+            #expect(
+                refused.error.hasPrefix("the peers have no store: they run the library RaftPeer"))
+        }
+    }
+
     @Test("importing an export restores it, is idempotent, and stops at a conflicting value")
     func importing() throws {
         try with { peers in

@@ -58,6 +58,15 @@ struct WebHealthTests {
         }
     }
 
+    @Test("/health is 503 if this machine's peer no longer hears its leader, as after its removal")
+    func silentLeader() throws {
+        var (desk, peer) = (try WebDesk(), follower(1, of: 3))
+        peer.unheard = [NodeID(3)]
+        let number = desk.ask("/health")
+        desk.service.answer(here: heard([peer, nil, nil]), at: instant(0))
+        #expect(desk.status(number) == 503)
+    }
+
     @Test("/ready is 200 only if this machine's peer may vote and has every committed entry")
     func ready() throws {
         func answer(_ change: (inout StateReport) -> Void) throws -> String {

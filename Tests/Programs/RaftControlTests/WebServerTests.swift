@@ -139,7 +139,8 @@ struct WebServerTests {
             }
             #expect(answers[0].contains(#""id":3"#) && answers[0] == answers[1])
             #expect(answers[2].contains(#"raft_term{peer="3"} 4"#))
-            #expect(site.peers.asked(of: 3).count { $0 == .state } == 1)
+            #expect(answers[2].contains(#"raft_healthy{cluster="demo"} 1"#))
+            #expect(site.peers.asked(of: 3).count { $0 == .paths } == 1)
             #expect(site.peers.asked(of: 3).count { $0 == .metrics(after: 0) } == 1)
         }
     }

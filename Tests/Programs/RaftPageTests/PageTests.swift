@@ -60,7 +60,7 @@ private let pages = [
     "Safety": "Sources/Raft/Raft.docc/Safety.md",
     "Service": "Sources/Manual.docc/Service.md",
     "Testing": "Sources/Proof/RaftSimulation/RaftSimulation.docc/Testing.md",
-    "WireProtocol": "Sources/Manual.docc/WireProtocol.md",
+    "WireProtocol": "Sources/Peer/RaftWire/RaftWire.docc/WireProtocol.md",
 ]
 
 /// Reads a file of the repository.

@@ -2,6 +2,8 @@ import Raft
 import RaftServer
 import RaftWire
 
+@testable import RaftSimulation
+
 /// Strikes a small change of the members with every fault in every state that it passes, and the
 /// states that follow with every fault again.
 ///
@@ -57,7 +59,7 @@ struct Explorer {
 
 /// One history: a settled cluster, a change, and some faults.
 private final class Run {
-    let world = World(seed: 1)
+    let world = Stage(seed: 1)
     private(set) var events = 0
     private let first: File
     private var wanted: File
@@ -107,7 +109,7 @@ private final class Run {
             guard world.run(until: { world.leader != nil }) else {
                 return "a majority has no leader"
             }
-            return world.checker.violations.first
+            return world.violations.first
         }
         let limit = world.now + .seconds(20)
         while world.now < calmFrom || !world.hasSettled(on: wanted) {
@@ -116,12 +118,12 @@ private final class Run {
             step()
         }
         // The checker compares the journal of this command with all that were confirmed.
-        let confirmed = world.checker.confirmedCount
+        let confirmed = world.confirmedCount
         world.isWriting = true
-        guard world.run(until: { world.checker.confirmedCount > confirmed }) else {
+        guard world.run(until: { world.confirmedCount > confirmed }) else {
             return "it confirms no command"
         }
-        return world.checker.violations.first
+        return world.violations.first
     }
 
     private func step() {
@@ -136,20 +138,20 @@ private final class Run {
         var faults: [Explorer.Fault] = wanted == first ? [] : [.goBack]
         for machine in world.running {
             let host = machine.host
-            for keepsWrite in machine.writing == nil ? [false] : [false, true] {
+            for keepsWrite in machine.peer.written == nil ? [false] : [false, true] {
                 faults += [false, true].map {
                     .crash(host: host, keepsWrite: keepsWrite, isLong: $0)
                 }
             }
             faults += [.deaf(host: host), .late(host: host), .stall(host: host)]
         }
-        let groups = world.machines.reduce([[Machine]()]) { groups, machine in
+        let groups = world.machines.reduce([[Host]()]) { groups, machine in
             groups + groups.map { $0 + [machine] }
         }
         return faults + groups.filter(isMajority).map { .majority($0.map(\.host)) }
     }
 
-    private func isMajority(_ group: [Machine]) -> Bool {
+    private func isMajority(_ group: [Host]) -> Bool {
         let newest = group.compactMap(\.record).max {
             ($0.ancestors.count, $0.version) < ($1.ancestors.count, $1.version)
         }
@@ -180,9 +182,11 @@ private final class Run {
     }
 
     /// Starts a machine later, unless it has crashed again by then.
-    private func restart(_ machine: Machine, after span: Duration) {
-        let life = machine.life
-        world.after(span) { [unowned world] in if machine.life == life { world.start(machine) } }
+    private func restart(_ machine: Host, after span: Duration) {
+        let incarnation = machine.peer.incarnation
+        world.after(span) { [unowned world] in
+            if machine.peer.incarnation == incarnation { world.start(machine) }
+        }
     }
 
     // MARK: States
@@ -200,7 +204,7 @@ private final class Run {
             hasher.combine(record?.version)
             hasher.combine(record?.phase)
             hasher.combine([
-                node?.log.last == newest, disk.log.last == newest, machine.work == nil,
+                node?.log.last == newest, disk.log.last == newest, machine.isWorking,
                 world.now < machine.deafUntil, world.now < machine.lateUntil,
                 world.now < machine.stalledUntil,
             ])

@@ -1,20 +1,45 @@
-import Glibc
+import Raft
+import RaftWire
 import Testing
+
+@testable import RaftSimulation
 
 @Suite("Members that change at random")
 struct RandomChangeTests {
-    /// The seeds of `RAFT_MEMBERS_SEEDS=FIRST-LAST`, or a few.
-    private static var seeds: ClosedRange<UInt64> {
-        let text = unsafe getenv("RAFT_MEMBERS_SEEDS").map { unsafe String(cString: $0) } ?? "0-3"
-        let bounds = text.split(separator: "-").compactMap { UInt64($0) }
-        return (bounds.first ?? 0)...(bounds.last ?? 0)
+    @Test(
+        "changes among faults keep every promise, and end at the wanted members", arguments: 0..<2)
+    func changes(seed: Int) {
+        let cluster = Simulation(peers: 3 + seed, seed: UInt64(seed), changes: 3).run()
+        #expect(cluster.violations == [], "\(cluster.trace.text(withDetails: false))")
+        #expect(cluster.statistics.changeCount == 3)
     }
 
-    @Test(
-        "ten changes among faults lose no command, never run two services, and end at the wanted members",
-        arguments: seeds)
-    func changes(seed: UInt64) {
-        let failure = Operator(seed: seed).run(changes: 10)
-        #expect(failure == nil, "seed \(seed): \(failure ?? "")")
+    @Test("one seed replays 3 → 5 → 3 with drift, a guard, keys and linearizable clients")
+    func replay() {
+        let runs = (0..<2).map { _ in
+            var settings = Settings.changing(peers: 3, seed: 1)
+            (settings.hasKeys, settings.keepsWholeTrace, settings.mix[.drift]) = (true, true, 8)
+            settings.clientPause = 20_000
+            var run = MembersOperator(settings)
+            run.settle()
+            let three = run.wanted
+            for file in [three.putting(4, on: 4).putting(5, on: 5), three] {
+                run.make(.ids, isRough: true) {
+                    $0.cluster.areClientsIdle = false
+                    $0.changeIDs(to: file)
+                }
+                #expect(run.cluster.peers[0].disk.record?.ids.count == file.ids.count)
+            }
+            run.cluster.checkOperations()
+            return run.cluster
+        }
+        #expect(runs[0].violations == [] && runs[0].trace.lines == runs[1].trace.lines)
+        let statistics = runs[0].statistics
+        #expect(statistics[.commands] > 0)
+        #expect(statistics[.operations] - statistics[.unansweredOperations] > 20)
+        let rates = runs[0].peers.map {
+            $0.clock.instant(at: runs[0].now + 1_000_000) - $0.clock.instant(at: runs[0].now)
+        }
+        #expect(Set(rates).count > 1)
     }
 }

@@ -3,20 +3,27 @@ import RaftServer
 import RaftWire
 import Testing
 
+@testable import RaftSimulation
+
 /// The stories are in the folder `Stories`.
 @Suite("Situations in which the members change")
 final class StoryTests {
-    var world = World(seed: 1)
+    var world = Stage(seed: 1)
     let (one, three, five) = (file([1]), file(1...3), file(1...5))
 
     deinit {
-        #expect(world.checker.violations == [], "\(world.story)")
+        #expect(world.violations == [], "\(world.story)")
         world.end()
     }
 
-    func begin(_ file: File, isWriting: Bool = true, hasKeys: Bool = false) throws {
+    func begin(
+        _ file: File, isWriting: Bool = true, hasKeys: Bool = false, usesNames: Bool = false,
+        adjust: (inout Settings) -> Void = { _ in }
+    )
+        throws
+    {
         world.end()
-        world = World(seed: 1, hasKeys: hasKeys)
+        world = Stage(seed: 1, hasKeys: hasKeys, usesNames: usesNames, adjust: adjust)
         world.isWriting = isWriting
         world.start(file.keys.sorted(), with: file)
         try settle(on: file)
@@ -36,15 +43,23 @@ final class StoryTests {
         world.start(file.keys.sorted(), with: file)
     }
 
-    var follower: Machine { world.running.first { !$0.isLeader } ?? world[1] }
+    /// Hands over to the peer at a host, unless it leads.
+    func lead(by host: Int) throws {
+        if let leader = world.leader, leader !== world[host] {
+            world.ask(leader, .transfer(to: NodeID(world[host].id)))
+        }
+        try #require(world.run { world[host].isLeader && world[host].isWorking }, "\(world.story)")
+    }
+
+    var follower: Host { world.running.first { !$0.isLeader } ?? world[1] }
 
     func state(_ host: Int) -> StateReport? { world[host].server?.state(at: world.now) }
 
     func expectWrites(at line: SourceLocation = #_sourceLocation) {
-        let before = world.checker.confirmedCount
+        let before = world.confirmedCount
         world.isWriting = true
         #expect(
-            world.run { world.checker.confirmedCount > before }, "\(world.story)",
+            world.run { world.confirmedCount > before }, "\(world.story)",
             sourceLocation: line)
     }
 }

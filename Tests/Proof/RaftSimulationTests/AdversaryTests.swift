@@ -6,7 +6,7 @@ import Testing
 
 @Suite("The adversary")
 struct AdversaryTests {
-    private let addresses = SimulatedAddresses(peers: 3, areNames: false)
+    private let addresses = SimulatedAddresses(peers: 3)
 
     /// The recorded traffic: a heartbeat from each peer to every other peer.
     private var heard: [Flight] {

@@ -43,7 +43,9 @@ struct AgingTests {
         run.cluster.run(for: .seconds(5))
         let leader = try #require(run.cluster.leader)
         for index in 0..<3 where index != leader {
-            run.replaceConfiguration(of: index, by: .timing(Timing()))
+            var file = run.cluster.file
+            file.timing = Timing()
+            run.replaceFile(of: index, by: file)
             #expect(run.cluster.peers[index].disk.promiseSpan == .seconds(3))
             run.cluster.peers[index].disk.promiseSpan = span
         }

@@ -46,15 +46,15 @@ struct CheckerTests {
         let leader = try settled().leader.node
         var checker = PriorityChecker([1, 2, 1])
         _ = checker.note(leader, 0, at: .zero)
-        func record(_ other: UInt64) -> LogRecord {
-            LogRecord(.info, "givesWay", [.reason("priority"), .other(NodeID(other))], "")
+        func record(_ other: UInt64) -> LogLine {
+            LogLine(.info, "givesWay", [.reason("priority"), .other(NodeID(other))], "")
         }
         #expect(
-            checker.note(record(2), of: 0, at: instant(29_999))
+            checker.note(record(2), of: NodeID(1), 0, at: instant(29_999))
                 == ["it yields to a peer before it has led for long enough"])
-        #expect(checker.note(record(2), of: 0, at: instant(30_000)) == [])
+        #expect(checker.note(record(2), of: NodeID(1), 0, at: instant(30_000)) == [])
         #expect(
-            checker.note(record(3), of: 0, at: instant(30_000))
+            checker.note(record(3), of: NodeID(1), 0, at: instant(30_000))
                 == ["it yields to a peer whose priority is not higher"])
     }
 }
@@ -161,13 +161,13 @@ struct BeliefCheckerTests {
         AppendEntries(term: Term(1), leader: NodeID(2), previous: .zero, commit: .zero))
 
     private func flight(
-        from sender: Int = 1, serial: Int, of senderLife: Int = 0, to life: Int = 0
+        from sender: Int = 1, serial: Int, of senderIncarnation: Int = 0, to incarnation: Int = 0
     ) -> Flight {
         Flight(
             sender: sender, receiver: 0,
             input: .datagram(ArrivedDatagram([], from: SimulatedAddresses.local)),
             envelope: Envelope(to: NodeID(1), sequence: 7, message: message), serial: serial,
-            senderLife: senderLife, receiverLife: life)
+            senderIncarnation: senderIncarnation, receiverIncarnation: incarnation)
     }
 
     private func events(sequence: UInt64 = 7) -> [Event] {
@@ -206,7 +206,8 @@ struct BeliefCheckerTests {
         #expect(checker.note(events(), of: 0, in: 0, from: flight(serial: 3, of: 2)) == [])
         #expect(
             checker.note(events(), of: 0, in: 0, from: flight(serial: 4, of: 1))
-                == ["it accepts a datagram from an earlier life of peer 2 after a later one"])
+                == ["it accepts a datagram from an earlier incarnation of peer 2 after a later one"]
+        )
         checker.noteStart(of: 0, in: 1, isStale: false)
         #expect(checker.note(events(), of: 0, in: 0, from: flight(serial: 5, of: 1)) == [])
     }

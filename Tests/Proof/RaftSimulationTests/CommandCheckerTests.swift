@@ -78,7 +78,7 @@ struct CommandCheckerTests {
         #expect(start() == ["its command starts before anybody has cleaned up after the last one"])
         checker.noteCleanup(of: 0)
         #expect(start() == [])
-        checker.noteLife(of: 0)
+        checker.noteIncarnation(of: 0)
         #expect(start() == [])
     }
 

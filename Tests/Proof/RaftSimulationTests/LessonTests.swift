@@ -60,6 +60,15 @@ struct LessonTests {
         #expect(steps == Set(steps).sorted() && steps.count == words.count, "\(steps)")
     }
 
+    @Test(
+        "the first lesson draws nothing before the step that explains it",
+        arguments: [(Lesson.Topic.roles, "follower"), (.timers, "timer"), (.terms, "term")])
+    func drawsWhatIsTaught(_ topic: Lesson.Topic, _ word: String) throws {
+        let passages = Lesson.all[0].passages
+        let first = try #require(passages.firstIndex { $0.text.contains(word) })
+        #expect(passages.map { $0.untaught.contains(topic) } == passages.indices.map { $0 < first })
+    }
+
     @Test("a lesson goes forward in time within each of its runs", arguments: Lesson.all)
     func goesForward(_ lesson: Lesson) {
         for (one, next) in zip(lesson.passages, lesson.passages.dropFirst()) {

@@ -8,11 +8,12 @@ import Testing
 @Suite("Machines that come back with old state", .long)
 struct OldStateTests {
     private func settled(
-        _ peers: Int, seed: UInt64, isProbing: Bool = true, hasKeys: Bool = false
+        _ peers: Int, seed: UInt64, isProbing: Bool = true, hasKeys: Bool = false,
+        isFixed: Bool = false
     ) -> Operator {
         var settings = Settings(peers: peers, seed: seed)
         settings.timing = Timing(isProbing: isProbing)
-        settings.hasKeys = hasKeys
+        (settings.hasKeys, settings.recordsMembers) = (hasKeys, !isFixed)
         var run = Operator(settings)
         run.cluster.settle()
         return run
@@ -23,7 +24,7 @@ struct OldStateTests {
         arguments: [5, 6, 7])
     func oldFiles(peers: Int) {
         for seed in UInt64(0)..<3 {
-            var run = settled(peers, seed: seed)
+            var run = settled(peers, seed: seed, isFixed: true)
             var chance = SeededGenerator(seed: seed)
             run.proveOldFiles(&chance)
             #expect(run.cluster.violations == [])
@@ -32,7 +33,7 @@ struct OldStateTests {
 
     @Test("without their saved membership, peers with the old configuration hold an election")
     func withoutMemory() {
-        var run = settled(5, seed: 1)
+        var run = settled(5, seed: 1, isFixed: true)
         for index in run.cluster.peers.indices {
             run.cluster.peers[index].disk.memory = ClusterMemory()
         }

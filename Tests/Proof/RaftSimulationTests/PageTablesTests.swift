@@ -24,7 +24,7 @@ struct PageTablesTests {
     func causes() {
         let known = script.keys(of: "STEPS").union(script.keys(of: "WORLD_WORDS"))
         let onlyLive: Set = [
-            "reported", "unwatched", "unreachable",
+            "reported", "unwatched", "unreachable", "joined", "unlisted", "removed",
         ]
         #expect(known.isSubset(of: onlyLive.union(Recording.Cause.Kind.allCases.map(\.rawValue))))
     }

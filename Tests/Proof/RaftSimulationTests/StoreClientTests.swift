@@ -9,7 +9,7 @@ import Testing
 
 @Suite("Programs that use the store", .long)
 struct StoreClientTests {
-    private let key = SimulatedClient.keys[0]
+    private let key = SimulatedClient.keys(of: 0)[0]
 
     private func known(_ revision: UInt64, _ value: String) -> SimulatedClient.Known {
         SimulatedClient.Known(revision: LogIndex(revision), value: value)

@@ -41,6 +41,15 @@ struct SwarmTests {
         #expect(cluster.peers.contains { $0.command?.standby != nil })
     }
 
+    @Test("survives the loss of each peer whenever the verdict says so, and says so when healed")
+    func verdict() {
+        var simulation = Simulation(peers: 3, seed: 1, seconds: 1)
+        (simulation.checksVerdict, simulation.settings.storeClients) = (true, 0)
+        let cluster = simulation.run()
+        #expect(cluster.violations == [])
+        #expect(cluster.statistics[.lossesSurvived] >= 3 && cluster.statistics[.badVerdicts] > 0)
+    }
+
     @Test("has the same history under the same seed")
     func sameSeedSameHistory() {
         let one = Simulation(peers: 5, seed: 7, seconds: 4).run()
@@ -86,7 +95,7 @@ struct SwarmTests {
         var run = Operator(settings)
         run.cluster.run(for: .seconds(20))
         #expect(run.cluster.violations == [])
-        #expect(run.cluster.checker.entries.committed.count > 700)
+        #expect(run.cluster.checker.lineages[0].entries.committed.count > 700)
     }
 
     @Test(

@@ -10,7 +10,7 @@ struct LogLineTests {
         let text =
             #"{"time":"t","level":"warning","event":"peerSilent","cluster":"c","peer":1,"other":2,"#
             + #""answering":2,"message":"peer 2 does not answer"}"#
-        let line = try #require(LogLine(text.utf8))
+        let line = try #require(PrintedLine(text.utf8))
         #expect(line.event == "peerSilent")
         #expect(line.level == "warning")
         #expect(line.other == NodeID(2))
@@ -23,5 +23,5 @@ struct LogLineTests {
 
     @Test(
         "a command's output is not parsed as a log line", arguments: ["", "run 4", "{", "[]", "7"])
-    func others(text: String) { #expect(LogLine(text.utf8) == nil) }
+    func others(text: String) { #expect(PrintedLine(text.utf8) == nil) }
 }

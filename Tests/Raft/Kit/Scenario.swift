@@ -53,10 +53,40 @@ struct Scenario {
             restoring: state, log: log, at: now, using: &chance)
     }
 
+    /// Starts a peer that has this record on its disk, or none yet.
+    init(
+        _ id: NodeID = 0, disk diskID: UInt64? = nil, under record: MembershipRecord?,
+        restoring state: DurableState = .remembering(5), log: Log = Log()
+    ) {
+        self.init(id, restoring: state, log: log)
+        node = RaftNode(
+            id, disk: diskID ?? MembershipRecord.disk(of: id), file: Membership([0, 1, 2]),
+            record: record, timing: .withoutProbes, limits: .small, restoring: state, log: log,
+            at: now, using: &chance)
+        now = now + node.timing.electionTimeout.lowerBound
+    }
+
     /// Simulates a configuration whose membership differs from the one the peer remembers.
     mutating func doubtMembers(_ doubt: MembersDoubt = .settledByAll) {
         node.doubtMembers(doubt, at: now)
         step(.clockAdvanced)
+    }
+
+    /// Gives the peer an order about its members, and saves what follows from it.
+    @discardableResult
+    mutating func reconfigure(_ change: Reconfiguration) -> Outcome {
+        saving(outcome(of: node.reconfigure(change, at: now, using: &chance)))
+    }
+
+    /// Delivers a message of a disk; by default, that of the peer's record, under that record.
+    @discardableResult
+    mutating func hear(
+        _ message: Message, from peer: NodeID, _ standing: Standing? = nil, asked: Instant? = nil
+    ) -> Outcome {
+        let output = node.receive(
+            message, from: peer, standing ?? node.record?.standing(of: peer),
+            sequence: node.sequence(at: asked ?? now), at: now, using: &chance)
+        return saving(outcome(of: output))
     }
 
     /// Sets what the peer's owner knows about its standby.
@@ -64,8 +94,10 @@ struct Scenario {
 
     /// Takes one step, saves its change, and notifies the peer of the save.
     @discardableResult
-    mutating func step(_ event: Event) -> Outcome {
-        var outcome = stepWithoutDisk(event)
+    mutating func step(_ event: Event) -> Outcome { saving(stepWithoutDisk(event)) }
+
+    private mutating func saving(_ outcome: Outcome) -> Outcome {
+        var outcome = outcome
         guard let change = outcome.saved else { return outcome }
         if let state = change.state { disk = state }
         diskLog.apply(change)
@@ -89,7 +121,10 @@ struct Scenario {
     /// Takes one step, while the disk is still busy with what the peer wants to save.
     @discardableResult
     mutating func stepWithoutDisk(_ event: Event) -> Outcome {
-        let output = node.handle(event, at: now, using: &chance)
+        outcome(of: node.handle(event, at: now, using: &chance))
+    }
+
+    private mutating func outcome(of output: consuming Output) -> Outcome {
         var outcome = Outcome(observations: output.observations, proposal: output.proposal)
         let requests = output.requests
         let promises = output.release { outcome.saved = $0 }

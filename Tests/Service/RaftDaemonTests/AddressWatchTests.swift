@@ -27,7 +27,7 @@ struct AddressWatchTests {
         var watch = AddressWatch(
             id: NodeID(1), configuration: configuration, listening: nil, place: place)
         let heard = Instant.now
-        return times.map { watch.look(heard: heard, at: heard + .milliseconds($0)) }
+        return times.map { watch.look(heard: heard, at: heard + .milliseconds($0)).first }
     }
 
     // No machine has 240.0.0.1, which is reserved (RFC 1112, §4).
@@ -37,17 +37,17 @@ struct AddressWatchTests {
     func moved() throws {
         let findings = Self.findings(
             try Self.configuration(Self.here, Self.other), at: try Self.place(Self.gone),
-            2_999, 2_999, 3_000, 3_000)
-        #expect(findings == [nil, nil, nil, .moved(try Self.place(Self.here))])
+            2_999, 3_000)
+        #expect(findings == [nil, .moved(try Self.place(Self.here))])
     }
 
     @Test("After a search, a peer waits three seconds before it searches again")
     func pause() throws {
         let findings = Self.findings(
             try Self.configuration(Self.here, Self.other), at: try Self.place(Self.gone),
-            3_000, 3_000, 5_999, 5_999, 6_000, 6_000)
+            3_000, 5_999, 6_000)
         let moved = AddressWatch.Finding.moved(try Self.place(Self.here))
-        #expect(findings == [nil, moved, nil, nil, nil, moved])
+        #expect(findings == [moved, nil, moved])
     }
 
     @Test("A peer does not move to an address that this machine lacks")
@@ -63,8 +63,8 @@ struct AddressWatchTests {
         let place = try Self.place(Self.gone)
         let findings = Self.findings(
             try Self.configuration(Self.gone, Self.other), at: place,
-            3_000, 3_000, 3_000, 3_000, 6_000, 6_000)
-        #expect(findings == [nil, .lost(place.addresses[0]), nil, nil, nil, nil])
+            3_000, 3_000, 6_000)
+        #expect(findings == [.lost(place.addresses[0]), nil, nil])
     }
 
     @Test("A peer that still has its address stays there, and so does one without other peers")
@@ -74,6 +74,41 @@ struct AddressWatchTests {
         #expect(Self.findings(both, at: here, 3_000, 3_000) == [nil, nil])
         let alone = try Self.configuration(Self.here)
         #expect(Self.findings(alone, at: try Self.place(Self.gone), 3_000, 3_000) == [nil, nil])
+    }
+
+    private static func watch(at place: String) throws -> AddressWatch {
+        AddressWatch(
+            id: NodeID(1), configuration: try configuration(here), listening: nil,
+            place: try Self.place(place))
+    }
+
+    @Test("A peer that has grown, by its file or by its record, searches at once and after silence")
+    func grown() throws {
+        let changes: [(inout AddressWatch) throws -> Void] = [
+            { $0.follow(try Self.configuration(Self.here, Self.other)) },
+            { $0.follow(recorded: [try PeerAddress(Self.other)]) },
+            // The peer keeps its own address until a restart.
+            { $0.follow(try Self.configuration("127.0.0.1:7002", Self.other)) },
+        ]
+        for change in changes {
+            var (watch, now) = (try Self.watch(at: Self.gone), Instant.now)
+            try change(&watch)
+            let findings = [0, 0, 3].map { watch.look(heard: now, at: now + .seconds($0)) }
+            let place = try Self.place(Self.here)
+            #expect(findings == [[.needed(place)], [], [.moved(place)]])
+        }
+    }
+
+    @Test("A reload names a new mistake in the addresses once")
+    func mistakes() throws {
+        var watch = try Self.watch(at: Self.here)
+        let findings = try [Self.other, "[::1]:7001", "[::1]:7001"].map { other in
+            watch.follow(try Self.configuration(Self.here, other))
+            return watch.look(heard: .now, at: .now)
+        }
+        let sentence =
+            "peer 2 has an IPv6 address and peer 1 has an IPv4 address: they cannot talk to each other"
+        #expect(findings == [[], [.mistake(sentence)], []])
     }
 
     @Test("A peer resolves its own name to find its listening address")

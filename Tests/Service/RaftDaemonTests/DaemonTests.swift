@@ -62,6 +62,24 @@ struct DaemonTests {
         #expect(events.last?.contains("\"stopped\"") == true, "\(log)")
     }
 
+    @Test("A peer that was started with nohup gets SIGHUP")
+    func nohup() async throws {
+        let result = await #expect(
+            processExitsWith: .success, observing: [\.standardErrorContent]
+        ) {
+            let directory = try DaemonDirectory()
+            signal(SIGHUP, SIG_IGN)
+            let options = DaemonOptions(
+                directory: directory.file("data"),
+                listening: try PeerAddress(listeningOn: "127.0.0.1:0"),
+                onChange: "test \"$RAFT_LEADER\" && kill -HUP $PPID && kill $PPID")
+            let configuration = try DaemonDirectory.configuration(port: 7_001)
+            #expect(try Daemon.run(NodeID(1), of: configuration, options) == 0)
+        }
+        let log = String(decoding: try #require(result).standardErrorContent, as: UTF8.self)
+        #expect(log.contains("SIGHUP"), "\(log)")
+    }
+
     @Test("A peer logs its warnings, a command that cannot start and a clean-up that has failed")
     func problems() async throws {
         let result = await #expect(

@@ -68,6 +68,35 @@ struct GuardTasksTests {
         }
     }
 
+    @Test(
+        "a task that is given up leaves nothing in other groups or sessions, and the command goes on",
+        arguments: [true, false])
+    func givenUp(isCleanup: Bool) async {
+        await #expect(processExitsWith: .success) { [isCleanup = isCleanup as Bool] in
+            let directory = try DaemonDirectory()
+            let task = isCleanup ? GuardTask.cleanup : .check
+            let script = """
+                cd \(directory.path); (setsid sh -c 'touch orphan; exec sleep 1000' &)
+                timeout 1000 sh -c 'touch step; exec sleep 1000'; touch next
+                """
+            var tasks = try GuardTasks(
+                GuardOptions(command: ["sleep", "1000"], cleanup: script, check: script))
+            defer { _ = try? Self.ends(&tasks, killing: true) }
+            guard case .spawned(_, let command) = tasks.spawnStandby(run: 1),
+                case .spawned = tasks.spawn(task, in: Term(1)),
+                ["orphan", "step"].allSatisfy({ Self.wait(for: $0, in: directory) })
+            else { throw Unexpected() }
+            tasks.kill(task)
+            func living() -> [UInt32] {
+                ProcessID.current.descendants().filter { $0.state != .ended }
+                    .map { UInt32($0.rawValue) }
+            }
+            let end = Instant.now + .seconds(10)
+            while living() != [command], Instant.now < end { Poll.pause(for: .milliseconds(1)) }
+            #expect(living() == [command] && !directory.has("next"))
+        }
+    }
+
     @Test("a check's output is captured, and its last lines are reported if it fails")
     func output() async {
         await #expect(

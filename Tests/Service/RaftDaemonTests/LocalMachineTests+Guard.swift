@@ -90,13 +90,9 @@ extension LocalMachineTests {
             let term = leader.node.durable.term
             _ = machine.perform(Self.start(term, leaseUntil: .now + .seconds(60)))
             let client = try StoreSocketTests.ask("GET /store/a", at: "\(path)/\(term)")
-            let end = Instant.now + .seconds(20)
-            var inputs: [ServiceInput] = []
-            while inputs.isEmpty, Instant.now < end {
-                try machine.wait(until: end)
-                inputs = try machine.takeFromElsewhere()
-            }
-            guard case .read(let ticket)? = inputs.first else { throw Unexpected() }
+            let isRead = { (input: ServiceInput) in if case .read = input { true } else { false } }
+            let inputs = try Self.wait(on: &machine, for: isRead)
+            guard case .read(let ticket)? = inputs.first(where: isRead) else { throw Unexpected() }
             _ = machine.perform(StoreDoorTests.allowing(ticket), of: leader)
             #expect(try StoreSocketTests.status(client) == "HTTP/1.1 404 Not Found")
         }

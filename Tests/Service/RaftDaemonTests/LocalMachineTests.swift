@@ -239,8 +239,13 @@ struct LocalMachineTests {
                         #"{"cluster":"demo","logLevel":"\#(level)",\#(peers)}"#, to: "cluster.json")
                     var actions = ServiceActions()
                     actions.readsFiles = true
-                    let inputs = machine.perform(actions)
-                    guard case .peer(.configurationRead(let read))? = inputs.first else {
+                    _ = machine.perform(actions)
+                    let isRead = { (input: ServiceInput) in
+                        if case .peer(.configurationRead) = input { true } else { false }
+                    }
+                    let inputs = try Self.wait(on: &machine, for: isRead)
+                    guard case .peer(.configurationRead(let read))? = inputs.first(where: isRead)
+                    else {
                         throw Unexpected()
                     }
                     machine.write([.linesLost(1)])

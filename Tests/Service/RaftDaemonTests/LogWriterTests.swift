@@ -13,7 +13,7 @@ struct LogWriterTests {
     private func line(_ format: LogFormat, isJournal: Bool = false) -> String {
         var log = LogWriter(cluster: "demo", peer: NodeID(2), level: .info, format: format)
         log.isJournal = isJournal
-        return log.line(.linesLost(12), at: "2026-01-31T23:59:59.123Z")
+        return log.text(of: .linesLost(12), at: "2026-01-31T23:59:59.123Z")
     }
 
     @Test("lines dropped while the reader hangs are counted, and reported when it resumes")
@@ -48,7 +48,7 @@ struct LogWriterTests {
     func key(_ format: LogFormat) {
         let key = String(repeating: "0123456789abcdef", count: 4)
         let log = LogWriter(cluster: "demo", peer: NodeID(2), level: .info, format: format)
-        let line = log.line(.fatal("cannot start \(key): no such file"), at: "noon")
+        let line = log.text(of: .fatal("cannot start \(key): no such file"), at: "noon")
         #expect(line.contains("cannot start (a key): no such file"))
     }
 

@@ -117,6 +117,37 @@ extension PeerSocketsTests {
         #expect(origins == [first, second, second, second])
     }
 
+    @Test(
+        "after a change of the addresses, only a peer that has answered may keep the old one",
+        arguments: [(true, true), (true, false), (false, true)])
+    func newPlace(hasAnswered: Bool, keepingOrigins: Bool) throws {
+        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+        let first = common.localAddress
+        let second = try #require(SocketAddress(host: "127.0.0.2", port: first.port))
+        var sockets = PeerSockets(common)
+        #expect(try origin(of: &sockets) == first)
+        if hasAnswered {
+            #expect(other.send([3], to: first) == .sent)
+            _ = try sources(&sockets, atMost: 1)
+        }
+        try sockets.listen(at: [second], keepingOrigins: keepingOrigins)
+        #expect(sockets.addresses == [second, first])
+        #expect(try origin(of: &sockets) == (hasAnswered && keepingOrigins ? first : second))
+    }
+
+    @Test("if another process has the new address, the peer stays where it is")
+    func takenPlace() throws {
+        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+        let first = common.localAddress
+        let taken = try UDPSocket(
+            boundTo: try #require(SocketAddress(host: "127.0.0.2", port: first.port)))
+        var sockets = PeerSockets(common)
+        #expect(throws: SystemError.self) {
+            try sockets.listen(at: [taken.localAddress], keepingOrigins: true)
+        }
+        #expect(sockets.addresses == [first] && taken.localAddress.port == first.port)
+    }
+
     @Test("a client that has asked nothing gets its datagram from the first address")
     func firstListener() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))

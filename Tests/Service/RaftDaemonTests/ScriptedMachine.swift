@@ -86,7 +86,7 @@ struct ScriptedMachine: DaemonHost, ~Copyable {
         return []
     }
 
-    mutating func write(_ records: [LogRecord]) {
+    mutating func write(_ records: [LogLine]) {
         script.diary += records.map { "logs \($0.event)" }
     }
 
@@ -103,14 +103,22 @@ enum Fixture {
         SocketAddress(.ipv4(UInt32(id)), port: 7_001)
     }
 
-    static let settings = ServerSettings(
-        cluster: "demo", id: NodeID(1),
-        peers: [1, 2, 3].map { .init(id: NodeID($0), address: "\($0)", endpoint: endpoint($0)) })
+    /// Peer 1 with a record of these peers; the disk of each has the number of its id.
+    static func settings(_ ids: [UInt64] = [1, 2, 3]) -> ServerSettings {
+        var settings = ServerSettings(
+            cluster: "demo", id: NodeID(1),
+            peers: ids.map { .init(id: NodeID($0), address: "\($0)", endpoint: endpoint($0)) })
+        settings.disk = 1
+        settings.record = MembershipRecord(
+            history: 77, version: .init(Term(1), 1),
+            members: ids.map { .init(NodeID($0), disk: $0, address: "\($0)", priority: 1) })
+        return settings
+    }
 
     static func server(at now: Instant) -> ServiceServer<Store> {
         var generator = SplitMix64(seed: 3)
         return ServiceServer(
-            settings,
+            settings(),
             restoring: DurableState(term: Term(4), vote: nil, votingRights: .unlimited), at: now,
             using: &generator)
     }
@@ -118,8 +126,13 @@ enum Fixture {
     static func datagram(
         _ message: Message, from id: UInt64, _ sequence: UInt64 = 1
     ) -> ServerInput {
+        var file = settings().digest
+        file.standing = settings().record.map {
+            Standing(disk: id, history: $0.history, version: $0.version)
+        }
         let bytes = try? codec.encode(
-            .peer(from: NodeID(id), to: NodeID(1), sequence: sequence, message))
+            .peer(from: NodeID(id), to: NodeID(1), sequence: sequence, message, configuration: file)
+        )
         return .datagram(ArrivedDatagram(bytes ?? [], from: endpoint(id)))
     }
 

@@ -1,4 +1,6 @@
+import Glibc
 import Raft
+import RaftPOSIX
 import RaftConfiguration
 import RaftServer
 import Testing
@@ -35,7 +37,7 @@ struct SettingsFilesTests {
             let files = SettingsFiles(
                 id: NodeID(1), configuration: try DaemonDirectory.configuration(port: 1),
                 options: options)
-            return files.read(at: present).map { input in
+            return files.inputs(of: files.read(), at: present).map { input in
                 if case .configurationRead(let change) = input { change.logLevel } else { nil }
             }
         }
@@ -46,13 +48,68 @@ struct SettingsFilesTests {
         #expect(try level(nil, at: .debug) == [.info])
     }
 
+    /// The news of the next read, which begins at this time at the latest.
+    private func news(
+        _ reader: inout SettingsReader, _ files: SettingsFiles, after seconds: Int64
+    ) throws -> SettingsFiles.Contents? {
+        let now = Instant.zero + .seconds(seconds)
+        if let news = reader.advance(files, at: now) { return news }
+        _ = try Poll.wait(for: [try #require(reader.descriptor)], until: .now + .seconds(20))
+        return reader.advance(files, at: now)
+    }
+
+    @Test("the watch reports a changed key file once, and SIGHUP reports both files")
+    func watchedKeys() throws {
+        let directory = try DaemonDirectory()
+        func writeKey(_ digit: String) throws -> String {
+            try directory.write(String(repeating: digit + "3c", count: 21) + "a\n", to: "key")
+        }
+        let json = #"{"cluster":"demo","peers":[{"id":1,"address":"127.0.0.1:1"}]}"#
+        let files = SettingsFiles(
+            id: NodeID(1), configuration: try DaemonDirectory.configuration(port: 1),
+            options: DaemonOptions(
+                directory: "data", configurationPath: try directory.write(json, to: "cluster.json"),
+                keyFile: try writeKey("1")))
+        var reader = SettingsReader(watching: files.read())
+        #expect(try news(&reader, files, after: 1) == SettingsFiles.Contents())
+        _ = try writeKey("2")
+        guard case .usable? = files.read().keys else { throw Unexpected() }
+        #expect(try news(&reader, files, after: 2) == .init(keys: files.read().keys))
+        #expect(try news(&reader, files, after: 3) == SettingsFiles.Contents())
+        reader.ask()
+        #expect(try news(&reader, files, after: 3) == files.read())
+    }
+
+    @Test("a file that hangs does not block the event loop, even after SIGHUP")
+    func hangingFile() async {
+        await #expect(processExitsWith: .success) { try SettingsFilesTests().readHangingFile() }
+    }
+
+    private func readHangingFile() throws {
+        // The thread outlives its reader, as it does at the end of the daemon.
+        SignalPipe.ignoreBrokenPipes()
+        let directory = try DaemonDirectory()
+        let path = directory.file("cluster.json")
+        try #require(unsafe mkfifo(path, 0o600) == 0)
+        let files = SettingsFiles(
+            id: NodeID(1), configuration: try DaemonDirectory.configuration(port: 1),
+            options: DaemonOptions(directory: "data", configurationPath: path))
+        // A pipe with a writer has no end, so its reader waits.
+        let writer = unsafe open(path, O_RDWR | O_CLOEXEC)
+        defer { close(writer) }
+        var reader = SettingsReader()
+        #expect(reader.deadline == nil)
+        reader.ask()
+        for _ in 1...2 { #expect(reader.advance(files, at: .now) == nil) }
+    }
+
     @Test("A key file that cannot be read again is refused, with the reason")
     func keys() throws {
         let options = DaemonOptions(directory: "data", keyFile: "/no/such/key")
         let files = SettingsFiles(
             id: NodeID(1), configuration: try DaemonDirectory.configuration(port: 1),
             options: options)
-        let inputs = files.read(at: .info)
+        let inputs = files.inputs(of: files.read(), at: .info)
         guard case .keysRefused(let reason)? = inputs.first else {
             return #expect(Bool(false), "\(inputs)")
         }

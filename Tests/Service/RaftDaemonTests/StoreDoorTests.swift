@@ -17,9 +17,8 @@ struct StoreDoorTests {
     /// The only peer of a cluster, which leads.
     static func leader() -> ServiceServer<Store> {
         var generator = SplitMix64(seed: 3)
-        let peer = ServerSettings.Peer(id: NodeID(1), address: "1", endpoint: Fixture.endpoint(1))
         var server = ServiceServer(
-            ServerSettings(cluster: "demo", id: NodeID(1), peers: [peer]),
+            Fixture.settings([1]),
             restoring: DurableState(term: Term(4), vote: nil, votingRights: .unlimited),
             machine: Store(), at: .zero, using: &generator)
         var input = ServerInput.tick

@@ -1,1 +1,35 @@
-../../Peer/RaftServerTests/Rig+Command.swift
+import Raft
+import RaftGuard
+
+@testable import RaftServer
+@testable import RaftService
+
+extension Rig {
+    /// A peer that has a command.
+    static func commanding(
+        _ policy: CommandSettings.ExitPolicy = .restart, grace: Duration = .seconds(2),
+        hasCleanup: Bool = false
+    ) -> Rig {
+        let plan = GuardPlan(hasCleanup: hasCleanup, grace: grace)
+        return Rig(command: CommandSettings(name: "./svc", exitPolicy: policy, plan: plan))
+    }
+
+    /// A leader whose command runs as process 812.
+    static func running(
+        _ policy: CommandSettings.ExitPolicy = .restart, hasCleanup: Bool = false
+    ) -> Rig {
+        var rig = Rig.commanding(policy, hasCleanup: hasCleanup)
+        rig.lead()
+        rig.take(.guardReport(.started(Term(5), process: 812)))
+        return rig
+    }
+}
+
+extension ServiceInput {
+    /// The command of term 5 has ended with this status.
+    static func commandEnded(
+        _ status: UInt32 = 0, _ reason: CommandEnd.Reason = .ordered
+    ) -> ServiceInput {
+        .guardReport(.ended(Term(5), CommandEnd(.status(status), because: reason)))
+    }
+}

@@ -38,7 +38,7 @@ struct StandbyTests {
     @Test("it starts at once, except on a witness")
     func starts() {
         #expect(warming().orders == [.standBy(run: 1_000_000_000)])
-        let witness = ServerSettings.Peer(
+        let witness = ClusterFile.Peer(
             id: NodeID(1), address: "10.0.0.1:7001", endpoint: Rig.endpoint(1), priority: 0)
         var rig = warming(.restart, Rig.settings(peers: [witness, Rig.peer(2), Rig.peer(3)]))
         #expect(rig.orders == [])
@@ -183,7 +183,7 @@ struct StandbyTests {
     func reads() {
         var rig = warming()
         rig.server = ServiceServer(
-            Rig.settings(), restoring: Rig.voter, machine: RigMachine(Store()), at: rig.now,
+            Rig.settings(), restoring: Rig.voter, machine: Store(), at: rig.now,
             using: &rig.generator)
         #expect(rig.take(.readStale(ticket: 1)).answers.map(\.outcome) == [.busy])
         rig.heartbeat(from: 2)

@@ -16,7 +16,7 @@ struct StoreQuestionTests {
     private func peer(leads: Bool = true) -> Rig {
         var rig = Rig()
         rig.server = ServiceServer(
-            Rig.settings(), restoring: Rig.voter, machine: RigMachine(Store()), at: rig.now,
+            Rig.settings(), restoring: Rig.voter, machine: Store(), at: rig.now,
             using: &rig.generator)
         if leads { rig.lead() } else { rig.heartbeat(from: 2) }
         return rig
@@ -100,7 +100,7 @@ struct StoreQuestionTests {
         leader.server = ServiceServer(
             Rig.settings(), restoring: Rig.voter,
             log: Log([LogEntry(term: Term(1), index: LogIndex(1), command: command)]),
-            machine: RigMachine(Store()), at: leader.now, using: &leader.generator)
+            machine: Store(), at: leader.now, using: &leader.generator)
         while !leader.server.node.isLeader {
             leader.now = leader.server.deadline
             leader.take(.tick)
@@ -245,7 +245,7 @@ struct StoreQuestionTests {
         var keyed = KeyedRig()
         keyed.rig.server = ServiceServer(
             Rig.settings(keys: KeySettings(.test(1))), restoring: Rig.voter,
-            machine: RigMachine(Store()),
+            machine: Store(),
             at: keyed.rig.now, using: &keyed.rig.generator)
         var client = keyed.client()
         func query(_ number: UInt64) -> [UInt8] {

@@ -11,7 +11,7 @@ struct StoreRecordTests {
     private func leader() -> Rig {
         var rig = Rig()
         rig.server = ServiceServer(
-            rig.server.peer.settings, restoring: Rig.voter, machine: RigMachine(Store()),
+            rig.server.peer.settings, restoring: Rig.voter, machine: Store(),
             at: rig.now,
             using: &rig.generator)
         rig.lead()

@@ -53,7 +53,7 @@ struct WillTests {
             }
             #expect(order.term == rig.server.node.durable.term)
             #expect(order.isLeaderDead)
-            #expect(digest == Rig.settings().digest)
+            #expect(digest == Rig.settings().introduction(of: 1))
         }
     }
 

@@ -34,6 +34,17 @@ struct StoreConversationTests {
         #expect(conversation.leader == 1)
     }
 
+    @Test(
+        "an answer that claims an enormous length ends the conversation at once",
+        arguments: [(8 << 20) + 1, 1 << 52])
+    mutating func enormous(bytes: Int) {
+        var conversation = conversation(10, to: [0])
+        let piece = Piece(offset: 0, wholeBytes: bytes, data: [UInt8](repeating: 1, count: 624))
+        let request = conversation.requests(at: instant(0))[0]
+        conversation.handle(reply(.answer(piece), to: request), at: instant(1))
+        #expect(conversation.end == .answer([]))
+    }
+
     @Test("a long exchange survives loss and duplication, with at most 32 datagrams in flight")
     mutating func loss() {
         var conversation = conversation(100_000, to: [0])

@@ -103,6 +103,18 @@ struct HelpTests {
         #expect(try text(["--man-page"], Example.daemon).contains("\\fB\\-\\-\\fR COMMAND ARG..."))
     }
 
+    @Test("only the manual page has the reference, with a tagged paragraph for each term")
+    func reference() throws {
+        let syntax = ProgramSyntax(
+            "tool", "does", explanation: "Does.", flags: [], sections: [], examples: [],
+            reference: [.init("Fields", "Each has a name.\n\nid\n  the id\n  of it\nkey\n  a key")])
+        #expect(
+            try text(["--man-page"], syntax).contains(
+                ".SH FIELDS\nEach has a name.\n.PP\n.TP\n.B id\nthe id\nof it\n.TP\n.B key\na key\n"
+            ))
+        #expect(try !text(["--help"], syntax).contains("Each has a name"))
+    }
+
     @Test("completions know every command, flag and word", arguments: Shell.allCases)
     func completions(_ shell: Shell) throws {
         let script = try text(["--completions", shell.rawValue])

@@ -109,6 +109,36 @@ struct ParsingTests {
         #expect(!arguments.has(Example.file))
     }
 
+    private static let launcher = ProgramSyntax(
+        "tool", "", explanation: "", flags: [Example.file, Example.quiet],
+        commands: [
+            CommandSyntax(
+                "run", "", explanation: "", operands: [.init("HOST", isRepeated: true)],
+                rest: .init("COMMAND", "run this"), examples: [])
+        ], sections: [], examples: [])
+
+    @Test("a command can take any number of operands, and a command of its own after --")
+    func repeatedOperand() throws {
+        let arguments = try parse("run a b --quiet c -- ls --file", Self.launcher)
+        #expect(arguments.operands == ["a", "b", "c"])
+        #expect(arguments.rest == ["ls", "--file"])
+        #expect(refusal(of: ["run", "--", "ls"], Self.launcher) == "run needs HOST")
+        #expect(
+            refusal(of: ["run", "a", "--file", "--", "ls"], Self.launcher)
+                == "--file needs a value, FILE")
+        #expect(
+            Self.launcher.usage("run")
+                == "usage: tool run HOST... [--file FILE] [--quiet] [-- COMMAND]")
+    }
+
+    @Test("flags are written again so that no value is taken for a flag")
+    func words() throws {
+        let arguments = try parse("run a --quiet --file=b --file=--quiet --file==c", Self.launcher)
+        #expect(
+            arguments.words(for: [Example.file, Example.quiet, Example.count])
+                == ["--file", "b", "--file=--quiet", "--file==c", "--quiet"])
+    }
+
     @Test(
         "an invalid command line is rejected with the reason",
         arguments: [

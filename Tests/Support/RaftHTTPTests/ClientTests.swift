@@ -27,6 +27,17 @@ struct ClientTests {
     }
 
     @Test(
+        "a response that claims an enormous length, or whose head has no end, is refused at once",
+        arguments: [
+            "Content-Length: 33554433\r\n\r\n", "Content-Length: 99999999999999999999\r\n\r\n", "x",
+        ])
+    func enormous(field: String) throws {
+        let text = "HTTP/1.1 200 OK\r\n" + field + String(repeating: "x", count: 1 << 16)
+        let response = try #require(ReceivedResponse(Array(text.utf8)))
+        #expect(response.status == 0 && response.body == [])
+    }
+
+    @Test(
         "without a valid length, a response has no body",
         arguments: ["", "Content-Length: -1\r\n", "Content-Length: x\r\n"])
     func noLength(field: String) throws {

@@ -21,6 +21,25 @@ struct LocalFilesTests {
         }
     }
 
+    @Test("an installed file has the given permissions, and no draft of an earlier attempt stays")
+    func installed() throws {
+        let directory = FileManager.default.temporaryDirectory
+            .appending(path: "raft-files-\(UInt64.random(in: 0...UInt64.max))").path
+        try WholeFile.makeReadableDirectory(directory)
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        let path = directory + "/key"
+        for name in [path, directory + "/.key.new"] { try WholeFile.write("old", to: name) }
+        try WholeFile.install([1, 2], at: path, permissions: 0o660)
+        #expect(throws: SystemError.self) {
+            try WholeFile.install([3], at: path, permissions: 0o600, group: "no such group")
+        }
+        let content = try WholeFile.content(of: path, atMost: 9)
+        #expect(content.bytes == [1, 2] && content.permissions == 0o660)
+        try WholeFile.remove(path)
+        WholeFile.removeIfEmpty(directory)
+        #expect(!WholeFile.exists(directory))
+    }
+
     @Test("creating a file that exists leaves it empty")
     func madeAnew() throws {
         let path = FileManager.default.temporaryDirectory

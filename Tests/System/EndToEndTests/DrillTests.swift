@@ -189,8 +189,9 @@ extension RealProcesses {
             try cluster[wiped].start()
             try cluster.waitForLeader(among: [leadership.leader, wiped])
             let verdict =
-                "2 of 3 peers agree; the cluster cannot lose another peer; peer \(wiped) may not vote yet: waits for "
-                + "peer \(other)\n"
+                "2 of 3 peers agree; the cluster cannot lose another peer; the members are changing: that "
+                + "waits, because a majority has not saved the members and the log yet; "
+                + "peer \(wiped) may not vote yet: waits for peer \(other)\n"
             try cluster.wait(for: verdict, upTo: .seconds(5)) { _ in
                 try raftctl(cluster, "state").output.hasSuffix(verdict) ? true : nil
             }
@@ -247,7 +248,7 @@ extension RealProcesses {
     }
 }
 
-extension LogLine {
+extension PrintedLine {
     /// How many peers answer, and how many there are.
     fileprivate var counts: [UInt64?] { [number("answering"), number("peers")] }
 }

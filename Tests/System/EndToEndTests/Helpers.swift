@@ -28,6 +28,8 @@ func startedCluster(
     let cluster = try Cluster(plan)
     try cluster.startAll()
     try cluster.waitUntilAllMayVote()
+    // A first record that arrives after a change of the leader costs one more election.
+    try cluster.waitUntilMembersAreSaved()
     return cluster
 }
 

@@ -28,7 +28,7 @@ func startedKeyedCluster(
 extension Cluster {
     /// Sends SIGHUP to a peer, and waits until it has logged one more event of this kind.
     @discardableResult
-    func reload(_ id: NodeID, until event: String) throws -> LogLine {
+    func reload(_ id: NodeID, until event: String) throws -> PrintedLine {
         let count = self[id].logged(event).count
         self[id].send(.hangUp)
         return try wait(for: "peer \(id) to log \(event)", upTo: .seconds(5)) { _ in

@@ -26,7 +26,7 @@ extension RealProcesses {
 
 /// Five peers: their leader is killed to cause an election, and others are killed during it.
 private struct KillStorm {
-    private(set) var record = HistoryChecker()
+    private(set) var record = TrafficChecker()
     private(set) var kills = 0
 
     private let wanted: Int

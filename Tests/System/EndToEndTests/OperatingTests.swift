@@ -112,14 +112,14 @@ extension RealProcesses {
             let leadership = try cluster.waitForLeader()
             let file = cluster.directory.read("cluster-1.json")
             func reload(_ text: String, until event: String = "configurationRead") throws
-                -> [LogLine]
+                -> [PrintedLine]
             {
                 try cluster.ids.map { id in
                     try cluster.directory.write(text, to: "cluster-\(id).json")
                     return try cluster.reload(id, until: event)
                 }
             }
-            func expectLevel(_ level: String, _ lines: [LogLine], restart: String? = nil) {
+            func expectLevel(_ level: String, _ lines: [PrintedLine], restart: String? = nil) {
                 #expect(lines.map { $0.text("logLevel") } == lines.map { _ in level })
                 #expect(lines.map { $0.text("restartKeys") } == lines.map { _ in restart })
             }

@@ -154,7 +154,7 @@ extension RealProcesses {
                     #"{"cluster": "demo", "peers": [], "colour": "red"}"#,
                     "colour: expected one of the keys cluster, heartbeatMilliseconds, "
                         + "electionTimeoutMilliseconds, probing, "
-                        + "preempt, keyFile, unsigned, logLevel, peers, found an unknown key; "
+                        + "preempt, bootstrap, keyFile, unsigned, logLevel, peers, found an unknown key; "
                         + "begin the key of a note with _"
                 ),
                 (

@@ -43,7 +43,7 @@ extension RealProcesses {
         private func expectVotes(
             of wiped: NodeID, for leadership: Leadership, _ cluster: Cluster
         ) {
-            var record = HistoryChecker()
+            var record = TrafficChecker()
             record.mayForgetTerms = [wiped]
             for datagram in cluster.proxy?.captured ?? [] { record.note(datagram) }
             #expect(record.violations == [])

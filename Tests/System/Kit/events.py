@@ -1,18 +1,44 @@
 #!/usr/bin/env python3
-"""Writes the manual's tables of all log events, from the sources.
+"""Writes the list of all log events for the manual page of raftd, from the sources.
 
-usage: events.py            write them into Troubleshooting.md
-       events.py --check    only check whether they are up to date
+usage: events.py            write it into LogEvents.swift
+       events.py --check    only check whether it is up to date
 """
 
 import glob
 import os
 import re
 import sys
+import textwrap
 
 TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
-ARTICLE = os.path.join(TOP, "Sources/Manual.docc/Troubleshooting.md")
-MARK = "<!-- Tests/System/Kit/events.py writes the tables from here on. -->\n"
+TARGET = os.path.join(TOP, "Sources/Programs/raftd/LogEvents.swift")
+FRAME = '''\
+// Tests/System/Kit/events.py writes this file from the sources.
+
+import RaftCommandLine
+
+/// Every event of the log, for the manual page.
+let logEvents: [ProgramSyntax.Section] = [
+    .init(
+        "Log events",
+        #"""
+{events}
+        """#),
+    .init(
+        "Reasons",
+        #"""
+{reasons}
+        """#),
+]
+'''
+INTRODUCTION = '''\
+With --log-format json, each line is an object with time, level, event, cluster, peer,
+message and the event's fields. Names of events and fields are stable. The field other is
+the peer that the event is about, detail is text of the system or a file, and spans end
+in Microseconds. The event fatal is the last line before an exit with an error; if the
+configuration is to blame, cluster and peer are null.
+'''
 
 # The name of the field that each kind stands for.
 KINDS = {"term": "term", "leader": "leader", "other": "other", "reason": "reason",
@@ -20,12 +46,12 @@ KINDS = {"term": "term", "leader": "leader", "other": "other", "reason": "reason
 
 # The types whose cases are the words in `reason`, and the events that have them.
 REASONS = {
-    "ElectionCause": "`leaderSuspected`, `preVoteStarted`, `electionStarted`, `leadershipWon`, `following`",
-    "VoteRefusal": "`preVoteRefused`, `voteRefused`",
-    "StepDownReason": "`leadershipLost`",
-    "TransferRefusal": "`transferRefused`",
-    "Succession": "`givesWay`",
-    "CommandEnd": "`commandEnded`",
+    "ElectionCause": "leaderSuspected, preVoteStarted, electionStarted, leadershipWon, following",
+    "VoteRefusal": "preVoteRefused, voteRefused",
+    "StepDownReason": "leadershipLost",
+    "TransferRefusal": "transferRefused",
+    "Succession": "givesWay",
+    "CommandEnd": "commandEnded",
 }
 
 # A value that is interpolated into a Swift string.
@@ -61,7 +87,7 @@ NAME = re.compile(r'((?:\.(?:error|warning|info|debug)\b[^"]*?)+),\s+(?:"|\.)([A
 
 def events():
     found = {}
-    for text in sources("Peer/RaftServer/**/LogRecord*.swift", "Service/RaftService/**/LogRecord*.swift",
+    for text in sources("Peer/RaftServer/**/LogLine*.swift", "Service/RaftService/**/LogLine*.swift",
                         "Raft/**/Observation.swift"):
         for chunk in chunks(text):
             chunk = re.sub(r'"\s*\+\s*"', "", re.sub(r"\s+", " ", chunk))
@@ -86,7 +112,7 @@ def sentence(chunk, start):
     line = max(after, key=len, default="")
     if not re.search("[a-z]{4}", line):
         line = " / ".join(text.strip(" ;") for text in before if " " in text)
-    return "`" + line.replace("|", "\\|") + "`" if line else "`…`"
+    return line or "…"
 
 
 def texts(code):
@@ -110,7 +136,11 @@ def reasons():
     return found
 
 
-def tables():
+def entry(term, text):
+    return "\n".join([term, *textwrap.wrap(text, 90, initial_indent="  ", subsequent_indent="  ", break_on_hyphens=False)])
+
+
+def source():
     found, words = events(), reasons()
     reserved = {"time", "level", "event", "cluster", "peer", "message"}
     for name, event in found.items():
@@ -118,29 +148,28 @@ def tables():
             raise SystemExit(f"{name} has a field that every line has already")
     if missing := set(REASONS) - set(words):
         raise SystemExit(f"there are no reasons of {', '.join(sorted(missing))}: see REASONS")
-    yield "\n| event | level | line | fields |\n| --- | --- | --- | --- |\n"
+    lines = [INTRODUCTION]
     for name in sorted(found, key=str.lower):
         event = found[name]
-        fields = ", ".join(f"`{field}`" for field in event.fields)
-        yield f"| `{name}` | {', '.join(event.levels)} | {event.line} | {fields} |\n"
-    yield "\n| `reason` of | its words |\n| --- | --- |\n"
-    for owner, label in REASONS.items():
-        yield f"| {label} | {', '.join(f'`{word}`' for word in words[owner])} |\n"
+        fields = f" Fields: {', '.join(event.fields)}." if event.fields else ""
+        lines.append(entry(f"{name} ({', '.join(event.levels)})", f"“{event.line}”{fields}"))
+    causes = ["The field reason of these events has one of these words.\n"]
+    causes += [entry(label, ", ".join(words[owner])) for owner, label in REASONS.items()]
+    return FRAME.format(events=textwrap.indent("\n".join(lines), " " * 8), reasons=textwrap.indent("\n".join(causes), " " * 8))
 
 
 def main():
-    with open(ARTICLE, encoding="utf-8") as file:
-        article = file.read()
-    renewed = article.split(MARK)[0] + MARK + "".join(tables())
-    if renewed == article:
-        print("the events of the log stand in Troubleshooting.md as they are")
-        return 0
+    renewed = source()
+    with open(TARGET, encoding="utf-8") as file:
+        if file.read() == renewed:
+            print("the manual page has the events of the log as they are")
+            return 0
     if sys.argv[1:] == ["--check"]:
-        print("Troubleshooting.md lists other events of the log: run Tests/System/Kit/events.py")
+        print("the manual page lists other events of the log: run Tests/System/Kit/events.py")
         return 1
-    with open(ARTICLE, "w", encoding="utf-8") as file:
+    with open(TARGET, "w", encoding="utf-8") as file:
         file.write(renewed)
-    print("renewed the events of the log in Troubleshooting.md; commit it")
+    print("renewed the events of the log in LogEvents.swift; commit it")
     return 0
 
 

@@ -1,6 +1,14 @@
 rule_files: [rules.yml]
 evaluation_interval: 5s
 tests:
+  # Cluster a is unhealthy during a restart. In b, one of two servers finds a lasting fault.
+  - interval: 1m
+    input_series:
+      - { series: 'raft_healthy{cluster="a"}', values: 0 0 1x6 }
+      - { series: 'raft_healthy{cluster="b",instance="one"}', values: 0x8 }
+      - { series: 'raft_healthy{cluster="b",instance="two"}', values: 1x8 }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: RaftUnhealthy, exp_alerts: [ { exp_labels: {severity: ticket, cluster: b}, exp_annotations: {summary: "The service of cluster b does not run, or cannot move; see raftctl check."} } ] }
   # In cluster a, a change of the members takes a minute. In b, it waits. In c, there are two histories.
   - interval: 1m
     input_series:

@@ -1,19 +1,19 @@
 #!/usr/bin/env python3
-"""The virtual address of the manual's page "Find the leader", on three hosts with a network.
+"""raftd --floating-ip on three hosts with a network.
 
-The leader's raftd is killed, then its cable is pulled. The address must be on one host at a time, and a
-fourth host must find it again at once.
+The address must be on one host at a time, and a fourth host must find it again after each fault.
 
 usage: address.py RAFTD RAFTCTL
 
-Skipped, with a message, if there are no network namespaces, or no arping.
+Skipped, with a message, if there are no network namespaces.
 """
 
 import ctypes
 import fcntl
+import json
 import os
-import re
 import shutil
+import signal
 import socket
 import struct
 import subprocess
@@ -23,37 +23,20 @@ import threading
 import time
 
 from network import INSIDE, Network, run_inside, why_not
+
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
 
 from cluster import IDS, Cluster, check, wait
 
-TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
-ARTICLE = os.path.join(TOP, "Sources/Manual.docc/Clients.md")
 CLIENT = 50
-ADDRESS, PORT = "10.77.0.99", 7777
+ADDRESS, ADDRESS6, PORT = "10.77.0.99", "fd77::99", 7777
 SIOCGIFCONF = 0x8912
 IP_FREEBIND = 15
 
-
-class Recipe:
-    """The article's scripts, with the address and the directory of this test."""
-
-    def __init__(self, directory):
-        with open(ARTICLE, encoding="utf-8") as file:
-            section = file.read().split("\n## Move an address\n")[1].split("\n## ")[0]
-        script, drop_in = re.findall(r"^```\w*\n(.*?)^```$", section, re.M | re.S)
-        self.path = os.path.join(directory, "raft-address")
-        self.script = script.replace("10.0.1.99", ADDRESS)
-        check(self.script != script, f"the script has another address: {script}")
-        self.cleanup, self.check = (
-            re.search(rf"{flag} '(.*?)'", drop_in)[1].replace("10.0.1.99", ADDRESS)
-            for flag in ("--cleanup", "--check-command"))
-        self.write(self.script)
-
-    def write(self, script):
-        with open(self.path, "w", encoding="utf-8") as file:
-            file.write(script)
-        os.chmod(self.path, 0o755)
+# A user without root who has the two rights of the address, and one more for the command.
+RIGHTS = "+net_admin,+net_raw,+net_bind_service"
+AS_USER = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
+COMMAND = "echo $(grep CapEff /proc/self/status) $(ip -brief address show eth0); exec sleep 1000"
 
 
 class Watch:
@@ -152,7 +135,7 @@ def fails_over(watch, service, strike, words):
     check(service.learn() == old, "the client reaches the address")
     began = time.monotonic()
     strike(old)
-    new = wait(lambda: service.ask() not in (None, old) and only_holder(watch), words, 10, 0)
+    new = wait(lambda: service.ask() not in (None, old) and only_holder(watch), words, 30, 0)
     span = time.monotonic() - began
     check(new != old, f"{words}: it is on host {new}")
     print(f"{words}: the address went from host {old} to host {new}, and answered after "
@@ -160,28 +143,93 @@ def fails_over(watch, service, strike, words):
     return old
 
 
-def is_not_found_unannounced(watch, service, cluster, recipe):
-    """Without the gratuitous ARP, the client keeps asking the old host. So the test can fail."""
-    recipe.write(re.sub("(?m)^arping .*\n", "", recipe.script))
+def ip(host, words):
+    return subprocess.run(["ip", "-netns", f"host{host}", *words.split()], check=True,
+                          stdout=subprocess.PIPE, text=True).stdout
+
+
+def settles(cluster):
+    cluster.control("wait", "--ready", "--timeout", "60s")
+
+
+def states(cluster):
+    return {peer["id"]: peer.get("command", {})
+            for peer in json.loads(cluster.attempt(CLIENT, "state", "--json", "--timeout", "5s")[1])}
+
+
+def refuses(cluster):
+    """Without the rights, and with the address of a peer, raftd exits with 78."""
+    for prefix, flags, words in (
+            (AS_USER, [ADDRESS], "AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW"),
+            ([], ["10.77.0.2"], "is the address of peer 2"),
+            ([], ["10.99.0.1", "--check"], "no interface has a network that contains 10.99.0.1"),
+            ([], [ADDRESS + "%eth7", "--check"], "there is no interface eth7")):
+        done = subprocess.run([*cluster.prefix(1), *prefix, cluster.raftd, "--id", "1", "--floating-ip", *flags],
+                              cwd=cluster.directory, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              text=True, timeout=60, check=False)
+        check(done.returncode == 78 and words in done.stdout, f"{flags}: {done.returncode}: {done.stdout}")
+
+
+def is_reported(watch, cluster):
+    wait(lambda: {id for id, state in states(cluster).items() if state.get("holdsFloatingIPs")}
+         == {only_holder(watch)}, "raftctl state shows who has the address")
+    wait(lambda: f"{ADDRESS}/32" in ip(only_holder(watch), "address"), "it is added as /32")
+
+
+def announces_ipv6(watch, cluster):
+    """A neighbour that does not ask learns the new host of the IPv6 address."""
     old = only_holder(watch)
-    check(service.learn() == old, "the client reaches the address")
-    cluster.kill(old)
-    new = wait(lambda: watch.holders - {old}, "the address is on another host", pause=0.001)
-    end = time.monotonic() + 1
-    while time.monotonic() < end:
-        check(service.ask() is None, f"host {new} is found, though nobody has announced it")
-    recipe.write(recipe.script)
+    ip(CLIENT, f"neighbour replace {ADDRESS6} dev eth0 lladdr {Network.link_address(old).hex(':')} nud stale")
+    cluster.stop(old)
+    wait(lambda: Network.link_address(only_holder(watch)).hex(":") in ip(CLIENT, f"neighbour show {ADDRESS6}"),
+         "the client has heard the advertisement")
+    check(ADDRESS6 not in ip(old, "address"), "the old host no longer has it")
     cluster.start_peer(old)
-    print("unannounced, the address is not found within a second")
 
 
 def comes_back(watch):
-    """The address is removed, as by a restart of the network, and comes back."""
     holder = only_holder(watch)
-    subprocess.run(["ip", "-netns", f"host{holder}", "address", "flush", "to", ADDRESS], check=True)
-    wait(lambda: not watch.holders, "the address is gone")
-    wait(lambda: watch.holders, "the health check notices that, and the address is back")
-    print("after it was removed, the address came back")
+    ip(holder, f"address flush to {ADDRESS}")
+    wait(lambda: any(ADDRESS in ip(id, "address") for id in IDS), "a removed address comes back")
+
+
+def expires(watch, cluster):
+    """The kernel removes the address if raftd and its guard are both frozen."""
+    old = only_holder(watch)
+    daemon = cluster.peers[old].pid
+    with open(f"/proc/{daemon}/task/{daemon}/children", encoding="ascii") as children:
+        both = [daemon, *map(int, children.read().split())]
+    for process in both:
+        os.kill(process, signal.SIGSTOP)
+    wait(lambda: watch.holders and old not in watch.holders, "only another host has the address")
+    watch.doubles.clear()
+    for process in both:
+        os.kill(process, signal.SIGCONT)
+
+
+def needs_a_carrier(watch, cluster):
+    """With a second address on a second interface, only a host whose interface works may lead."""
+    def add_interface(host):
+        for words in ("link add eth1 up type veth peer name far", "link set far up"):
+            ip(host, words)
+
+    def moves_to(host):
+        wait(lambda: watch.holders == {host} and "10.88.0.9/24" in ip(host, "address"), f"host {host} leads")
+
+    cluster.close()
+    ip(3, f"address add {ADDRESS}/24 dev eth0")
+    for id in IDS:
+        cluster.start_peer(id, "--floating-ip", "10.88.0.9/24%eth1")
+    wait(lambda: ADDRESS not in ip(3, "address"), "raftd removes a leftover")
+    wait(lambda: all(state.get("reason") == "there is no interface eth1" for state in states(cluster).values()),
+         "all peers say why they do not lead")
+    add_interface(1)
+    moves_to(1)
+    add_interface(2)
+    ip(1, "link set far down")
+    moves_to(2)
+    wait(lambda: "peer 1 cannot lead, because eth1 has no carrier" in cluster.attempt(2, "check")[1],
+         "raftctl check names the carrier")
 
 
 def inside(raftd, raftctl):
@@ -189,22 +237,37 @@ def inside(raftd, raftctl):
     for host in [*IDS, CLIENT]:
         network.add(host)
     with tempfile.TemporaryDirectory() as directory:
-        recipe = Recipe(directory)
+        os.chmod(directory, 0o777)
         watch, service = Watch(network), Service(network)
-        flags = ["--cleanup", recipe.cleanup, "--check-command", recipe.check, "--check-grace", "0",
-                 "--", recipe.path]
-        cluster = Cluster(raftd, raftctl, "address", flags, directory=directory, network=network,
-                          addresses={id: f"10.77.0.{id}:7001" for id in IDS})
+        flags = ["--floating-ip", ADDRESS + "/24", "--floating-ip", ADDRESS6, "--", "sh", "-c", COMMAND]
+        # The user may not be able to reach the directory of the programs.
+        cluster = Cluster(shutil.copy(raftd, directory), raftctl, "address", flags, directory=directory,
+                          network=network, addresses={id: f"10.77.0.{id}:7001" for id in IDS})
         try:
+            cluster.configure()
+            refuses(cluster)
+            cluster.prefix = lambda id: [
+                *network.prefix(id), *AS_USER, f"--inh-caps={RIGHTS}", f"--ambient-caps={RIGHTS}"]
+            cluster.raftctl = shutil.copy(raftctl, directory)
             cluster.launch()
-            for _ in range(3):
-                old = fails_over(watch, service, cluster.kill, "kill -9")
-                cluster.start_peer(old)
-                old = fails_over(watch, service, network.cut, "the cable is pulled")
-                network.mend(old)
-                time.sleep(1)
-            is_not_found_unannounced(watch, service, cluster, recipe)
+            settles(cluster)
+            is_reported(watch, cluster)
+            cluster.start_peer(fails_over(watch, service, cluster.kill, "kill -9"))
+            settles(cluster)
+            network.mend(fails_over(watch, service, network.cut, "the cable is pulled"))
+            for host in IDS:
+                ip(host, f"address replace fd77::{host}/64 dev eth0 nodad")
+            settles(cluster)
+            announces_ipv6(watch, cluster)
+            settles(cluster)
             comes_back(watch)
+            check(not watch.doubles, "the address was never on two hosts")
+            expires(watch, cluster)
+            for line in cluster.read("output").splitlines():
+                check(line.startswith("CapEff: 0000000000000400") and ADDRESS in line and ADDRESS6 in line,
+                      f"a command starts with the addresses, and without their rights: {line}")
+            cluster.flags = flags[:2]
+            needs_a_carrier(watch, cluster)
             cluster.close()
             wait(lambda: not watch.holders, "the address is on no host")
         except AssertionError as error:
@@ -222,7 +285,7 @@ def inside(raftd, raftctl):
 def main():
     if INSIDE in sys.argv:
         return inside(*sys.argv[1:3])
-    reason = why_not() or (None if shutil.which("arping") else "there is no arping here")
+    reason = why_not()
     if reason:
         print(f"skipped: {reason}")
         return 0

@@ -1,6 +1,7 @@
 """A virtual machine for a test: systemd as process 1 in namespaces, over a copy of this root file system
-that is thrown away."""
+that is thrown away. MACHINE_ROOT names another root file system, such as one from debootstrap."""
 
+import atexit
 import os
 import shutil
 import subprocess
@@ -9,16 +10,19 @@ import tempfile
 import time
 
 TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
+ROOT = os.environ.get("MACHINE_ROOT", "/")
 
 # $1: the directory that it sees in /test; $2: the path of systemd; $3: the unit to start; $4: the
-# directory of its disk; if that is empty, the disk is lost with the machine.
+# directory of its disk; if that is empty, the disk is lost with the machine; $5: the root file system.
 BOOT = """\
 set -e
 mount --make-rprivate /
 if [ -n "$4" ]; then mount --bind "$4" /mnt; else mount -t tmpfs tmpfs /mnt; fi
 mkdir -p /mnt/upper /mnt/work /mnt/root
-mount -t overlay overlay -o lowerdir=/,upperdir=/mnt/upper,workdir=/mnt/work /mnt/root
+mount -t overlay overlay -o "lowerdir=$5,upperdir=/mnt/upper,workdir=/mnt/work" /mnt/root
 cd /mnt/root
+# A new machine starts none of the servers that happen to be installed here.
+[ -e ../upper/test ] || rm -rf etc/systemd/system/*.wants
 mount -t proc proc proc
 mount -t sysfs sysfs sys
 umount -R sys/fs/cgroup 2>/dev/null || true
@@ -64,6 +68,8 @@ def why_not():
         return "there is no systemd here"
     if not shutil.which("ip"):
         return "there is no ip here"
+    if not own_group():
+        return "there are no control groups of version 2 here"
     probe = "mount --make-rprivate / && mount -t tmpfs tmpfs /mnt && mkdir /mnt/a /mnt/b /mnt/c && " \
         "mount -t overlay overlay -o lowerdir=/,upperdir=/mnt/a,workdir=/mnt/b /mnt/c && " \
         "mount -t cgroup2 cgroup2 /mnt/a"
@@ -74,7 +80,7 @@ def why_not():
 
 def find_systemd():
     for path in ("/usr/lib/systemd/systemd", "/lib/systemd/systemd"):
-        if os.access(path, os.X_OK):
+        if os.access(ROOT + path, os.X_OK):
             return path
     return shutil.which("systemd")
 
@@ -103,10 +109,39 @@ def with_package(test):
         return test(package(sys.argv[1], directory), directory)
 
 
-def start(directory, unit, disk=""):
-    """Boots a machine that sees a directory in /test, and writes to this disk."""
-    return subprocess.Popen([*NAMESPACES, "sh", "-c", BOOT, "sh", directory, find_systemd(), unit, disk],
-                            stdin=subprocess.DEVNULL, start_new_session=True)
+def own_group():
+    """The directory of this process's control group; `None` if version 2 is not mounted."""
+    with open("/proc/self/mounts", encoding="utf-8") as mounts, open("/proc/self/cgroup", encoding="utf-8") as groups:
+        top = next((line.split()[1] for line in mounts if line.split()[2] == "cgroup2"), None)
+        return top and top + next(line[3:].strip() for line in groups if line.startswith("0::"))
+
+
+class Machine(subprocess.Popen):
+    """Boots a machine that sees a directory in /test, and writes to this disk.
+
+    It has a control group of its own, or a unit would be one group on all machines.
+    """
+
+    def __init__(self, directory, unit, disk=""):
+        self.group = tempfile.mkdtemp(prefix="raft-test-", dir=own_group())
+        os.chmod(self.group, 0o755)
+        super().__init__(["sh", "-c", 'echo 0 >"$0/cgroup.procs" && exec "$@"', self.group,
+                          *NAMESPACES, "sh", "-c", BOOT, "sh", directory, find_systemd(), unit, disk, ROOT],
+                         stdin=subprocess.DEVNULL, start_new_session=True)
+        atexit.register(self.cut_power)
+
+    def cut_power(self):
+        """Ends all its processes at once, and removes its control group."""
+        atexit.unregister(self.cut_power)
+        with open(f"{self.group}/cgroup.kill", "w", encoding="ascii") as file:
+            file.write("1")
+        self.wait()
+        with open(f"{self.group}/cgroup.events", encoding="ascii") as events:
+            while "populated 1" in events.read():
+                time.sleep(0.01)
+                events.seek(0)
+        for place, _, _ in os.walk(self.group, topdown=False):
+            os.rmdir(place)
 
 
 def run(script, files, seconds=120):
@@ -123,7 +158,7 @@ def run(script, files, seconds=120):
                        f"PYTHONUNBUFFERED=1 /usr/bin/env python3 /test/{os.path.basename(script)} --inside\n"
                        "echo $? >/test/result.new && mv /test/result.new /test/result\n")
         os.chmod(file.name, 0o755)
-        machine = start(directory, "test.target")
+        machine = Machine(directory, "test.target")
         try:
             end = time.monotonic() + seconds
             while not os.path.exists(result) and time.monotonic() < end:
@@ -131,8 +166,7 @@ def run(script, files, seconds=120):
                     raise AssertionError("the machine has not started")
                 time.sleep(0.05)
         finally:
-            machine.kill()
-            machine.wait()
+            machine.cut_power()
         output = os.path.join(directory, "output")
         text = open(output, encoding="utf-8").read() if os.path.exists(output) else ""
         status = int(open(result, encoding="ascii").read()) if os.path.exists(result) else None

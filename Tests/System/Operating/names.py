@@ -11,6 +11,9 @@ Skipped, with a message, if there are no network namespaces.
 """
 
 import os
+import select
+import signal
+import socket
 import subprocess
 import sys
 import time
@@ -61,6 +64,76 @@ class Machines(Cluster):
         return int(found.split(" leads term")[0].rsplit(" ", 1)[1])
 
 
+class Single(Machines):
+    """Machines of which only the first has a peer so far."""
+
+    def launch(self):
+        self.configure([1])
+        self.start_peer(1)
+
+
+def grows(machines):
+    """A single peer listens only at 127.0.1.1, until a reload names other machines."""
+    machines.control("put", "a", "1", "--timeout", "15s")
+    machines.configure()
+    machines.peers[1].send_signal(signal.SIGHUP)
+    wait(lambda: "listens at 10.77.0.1:" in machines.log(1), "it listens where the others reach it", 10)
+    for id in (2, 3):
+        machines.start_peer(id)
+    machines.control("members", "--wait", "--timeout", "30s")
+    check(machines.control("get", "a", on=2).strip() == "1", "the newcomers have the store")
+    check(machines.read("output") == "started\n", "the service has run throughout")
+    # The will names a successor only after a new member has answered entries or a heartbeat.
+    machines.control("put", "a", "2", "--timeout", "15s")
+    # The guard has the socket of the start, and must send the will from the new address.
+    kind = (socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_UDP)
+    with machines.network.socket(2, *kind) as second, machines.network.socket(3, *kind) as third:
+        machines.kill(1)
+        end, packets = time.monotonic() + 10, []
+        while not any(b"TimeoutNow" in packet for packet in packets):
+            check(time.monotonic() < end, "the will reaches a successor")
+            packets = [wire.recv(2_048) for wire in select.select([second, third], [], [], 1)[0]]
+    print("a single peer grows: it listens at another address, and its service goes on")
+
+
+def remembers_members(machines):
+    """A peer starts with a file of itself alone and without its log, while the record has all three."""
+    machines.control("put", "a", "1", "--timeout", "15s")
+    machines.control("members", "--wait", "--timeout", "30s")
+    machines.stop(1)
+    os.remove(machines.path("data-1/log"))
+    machines.configure([1])
+    machines.start_peer(1)
+    wait(lambda: "sets the damaged log aside" in machines.log(1) or machines.peers[1].poll(), "a repair", 15)
+    check(machines.peers[1].poll() is None, machines.log(1))
+    print("a file that omits the members: the peer reaches them, and gets a new log")
+
+
+def keeps_its_id(machines):
+    """Without --id, outdated names end raftd only with the status after which the unit starts it again."""
+    def run(data, names, *flags):
+        machines.write("hosts-2", "".join(f"10.77.0.{host} db{id}\n" for id, host in zip(IDS, names)))
+        done = subprocess.run(
+            [*machines.prefix(2), machines.raftd, "--config", machines.path("cluster.json"), "--data-dir",
+             machines.path(data), *flags], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+            timeout=30, check=False)
+        return done.returncode, done.stdout
+
+    def expect(status, words, found):
+        check(found[0] == status and words in found[1], f"{status} and {words}: {found}")
+
+    machines.leader("outdated names")
+    machines.stop(2)
+    expect(71, "belongs to peer 2 at db2:7001, but", run("data-2", (1, 3, 2)))
+    expect(71, "2, 3; a name may be outdated", run("new", (1, 2, 2)))
+    check("peer 2 of 3" in run("data-2", (1, 2, 2), "--check")[1], "the directory decides between two names")
+    machines.addresses = {id: f"10.77.0.{id % 3 + 1}:{PORT}" for id in IDS}
+    machines.configure()
+    expect(78, "has peer 1 on this machine; a peer keeps its id", run("data-2", IDS))
+    expect(78, "a peer keeps its id", run("data-2", IDS, "--id", "1"))
+    print("outdated names: the unit tries again, but not with a renumbered file")
+
+
 def finds_itself(machines, words):
     """The programs must find the leader on its own machine, and on no other."""
     leader = machines.leader(words)
@@ -70,7 +143,7 @@ def finds_itself(machines, words):
               f"{words}: leader --here on machine {id}, where {leader} leads: {status} {output}")
     status, output = machines.attempt(leader, "metrics", "--here")
     check(status == 0 and "raft_peer_reachable" in output, f"{words}: metrics --here: {output}")
-    status, output = machines.attempt(leader, "transfer")
+    status, output = machines.attempt(leader, "transfer", "--timeout", "15s")
     check(status == 0, f"{words}: transfer: {output}")
     print(f"{words}: the peers meet, and the leader is found on its machine")
 
@@ -134,6 +207,11 @@ def inside(*programs):
     usual = hosts("10.77.0.{}")
     with Machines(network, programs, hosts("127.0.1.1")) as machines:
         finds_itself(machines, "the own name is 127.0.1.1")
+        remembers_members(machines)
+    with Single(network, programs, hosts("127.0.1.1"), "--", "sh", "-c", "echo started; exec sleep 600") as machines:
+        grows(machines)
+    with Machines(network, programs, usual) as machines:
+        keeps_its_id(machines)
     with Machines(network, programs, hosts("fd77::{}")) as machines:
         finds_itself(machines, "the own name has another family")
     for listen in ("0.0.0.0", "[::]"):

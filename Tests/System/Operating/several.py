@@ -97,7 +97,10 @@ def serves_all(site, services):
         check(site.get(1, path)[0] == status, f"{path} is {status}")
     start, metrics = site.get(1, "/")[1], site.get(1, "/metrics")[1]
     for one in services:
-        check(f'href="cluster/{one.name}/">{one.name} runs on db{one.starts()[-1]} for ' in start, start)
+        row = next(line for line in start.splitlines() if f'href="cluster/{one.name}/"' in line)
+        cells = re.findall(r'class="doing">(\w+)', row)
+        check(cells == ["running" if id == one.starts()[-1] else "idle" for id in (1, 2, 3)], row)
+        check(f"{one.name} runs on db{one.starts()[-1]} for " in row, row)
         check(metrics.count(f'raft_term{{cluster="{one.name}"') == 3, f"the metrics of {one.name}")
     check(metrics.count("# TYPE raft_term ") == 1, "each metric is declared once")
     own = site.type(1, "raftctl metrics --all --here --timeout 5s")[1]

@@ -9,6 +9,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -16,9 +17,11 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
 
-from cluster import IDS, ServedCluster, check, free_ports, wait
+from cluster import IDS, Cluster, ServedCluster, check, free_ports, wait
 
 MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../Sources/Manual.docc")
+
+RESCUE = "Save the store of a peer that is left"
 
 # Gives the test its socket, waits until the test has typed the other examples, and runs both
 # scripts.
@@ -103,6 +106,41 @@ def go_on_elsewhere(cluster):
     check(reports and len(set(reports)) == len(reports), f"one report an hour: {reports}")
 
 
+def rescue(cluster, id, after_copy=""):
+    """Types a recipe that exports the store from a copy of a peer's directory."""
+    port = str(free_ports(1, socket.SOCK_DGRAM)[0])
+    file = json.loads(example(RESCUE, "{", "Maintenance.md").replace("7999", port))
+    file["peers"][0]["id"] = id
+    cluster.write("rescue.json", json.dumps(file | {"cluster": cluster.name}))
+    block = example(RESCUE, "cp -a", "Maintenance.md").replace("/var/lib/raft/cluster", f"data-{id}")
+    block = block.replace("\n", f"\n{after_copy}\n", 1)
+    subprocess.run(["bash", "-emc", "trap 'kill %1' ERR\n" + block.replace("vouch 1", f"vouch {id}")],
+                   cwd=cluster.directory, check=True, timeout=60, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+
+def get_a_replaced_log_back(cluster):
+    """Peer 1 goes on alone without the last change. Peer 2 has it, returns, and keeps a copy of its log."""
+    cluster.control("members", "--wait", "--timeout", "30s")
+    cluster.stop(1)
+    cluster.control("put", "last", "change", "--timeout", "30s")
+    for id in (2, 3):
+        cluster.kill(id)
+    cluster.configure([1])
+    cluster.start_peer(1)
+    wait(lambda: cluster.attempt(1, "recover", "--gone", "2,3", stderr=subprocess.DEVNULL)[0] == 0, "a recovery", 30, 0.2)
+    cluster.control("put", "later", "change", "--timeout", "30s")
+    cluster.configure([1, 2])
+    cluster.peers[1].send_signal(signal.SIGHUP)
+    cluster.start_peer(2)
+    cluster.control("members", "--wait", "--timeout", "30s")
+    check(cluster.path("data-2/log.replaced") in cluster.log(2), cluster.log(2))
+    with open(os.path.join(MANUAL, "Troubleshooting.md"), encoding="utf-8") as file:
+        rescue(cluster, 2, re.search(r"`(mv rescue/.*?)` after the `cp`", file.read())[1])
+    keys = [json.loads(line)["key"] for line in lines(cluster, "store.jsonl")]
+    check(keys == ["last"], f"the copy has {keys}")
+    check(cluster.control("keys").split() == ["later"], "the cluster is not touched")
+
+
 def lose_a_majority(cluster):
     """Two disks are gone: the store of the last one comes back, and the service goes on from there."""
     left = cluster.wait_for_leader()
@@ -111,15 +149,7 @@ def lose_a_majority(cluster):
         shutil.rmtree(cluster.path(f"data-{id}"))
     cluster.stop(left)
     last = int(lines(cluster, "items")[-1].split()[-1])
-    section = "Save the store of a peer that is left"
-    port = str(free_ports(1, socket.SOCK_DGRAM)[0])
-    rescue = json.loads(example(section, "{", "Maintenance.md").replace("7999", port))
-    rescue["peers"][0]["id"] = left
-    cluster.write("rescue.json", json.dumps(rescue | {"cluster": "store-test"}))
-    block = example(section, "cp -a", "Maintenance.md").replace("/var/lib/raft/cluster", f"data-{left}")
-    block = block.replace("vouch 1", f"vouch {left}")
-    subprocess.run(["bash", "-emc", block], cwd=cluster.directory, check=True, timeout=60,
-                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    rescue(cluster, left)
     shutil.rmtree(cluster.path(f"data-{left}"))
     cluster.configure(cluster="store-test-2")
     command, cluster.command = cluster.command, lambda id: []
@@ -147,6 +177,8 @@ def main():
             count_together(cluster)
             go_on_elsewhere(cluster)
             lose_a_majority(cluster)
+    with Cluster(raftd, raftctl, "store-test") as cluster:
+        get_a_replaced_log_back(cluster)
     print("store: the examples of the manual work, and go on after a failover and after a lost majority")
     return 0
 

@@ -93,9 +93,13 @@ def get(path):
 def is_installed():
     # The index of manual pages would take longer than everything else.
     call("rm", "-f", "/var/lib/man-db/auto-update")
-    call("dpkg", "-i", "/test/raft.deb")
+    call("rm", "-r", "/etc/raft")
+    said = call("dpkg", "-i", "/test/raft.deb")
+    check("raftctl init NAME" in said and os.path.isdir("/etc/raft"), f"the next step: {said}")
+    configure()
     files = files_of_package()
-    check(len(files) == 20, f"files: {files}")
+    check(len(files) == 22, f"files: {files}")
+    check({"/usr/share/raft/alerts.yml", "/usr/share/raft/grafana-dashboard.json"} < set(files), f"files: {files}")
     for program in ("raftd", "raftctl", "raftsim"):
         call(program, "--version")
         manual = [path for path in files if f"/{program}." in path and "/man/" in path]
@@ -209,31 +213,6 @@ def lets_the_guard_finish():
     call("systemctl", "daemon-reload")
 
 
-def holds_an_address():
-    """The article's virtual address, on the loopback interface."""
-    write("/usr/local/lib/raft-address",
-          "#!/bin/sh\nip address add 10.0.1.99/32 dev lo\nexec sleep infinity\n")
-    os.chmod("/usr/local/lib/raft-address", 0o755)
-    write(DROP_IN, "[Service]\nAmbientCapabilities=CAP_NET_ADMIN\n"
-          "CapabilityBoundingSet=CAP_NET_ADMIN\nExecStart=\n"
-          "ExecStart=/usr/bin/raftd --data-dir ${STATE_DIRECTORY} "
-          "--cleanup 'ip address del 10.0.1.99/32 dev lo 2>/dev/null; true' "
-          "-- /usr/local/lib/raft-address\n")
-    call("systemctl", "daemon-reload")
-    call("systemctl", "start", "raftd@test")
-
-    def is_there():
-        return "10.0.1.99" in call("ip", "address", "show", "dev", "lo")
-    wait(is_there, "the address is there")
-    os.kill(int(show("MainPID")), signal.SIGKILL)
-    wait(lambda: not is_there(), "it is gone after a kill -9")
-    wait(is_there, "it is back")
-    call("systemctl", "stop", "raftd@test")
-    check(not is_there(), "it is gone with the unit")
-    os.remove(DROP_IN)
-    call("systemctl", "daemon-reload")
-
-
 def signs():
     """The key file as in the article: it belongs to root, and the group of the unit's user can read it."""
     key = "/etc/raft/test.key"
@@ -252,7 +231,14 @@ def signs():
         now, = json.loads(call("raftctl", "--config", CONFIG, "state", "--json"))
         return now.get("key", state["key"]) != state["key"]
     wait(signs_with_another, "the new key after a reload")
+    write(DROP_IN, "[Service]\nUser=nobody\n")
+    call("systemctl", "daemon-reload")
+    call("systemctl", "restart", "raftd@test")
+    leads()
+    wait(signs_with_another, "another user can read the key too")
     call("systemctl", "stop", "raftd@test")
+    os.remove(DROP_IN)
+    call("systemctl", "daemon-reload")
     configure()
 
 
@@ -350,7 +336,7 @@ def is_removed():
 
 
 TESTS = [is_installed, starts, comes_back_however_often_it_is_killed, reloads,
-         stops, logs_to_the_journal, guards_a_command, lets_the_guard_finish, holds_an_address, signs,
+         stops, logs_to_the_journal, guards_a_command, lets_the_guard_finish, signs,
          waits_for_its_address, waits_for_its_port, stops_in_time_whatever_hangs,
          gives_up_what_a_restart_cannot_fix, serves, is_removed]
 

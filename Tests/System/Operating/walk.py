@@ -1,30 +1,20 @@
 #!/usr/bin/env python3
-"""Follows the manual from empty machines to a lost majority, and types every block that it marks as `sh`,
-on four machines with a systemd and a network each.
+"""Follows the manual from a cluster that is set up by hand to a lost majority, on four machines with a systemd
+and a network each. It types every block that is marked as `sh`, except those of start.py.
 
 usage: walk.py BIN    (a directory with raftd, raftctl and raftsim, or a Debian package of them)
 
 Skipped, with a message, if such machines cannot be made.
 """
 
-import glob
 import json
 import os
-import pty
-import re
-import select
-import shutil
-import socket
-import subprocess
 import sys
-import textwrap
-import time
 import urllib.request
 
-import machine
+from hosts import Host, Manual, run_steps
 from systemd import check, wait
 
-MANUAL = os.path.join(machine.TOP, "Sources/Manual.docc/*.md")
 CONFIG = "/etc/raft/cluster.json"
 KEYS = "/etc/raft/cluster.key"
 
@@ -35,154 +25,22 @@ exec python3 -m http.server "$2"
 """
 
 
-class Manual:
-    """The blocks of all pages, each with its heading, its language and its text."""
-
-    def __init__(self, pages):
-        self.blocks = []
-        for path in sorted(glob.glob(pages)):
-            with open(path, encoding="utf-8") as file:
-                title = None
-                for heading, language, text in BLOCK.findall(file.read()):
-                    title = heading or title
-                    if not heading:
-                        self.blocks.append((title, language, textwrap.dedent(text)))
-        self.typed = set()
-
-    def block(self, section, language, holding=""):
-        """The only block of a section in this language that contains this text."""
-        found = [text for title, name, text in self.blocks
-                 if (title, name) == (section, language) and holding in text]
-        check(len(found) == 1, f"{section}: {len(found)} blocks of {language} with {holding}")
-        return found[0]
-
-    def commands(self, section, holding):
-        """The lines of a block to type."""
-        text = self.block(section, "sh", holding)
-        self.typed.add((section, text))
-        return text.splitlines()
-
-    def untyped(self):
-        # several.py types its own section.
-        return [f"{title}:\n{text}" for title, name, text in self.blocks
-                if name == "sh" and title != "Run several services" and (title, text) not in self.typed]
-
-
-# A heading, or a block. Blocks are matched as a whole, so that a comment in one is no heading.
-BLOCK = re.compile(r"^#+ ([^\n]*)$|^ *```(\w*)\n(.*?)^ *```$", re.M | re.S)
-
-
-class Host:
-    """A machine with a terminal for root."""
-
-    END = "that was it"
-
-    def __init__(self, place, number):
-        self.number, self.address = number, f"10.0.1.{10 + number}"
-        self.place = os.path.join(place, str(number))
-        self.shared = os.path.join(self.place, "shared")
-        os.makedirs(self.shared)
-        self.switch_on()
-
-    def switch_on(self):
-        self.process = machine.start(self.shared, "multi-user.target", self.place)
-
-    def boot(self):
-        """Connects the machine to the network, and waits until it has started."""
-        self.init = wait(self.find_init, f"machine {self.number} has a process 1")
-        # Each machine needs its own Ethernet address: udev would give all of them the same one.
-        call("ip", "link", "add", f"port{self.number}", "type", "veth", "peer", "name", "eth0",
-             "address", f"02:00:00:00:00:0{self.number}", "netns", self.init)
-        call("ip", "link", "set", f"port{self.number}", "master", "net", "up")
-        self.enter("ip", "link", "set", "lo", "up")
-        self.set_address(self.address)
-        wait(lambda: self.enter("systemctl", "is-active", "multi-user.target").returncode == 0,
-             f"machine {self.number} is up")
-        self.sit_down()
-
-    def find_init(self):
-        children = f"/proc/{self.process.pid}/task/{self.process.pid}/children"
-        found = open(children, encoding="ascii").read().split()
-        name = found and open(f"/proc/{found[0]}/comm", encoding="ascii").read().strip()
-        return found[0] if name == "systemd" else None
-
-    def set_address(self, address):
-        self.address = address
-        self.enter("ip", "address", "flush", "dev", "eth0")
-        self.enter("ip", "address", "add", f"{address}/24", "dev", "eth0")
-        self.enter("ip", "link", "set", "eth0", "up")
-
-    def entering(self, *command):
-        environment = ["HOME=/root", "TERM=dumb", "SYSTEMD_PAGER=", "SYSTEMD_EDITOR=/root/editor",
-                       "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"]
-        return ["nsenter", "-t", self.init, "-a", "env", "-i", *environment, *command]
-
-    def enter(self, *command):
-        return subprocess.run(self.entering(*command), stdout=subprocess.PIPE, text=True,
-                              stderr=subprocess.STDOUT, check=False)
-
-    def sit_down(self):
-        self.terminal, end = pty.openpty()
-        self.shell = subprocess.Popen(
-            self.entering("bash", "--norc", "--noprofile"), stdin=end, stdout=end, stderr=end,
-            start_new_session=True)
-        os.close(end)
-        self.unread = b""
-        self.type("PS1= PS2=; stty -echo; cd /root")
-
-    def type(self, line):
-        """Types a line, which has to succeed, and returns its output."""
-        os.write(self.terminal, f"{line}\nprintf '\\n%s {self.END}\\n' $?\n".encode())
-        while not (found := re.search(rf"\r?\n(\d+) {self.END}\r?\n".encode(), self.unread)):
-            ready, _, _ = select.select([self.terminal], [], [], 30)
-            check(ready, f"machine {self.number}: {line}: hangs: {self.unread.decode()}")
-            self.unread += os.read(self.terminal, 65536)
-        text = self.unread[:found.start()].decode(errors="replace").replace("\r", "")
-        self.unread = self.unread[found.end():]
-        check(found[1] == b"0", f"machine {self.number}: {line}: status {found[1]}: {text}")
-        return text
-
-    def write(self, path, text, mode=0o644):
-        """Writes a file, as if with an editor or by copying."""
-        path = f"/proc/{self.init}/root{path}"
-        os.makedirs(os.path.dirname(path), exist_ok=True)
-        is_new = not os.path.exists(path)
-        with open(path, "w", encoding="utf-8") as file:
-            if is_new:
-                os.chmod(path, mode)
-            file.write(text)
-
-    def cut_power(self):
-        self.process.kill()
-        self.process.wait()
-        self.shell.wait()
-        os.close(self.terminal)
-
-    def serves(self):
-        """Whether the service runs on this machine."""
-        try:
-            with urllib.request.urlopen(f"http://{self.address}/", timeout=1):
-                return True
-        except OSError:
-            return False
-
-    def log(self):
-        path = os.path.join(self.place, "upper/var/log/raftd")
-        return open(path, encoding="utf-8").read() if os.path.exists(path) else ""
-
-
-def call(*arguments):
-    subprocess.run(arguments, check=True)
+def serves(host):
+    """Whether the service runs on a machine."""
+    try:
+        with urllib.request.urlopen(f"http://{host.address}/", timeout=1):
+            return True
+    except OSError:
+        return False
 
 
 class Walk:
     """The machines, and the article's steps on them."""
 
     def __init__(self, place, package):
-        self.manual = Manual(MANUAL)
-        call("ip", "link", "add", "net", "type", "bridge")
-        call("ip", "link", "set", "net", "up")
-        call("ip", "address", "add", "10.0.1.1/24", "dev", "net")
+        # several.py types its own section, and no Kubernetes runs here.
+        self.manual = Manual(lambda page, title: page != "Start.md" and title not in (
+            "Run a job once a night", "Run several services", "Kubernetes"))
         self.place, self.package = place, package
         self.file = json.loads(self.manual.block("Start the cluster", "json"))
         # The fourth machine is already switched on, but is only needed later.
@@ -192,14 +50,8 @@ class Walk:
     def empty_machine(self):
         host = self.new.pop(0)
         host.boot()
-        with open(self.package, "rb") as file, \
-                open(f"/proc/{host.init}/root/root/raft_1_all.deb", "wb") as copy:
-            copy.write(file.read())
-        host.write("/etc/systemd/system/raftd@.service.d/log.conf",
-                   "[Service]\nStandardError=append:/var/log/raftd\n")
+        host.copy(self.package, "raft_1_all.deb")
         host.write("/usr/local/bin/scheduler", SCHEDULER, 0o755)
-        # The index of manual pages would take longer than everything else.
-        host.enter("rm", "-f", "/var/lib/man-db/auto-update")
         host.write("/root/editor", "#!/bin/sh\ncp /root/edited \"$1\"\n", 0o755)
         return host
 
@@ -216,10 +68,17 @@ class Walk:
         for host in self.leader_last(hosts or self.hosts):
             self.type(section, holding, host)
 
+    def restart_in_turn(self, *first):
+        """Restarts one machine after the other, the leader last, each after a block of its own."""
+        for host in self.leader_last(self.hosts):
+            if first:
+                self.type(*first, host)
+            self.type("Restart all peers", "systemctl restart", host)
+
     def edit_drop_in(self, text):
         for host in self.hosts:
             host.write("/root/edited", text)
-        self.type_in_turn("Run a service", "systemctl edit")
+        self.restart_in_turn("Run a service", "systemctl edit")
 
     def service(self):
         """The drop-in that runs a service on the leader."""
@@ -254,8 +113,8 @@ class Walk:
         agreed = f"; {count} of {count} peers agree; the cluster can lose 1 more peer"
         wait(lambda: self.verdict().endswith(agreed), f"{agreed}: {self.verdict()}")
         leader = self.leader()
-        wait(leader.serves, "the service runs on the leader")
-        check([host for host in self.hosts if host.serves()] == [leader], "and nowhere else")
+        wait(lambda: serves(leader), "the service runs on the leader")
+        check([host for host in self.hosts if serves(host)] == [leader], "and nowhere else")
         return leader
 
 
@@ -271,61 +130,12 @@ def install(walk):
     walk.settles()
 
 
-def fail_over(walk):
-    """The leader's machine loses its power, and gets it back."""
-    leader = walk.settles()
-    walk.hosts.remove(leader)
-    began = time.monotonic()
-    leader.cut_power()
-    wait(lambda: any(host.serves() for host in walk.hosts), "the service runs elsewhere")
-    span = time.monotonic() - began
-    leader.switch_on()
-    leader.boot()
-    walk.hosts.append(leader)
-    check(walk.settles() is not leader, "who comes back unseats nobody")
-    return f"the service runs elsewhere after {span * 1000:.0f} ms"
-
-
 def drain(walk):
     leader = walk.settles()
     walk.type("Work on a machine", "raftctl drain", leader)
     check(walk.leader() is not leader, "it hands over")
     walk.type("Work on a machine", "raftctl undrain", leader)
     walk.settles()
-
-
-def hold_an_address(walk):
-    """Sets up the virtual address, and kills the leader's raftd: another machine must announce the
-    address."""
-    if not shutil.which("arping"):
-        return "skipped: there is no arping here"
-    drop_in = walk.manual.block("Move an address", "ini")
-    script = walk.manual.block("Move an address", "")
-    for host in walk.hosts:
-        host.write("/usr/local/lib/raft-address", script, 0o755)
-    walk.edit_drop_in(drop_in)
-
-    def neighbour():
-        """The machine that has the address, as the bridge's side of the network believes."""
-        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one:
-            one.sendto(b"", ("10.0.1.99", 9))
-        found = subprocess.run(["ip", "neighbour", "show", "10.0.1.99"], stdout=subprocess.PIPE,
-                               text=True, check=True).stdout
-        number = re.search(r"lladdr 02:00:00:00:00:0(\d)", found)
-        return next((host for host in walk.hosts if number and str(host.number) == number[1]), None)
-    leader = walk.leader()
-    wait(lambda: neighbour() is leader, "the address is at the leader")
-    began = time.monotonic()
-    leader.enter("systemctl", "kill", "--signal=KILL", "--kill-who=main", "raftd@cluster")
-    next_one = wait(lambda: neighbour() not in (None, leader) and neighbour(), "it has moved")
-    span = time.monotonic() - began
-    holders = [host.number for host in walk.hosts
-               if "10.0.1.99" in host.enter("ip", "address", "show", "dev", "eth0").stdout]
-    check(holders == [next_one.number],
-          f"the address is on machine {next_one.number}, and nowhere else: on {holders}")
-    walk.edit_drop_in(walk.service())
-    walk.settles()
-    return f"the address is found elsewhere after {span * 1000:.0f} ms"
 
 
 def switch_keys_on(walk):
@@ -338,7 +148,7 @@ def switch_keys_on(walk):
     for unsigned in ("accepted", "refused"):
         walk.file.update(keyFile=os.path.basename(KEYS), unsigned=unsigned)
         walk.put_file()
-        walk.type_in_turn("Switch keys on", "systemctl restart")
+        walk.restart_in_turn()
         walk.settles()
 
 
@@ -383,10 +193,10 @@ def grow(walk):
     walk.put_file(new)
     new.write("/root/edited", walk.service())
     walk.type("Switch keys on", "chown", new)
+    walk.type("Run a service", "systemctl edit", new)
     walk.type("Start the cluster", "--check", new)
     walk.hosts.append(new)
     walk.type("Add or remove a peer", "--wait", new)
-    walk.type("Run a service", "systemctl edit", new)
     check(walk.settles() is leader, "the leader stays")
 
 
@@ -411,7 +221,7 @@ def prefer_a_peer(walk):
 
 
 def upgrade(walk):
-    walk.type_in_turn("Upgrade", "dpkg")
+    walk.restart_in_turn("Upgrade", "dpkg")
     walk.settles()
 
 
@@ -422,62 +232,23 @@ def change_the_timing(walk):
     walk.settles()
 
 
-def run_a_job(walk):
-    """Runs the line of the crontab on every machine; it must only act on the leader."""
-    leader = walk.settles()
-    line = walk.manual.block("Run a job on the leader", "cron")
-    command = line.split(maxsplit=5)[5].strip()
-    for host in walk.hosts:
-        host.write("/usr/local/bin/job", "#!/bin/sh\ntouch /root/done\n", 0o755)
-        host.enter("sh", "-c", command)
-    done = [host for host in walk.hosts if host.enter("test", "-e", "/root/done").returncode == 0]
-    check(done == [leader], "the job was run by the leader, and by nobody else")
-
-
 def lose_a_majority(walk):
     left, *lost = sorted(walk.hosts, key=lambda host: host.number)
     for host in lost:
         host.cut_power()
     walk.hosts = [left]
     wait(lambda: "only 1 of 3 peers answers" in walk.verdict(), "nobody leads")
-    wait(lambda: not left.serves(), "no service without a majority")
+    wait(lambda: not serves(left), "no service without a majority")
     walk.file["peers"] = [peer for peer in walk.file["peers"] if peer["id"] == left.number]
     walk.put_file()
     walk.type("Recover from a lost majority", "reload")
     walk.type("Recover from a lost majority", "--gone")
-    wait(lambda: "1 of 1 peer agrees" in walk.verdict() and left.serves(), "it runs again")
+    wait(lambda: "1 of 1 peer agrees" in walk.verdict() and serves(left), "it runs again")
 
 
-STEPS = [install, run_a_job, fail_over, drain, hold_an_address, change_the_timing, switch_keys_on,
+STEPS = [install, drain, change_the_timing, switch_keys_on,
          rotate_the_key, replace_a_disk, move_a_peer, grow, shrink, prefer_a_peer, upgrade, lose_a_majority]
 
 
-def inside(place, package):
-    """Runs inside namespaces, which end everything in them when they end."""
-    call("mount", "-t", "tmpfs", "tmpfs", place)
-    walk = Walk(place, package)
-    try:
-        for step in STEPS:
-            began = time.monotonic()
-            words = step(walk)
-            print(f"walk: {step.__name__.replace('_', ' ')}: {time.monotonic() - began:.1f} s"
-                  + (f"; {words}" if words else ""), flush=True)
-        check(not walk.manual.untyped(), "nobody has typed " + "\n".join(walk.manual.untyped()))
-    except AssertionError as error:
-        print(f"walk: {error}\n{walk.verdict()}")
-        for host in walk.hosts:
-            print(f"the last lines of machine {host.number}:\n{host.log()[-2000:]}")
-        return 1
-    return 0
-
-
-def outside(package, directory):
-    place = os.path.join(directory, "place")
-    os.mkdir(place)
-    return subprocess.run(
-        ["unshare", "--mount", "--mount-proc", "--net", "--pid", "--fork", "--kill-child",
-         sys.executable, __file__, "--inside", place, package], check=False).returncode
-
-
 if __name__ == "__main__":
-    sys.exit(inside(*sys.argv[2:]) if sys.argv[1] == "--inside" else machine.with_package(outside))
+    sys.exit(run_steps(Walk, STEPS))

@@ -122,12 +122,12 @@ def shows_the_past(browser, cluster, leader, term):
 def shows_the_gap(browser, lost, leader):
     """For a time without a connection, the lanes show only what the peers remember."""
     seen = browser.wait(f"""(() => {{
-        const gap = player.recording.gaps.at(-1);
+        const gap = player.recording.unwatched(player.recording.peers.indexOf({leader})).at(-1);
         const leaders = player.recording.past.filter((one) => one.to === gap.to).map((one) => player.recording.peers[one.peer]);
         return gap.to > {lost} && leaders.length && leaders; }})()""")
     check(seen == [leader], f"in the gap: {seen}")
     check(browser.run("""(() => {
-        const { from, to } = player.recording.gaps.at(-1);
+        const { from, to } = player.recording.unwatched(0).at(-1);
         return player.recording.peers.every((_, peer) => lookOf(player.recording.state(peer, player.recording.indexAt(to - 1))) === 'none'
             && !player.recording.timerSpans(peer, from + 6e5, to - 1e4).length); })()"""), "no state and no timer")
 
@@ -184,7 +184,8 @@ def watches_a_failover(cluster, first):
         cluster.kill(first)
         second = cluster.wait_for_leader(other_than=first)
         browser.wait(f"{status}.startsWith('page-test runs on peer {second} ')")
-        browser.wait(f"{status}.includes('raftd does not run on peer {first}')")
+        browser.wait(f"{status}.includes('raftd does not run on peer {first}. Read in its log')")
+        browser.wait(f"page.places.textContent.includes('peer {second} running')")
         browser.wait(f"announced.some((news) => news.startsWith('page-test runs on peer {second} '))")
         check(cluster.get(first, "/health")[0].status == 503, "a dead peer is not healthy")
         browser.wait(f"""player.recording.events.some((event) => event.at > 0 && event.says.some((line) =>

@@ -6,7 +6,9 @@ usage: run.py RAFTSIM
 Skipped, with a message, if there is no Chromium. PAGE_PICTURES=DIR saves pictures of the stories.
 """
 
+import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -19,8 +21,9 @@ STORIES = ["what-is-raft", "commit", "first-election", "split-vote", "dead-leade
 # Words that the picture of a step must have, because its sentence speaks of them.
 WRITTEN = {
     ("what-is-raft", 7): ["vote?"], ("what-is-raft", 10): ["heartbeat"],
-    ("commit", 4): ["x=1", "ok", "store: empty"], ("commit", 5): ["store: x=1", "store: empty"],
-    ("commit", 9): ["y=2", "store: x=1, y=2"],
+    ("commit", 2): ["Client", "set x=1"], ("commit", 4): ["x=1", "ok", "store: empty"],
+    ("commit", 5): ["store: x=1", "store: empty", "done"], ("commit", 9): ["y=2", "store: x=1, y=2"],
+    ("commit", 11): ["waits"],
     ("dead-leader", 6): ["the rest of its lease"], ("dead-leader", 7): ["the rest of its lease"],
     ("fencing-token", 5): ["write, token 1"], ("fencing-token", 6): ["write, token 1", "refused"],
 }
@@ -254,7 +257,7 @@ def first(kind):
 
 # A process that is killed while it runs, and whose host gets a datagram before it starts again.
 KILLED = """player.recording.events.find((one) => one.because === 'killed' && one.before.process === 'running'
-    && player.recording.datagrams.find((other) => other.from === one.peer && other.at > one.at)?.kind === 'refused')"""
+    && player.recording.consequencesOf(one)[0]?.kind === 'refused')"""
 
 # A start that no other event at the same moment hides.
 STARTED = """player.recording.events.find((one) => one.because === 'started' && one.before.process === 'down'
@@ -438,10 +441,12 @@ def walks_through_the_list(browser):
               == str(rows[place]), "which is marked")
 
 
+LINK_FAULT = "player.recording.events.find((one) => one.because === 'linkFault')"
+
+
 def explains_what_is_wrong_with_the_network(browser):
     """A click anywhere on a fault's bar explains it."""
-    fault = "player.recording.events.find((one) => one.because === 'linkFault')"
-    browser.run(f"window.item = {fault}; player.frameMoments([item.at, item.until]);"
+    browser.run(f"window.item = {LINK_FAULT}; player.frameMoments([item.at, item.until]);"
                 "player.drawing.draw(player.cursor, undefined)")
     place = browser.run("""(() => {
         const box = document.getElementById('lanes').getBoundingClientRect();
@@ -573,8 +578,8 @@ def writes_above_the_arrows(browser):
 
 
 def shows_little_from_afar(browser):
-    """The whole of a busy run is leaders, gaps and faults."""
-    browser.run("player.fit()")
+    """The whole of a run, true to scale, is leaders, gaps and faults."""
+    browser.run("player.scale.openAll(true); player.fit()")
     settle(browser)
     wrong = browser.run("""player.drawing.shapes.filter((one) => one.kind === 'datagram').length
         || player.drawing.signs.map((sign) => sign.mark).filter((mark) => !FAR_SIGNS.has(mark))""")
@@ -594,6 +599,17 @@ def shows_its_words(browser, name, step):
         return [written, story.steps[story.place].notes.map(([, words]) => words)]; })()""")
     missing = [words for words in notes + WRITTEN.get((name, step), []) if words not in written]
     check(not missing, f"{name}, step {step} lacks {missing}")
+    if name == "what-is-raft":
+        check(any("term" in words for words in written) == (step >= 6), f"step {step} has {written}")
+
+
+def keeps_words_in_their_bands(browser, name, step):
+    """The words of a fault stand wholly inside its band, or wholly beside it."""
+    across = browser.run("""(() => {
+        const { drawing } = player, bands = drawing.shapes.filter((one) => one.kind === 'span' && one.y < drawing.axisHeight + 20);
+        return drawing.words.filter(([words, left, y]) => bands.some((band) => Math.abs(band.y - y) < 3
+            && [band.from, band.to].some((end) => left < end && end < left + drawing.textWidth(words, 11)))).map(([words]) => words); })()""")
+    check(not across, f"{name}, step {step}: across the end of a band: {across}")
 
 
 def keeps_services_within_leases(browser, name):
@@ -626,6 +642,7 @@ def tells_every_story(browser, directory):
                     later.length && 'later events'].filter(Boolean); })()""")
             check(not wrong, f"{name}, step {place + 1}: {wrong}")
             shows_its_words(browser, name, place + 1)
+            keeps_words_in_their_bands(browser, name, place + 1)
             if pictures:
                 browser.picture(os.path.join(pictures, f"{name}-{place + 1}.png"))
         explains_everything(browser)
@@ -635,6 +652,7 @@ def tells_every_story(browser, directory):
 def plays_a_story(browser, directory):
     """Page Down plays one step and stops, and once more is there at once; Play goes on by itself."""
     browser.open(f"file://{directory}/{STORIES[0]}.html")
+    check(re.fullmatch(r"1?\d ms", browser.run("page.now.textContent")), "the clock of the first lesson starts with it")
     browser.press("PageDown")
     check(browser.run("player.isPlaying && player.story.place === 0"), "it is on its way")
     browser.wait("player.story.place === 1 && !player.isPlaying")
@@ -674,18 +692,31 @@ ONCE = [a_fold_shortens_the_wait, goes_both_ways, goes_both_ways_in_full, steps_
         writes_above_the_arrows, shows_little_from_afar]
 
 
-def has_everything(browser, raftsim, seed, run):
-    """Records a run with keys; returns whether it has everything that the tests look for."""
-    subprocess.run([raftsim, "--seed", str(seed), "--peers", "3", "--seconds", "5", "--page", run],
-                   check=False, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    with open(run, encoding="utf-8") as file:
-        if '"rpc":"Challenge"' not in file.read():
-            return False
+def explains_a_random_run(browser, raftsim, run):
+    """Holds whatever a seed brings, so no other test may look for something in such a run."""
+    subprocess.run([raftsim, "--seed", "1", "--peers", "3", "--seconds", "2", "--page", run],
+                   check=False, stdout=subprocess.DEVNULL)
     browser.open(f"file://{run}")
-    wanted = [KILLED, STARTED, GRANTED, LOST,
-              "player.recording.events.find((one) => one.because === 'linkFault')",
-              *map(first, ("leadershipWon", "electionStarted", "voteGranted", "preVoteRefused"))]
-    return browser.run(f"[{', '.join(wanted)}].every((one) => one !== undefined)")
+    explains_everything(browser)
+
+
+def write_scripted_run(directory, run):
+    """Writes a page without a story, for the second run of Figure 8: a script kills, restarts and cuts off its peers.
+
+    No lesson has keys or a faulty link, so a challenge and such a fault are added after its end.
+    """
+    with open(os.path.join(directory, "figure-8.html"), encoding="utf-8") as file:
+        before, data, after = re.split(r'(?<=id="data">)(.*?)(?=</script>)', file.read(), maxsplit=1, flags=re.S)
+    recording = json.loads(data)["recordings"][1]
+    end = recording["end"]
+    recording["events"] += [
+        {"at": end, "because": "linksMended"},
+        {"at": end + 1000, "peer": 0, "because": "linkFault", "fault": "loss", "with": 1, "until": end + 3000}]
+    recording["datagrams"].append(
+        {"from": 0, "to": 1, "at": end + 2000, "lost": "accident", "says": {"rpc": "Challenge", "args": {}}})
+    recording["end"] += 4000
+    with open(run, "w", encoding="utf-8") as file:
+        file.write(before + json.dumps({"recordings": [recording]}) + after)
 
 
 def main():
@@ -700,7 +731,9 @@ def main():
         modes = [os.stat(folder).st_mode & 0o777 for folder in (directory, os.path.dirname(directory))]
         check(modes == [0o755, 0o755], f"a web server can read the lessons: {[oct(mode) for mode in modes]}")
         with Browser() as browser:
-            check(any(has_everything(browser, raftsim, seed, run) for seed in range(1, 300)), "a run with everything")
+            explains_a_random_run(browser, raftsim, run)
+            print("light: explains a random run")
+            write_scripted_run(directory, run)
             for dark in (False, True):
                 browser.use_theme(dark)
                 browser.open(f"file://{run}")

@@ -11,6 +11,7 @@ window.EventSource = class {
   close() { this.isClosed = true; }
   addEventListener(kind, act) { this.handlers[kind] = act; }
 };
+if (location.protocol === 'file:') localStorage.details ??= 'on';
 window.send = (kind, value) => source.handlers[kind]({ data: JSON.stringify(value) });
 
 /* Time goes on with a server that is well, and says so; or in silence, as the page sees it. */
@@ -41,8 +42,8 @@ window.silent = { ...away, reason: 'no answer' };
 window.candidate = (id) => ({ [id]: { role: 'candidate', votedFor: id } });
 
 /* What the server says of the service, and then what the peers say. */
-window.tell = (text, tone, sinceMilliseconds = null, advice = '') =>
-  send('headline', { text, tone, sinceMilliseconds, advice });
+window.tell = (text, tone, sinceMilliseconds = null, facts = '', findings = [], places = []) =>
+  send('headline', { text, tone, sinceMilliseconds, facts, findings, places });
 window.runs = (leader, term, ago = 0) => {
   tell(`billing runs on db-${leader} (10.0.1.1${leader}) since {since}`, 'good', ago, 'the cluster can lose 1 more peer');
   send('state', peersLed(leader, term));
@@ -65,9 +66,9 @@ window.recall = (changes, ahead = 0) => send('history', {
   now: Date.now() + ahead,
   changes: changes.map((one) => ({ ...one, since: new Date(Date.parse(one.since) + ahead).toISOString() })),
 });
-window.led = (leader, term, agoMilliseconds, ledMilliseconds, isOver = false) => ({
+window.led = (leader, term, agoMilliseconds, ledMilliseconds, isOver = false, more = {}) => ({
   leader, term, cause: 'refused', isOver, ledMilliseconds, nobodyBeforeMilliseconds: 12,
-  since: new Date(Date.now() - agoMilliseconds).toISOString(),
+  since: new Date(Date.now() - agoMilliseconds).toISOString(), ...more,
 });
 
 window.text = (id) => document.getElementById(id).innerText;

@@ -6,7 +6,7 @@ The page is its source, as a browser can open it; `live.py` has it from a server
 import os
 import tempfile
 
-from cluster import check
+from cluster import check, wait
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SOURCE = os.path.realpath(os.path.join(HERE, "../../../Sources/Programs/CRaftPage/Source"))
@@ -204,7 +204,7 @@ def keeps_no_more_than_its_window(page):
         pass(10)""")
     sizes = page.get("""(() => { const { recording } = player; return {
         old: recording.events.filter((one) => one.at < recording.end - 30 * 60e6).length,
-        events: recording.events.length, lives: recording.lives.flat().length, gaps: recording.gaps.length,
+        events: recording.events.length, lives: recording.lives.flat().length, gaps: recording.unwatched(0).length,
         timers: Math.max(...recording.timers.map((one) => one.length)), rows: player.list.rows.size,
         buttons: document.querySelectorAll('#rests button').length,
         span: recording.end - recording.begin }; })()""")
@@ -448,7 +448,7 @@ def gives_a_woken_leader_no_star(page):
 
 
 GAPS = "player.drawing.gaps.map((one) => [one.from / 1e6, one.to / 1e6, one.isBlind ? 'blind' : 'no leader'])"
-GAP_WORDS = "written(/without a leader|cannot tell/)"
+GAP_WORDS = "written(/without a leader|no leader|leader unknown/)"
 
 
 def claims_no_gap_that_it_cannot_see(page):
@@ -457,10 +457,10 @@ def claims_no_gap_that_it_cannot_see(page):
         page.open(f"send('state', peersLed(1, 1)); pass(20); send('state', peersLed(null, 1, 3, {{ {others} }})); pass(20)")
         check(page.get(GAPS) == [[20, 40, "blind"]], f"{name}: {page.get(GAPS)}")
         words = page.get(f"{GAP_WORDS}.map((one) => [one.words, one.colour === player.drawing.colours.quiet])")
-        check(words == [["cannot tell", True]], f"{name}: {words}")
+        check(words == [["leader unknown", True]], f"{name}: {words}")
     page.do("send('state', peersLed(null, 1, 3, { 1: away, 2: away })); pass(15)")
     words = page.get(f"{GAP_WORDS}.map((one) => one.words)")
-    check(words == ["at least 15 s without a leader", "cannot tell"], f"then no majority is left: {words}")
+    check(words == ["at least 15 s without a leader", "leader unknown"], f"then no majority is left: {words}")
     page.open("send('state', peersLed(1, 1)); pass(20); send('state', peersLed(1, 1, 3, { 1: silent })); pass(20)")
     check(page.get(GAPS) == [[20, 40, "blind"]], f"the followers still hear their leader: {page.get(GAPS)}")
 
@@ -472,6 +472,81 @@ def names_each_gap_by_its_own_length(page):
     left, right = page.get("['from', 'to'].map((end) => player.drawing.x(player.drawing.gaps.at(-1)[end]))")
     words = {one["words"]: one["right"] > left and one["left"] < right for one in page.get(GAP_WORDS)}
     check(words == {"12 s without a leader": True, "40 ms without a leader": False}, f"over the outage: {words}")
+
+
+def gives_one_figure_for_a_gap(page):
+    """The peers know a gap better than the page, so the lanes and the table both give their figure."""
+    page.open("send('state', peersLed(1, 1)); pass(30); failOver(1, 2, 2); pass(20)")
+    cells = "[...page['remembered-body'].rows[0].cells].slice(4).map((cell) => cell.textContent)"
+    for more, lanes, table in (
+            ("nobodyBeforeMilliseconds: 34, noServiceBeforeMilliseconds: 41", "34 ms without a leader",
+             ["34 ms", "41 ms", "the leader's process was gone"]),
+            ("nobodyBeforeMilliseconds: 134, nobodyBeforeIs: 'atMost'", "at most 134 ms without a leader",
+             ["at most 134 ms", "–", "the leader's process was gone"]),
+            ("nobodyBeforeMilliseconds: null, cause: 'handover'", "no leader", ["–", "–", "the leader handed over"])):
+        page.do(f"recall([led(1, 1, 90000, 69466, true), led(2, 2, 20500, 20500, false, {{ {more} }})])")
+        seen = page.get(f"[{GAP_WORDS}.map((one) => one.words), {cells}]")
+        check(seen == [[lanes], table], f"{more}: {seen}")
+
+
+# A report of these peers, of which those in `members` have a vote.
+AMONG = """window.among = (ids, members, leader, term) => send('state', peersLed(leader, term, 5)
+    .filter(({ id }) => ids.includes(id)).map((peer) => ({ ...peer, members })));"""
+LANES = "player.drawing.stretches.map((all) => all.map((one) => one.look).join(' '))"
+
+
+def keeps_its_past_when_the_members_change(page):
+    """The server stops asking a leader that leaves before it has handed over: that is no time without a leader."""
+    page.open(AMONG + """const all = [1, 2, 3, 4, 5], few = [1, 2, 3];
+        among(all, all, 5, 1); pass(20); among(few, all, 5, 1); pass(0.7); among(few, few, 1, 2); pass(20);
+        recall([led(5, 1, 50000, 29968, true), led(1, 2, 20000, 20000, false, { nobodyBeforeMilliseconds: 32 })])""")
+    check(page.get(GAPS) == [[20.668, 20.7, "no leader"]], f"the gaps: {page.get(GAPS)}")
+    check(page.get(LANES) == ["follower leader"] + ["follower follower"] * 2 + ["follower", "leader"], page.get(LANES))
+    signs = "player.drawing.signs.filter(({ mark }) => mark !== 'lead').map(({ mark, event }) => `${mark} ${event.peer + 1}`)"
+    check(page.get(signs) == ["leave 4", "leave 5"], f"the signs: {page.get(signs)}")
+    page.do("send('state', peersLed(null, 2, 3, { 1: away })); pass(5)")
+    check(page.get(GAPS)[-1] == [40.7, 45.7, "no leader"], f"two of three members are a majority: {page.get(GAPS)}")
+    page.do("among([1, 2, 3], [1, 2, 3], 1, 3); for (let count = 0; count < 31; count += 1) pass(60)")
+    check(page.get("[player.recording.peers, page.cards.children.length]") == [[1, 2, 3], 3], "their lanes go with their past")
+    page.open(AMONG + """among([2, 3, 4], [2, 3, 4], 2, 2); pass(5); among([1, 2, 3, 4], [2, 3, 4], 2, 2); pass(5);
+        among([1, 2, 3, 4], [1, 2, 3, 4], 2, 2); pass(5);
+        recall([led(5, 1, 50000, 20000, true), led(2, 2, 29999, 29999, false, { nobodyBeforeMilliseconds: null })])""")
+    check(page.get(LANES) == ["outside follower", "leader", "follower", "follower", "leader"], page.get(LANES))
+    check(page.get(f"[{signs}, {GAPS}]") == [["join 1"], []], "a newcomer, and the term of a peer that had left before")
+
+
+def shows_whether_a_standby_is_ready(page):
+    page.open("""const say = (standby) => send('state', peersLed(1, 1, 3, { 2: { command: { state: 'idle', standby } } }));
+        say('warming'); pass(20); say('ready'); pass(20)""")
+    check(page.get("written(/^(warming|ready)$/).map((one) => one.words)") == ["warming", "ready"], "in its lane")
+
+
+def calls_only_a_restart_a_restart(page):
+    """Neither a missing answer, nor a lost connection, nor a report without the process id breaks a run."""
+    page.open("""const say = (pid, since) => send('state', peersLed(1, 4, 3, { 1: { command: { state: 'running', pid, since } } }));
+        say(70, 0); pass(10); say(null, 10000); pass(10); say(70, 20000);
+        send('state', peersLed(1, 4, 3, { 1: silent })); pass(10); say(70, 30000); pass(10);
+        source.onerror(); clock += 5000; say(70, 45000); pass(10); send('answers', [0, 0, 0]); tick()""")
+    check(page.get("player.drawing.services.map((one) => [one.from, one.to, one.isRestart])") == [[0, 55e6, False]], "one run")
+    page.holds("!text('event-list').includes('restarted')", "in the list too")
+
+
+def shows_an_operator_what_to_do(page):
+    """Findings and machines come first; the controls for a close study come on request, and cover no mark of the axis."""
+    page.open("""page.details.click(); send('state', peersLed(1, 1)); pass(30); failOver(1, 2, 2); pass(20);
+        tell('billing runs on db-2', 'warning', null, '', [{ cause: 'db-1 does not answer', remedy: 'check it', tone: 'warning' }],
+            [{ machine: 'db-1', text: 'unreachable', tone: 'bad' }, { machine: 'db-2', text: 'running', tone: 'good' }])""")
+    said = page.get("[page.findings, page.places].map((list) => [...list.children].map((one) => one.innerText))")
+    check(said == [["db-1 does not answer. Check it."], ["db-1 unreachable", "db-2 running"]], said)
+    shown = "['speed', 'folds', 'rests', 'state', 'live-note'].map((id) => page[id].checkVisibility())"
+    check(page.get(shown) == [False] * 5, f"without details: {page.get(shown)}")
+    marks = "written(/^\\d\\d:/).length"
+    before = page.get(marks)
+    page.do("page.details.click()")
+    check(page.get(shown) == [True] * 5, f"with details: {page.get(shown)}")
+    check(page.get(marks) == before > 3, "the axis has all its marks")
+    page.holds("""[...page.rests.children].every((chip) => chip.getBoundingClientRect().bottom
+        <= page.lanes.getBoundingClientRect().top + player.drawing.axisHeight - 21 * player.drawing.unit)""", "above them")
 
 
 def breaks_the_bar_at_a_restart(page):
@@ -576,7 +651,7 @@ def notices_silence(page):
     page.holds("listened >= 6 && listened < 10 && text('headline').startsWith('Cannot tell: no connection for 1 min')", "again and again")
     page.do("runs(1, 1); pass(1)")
     page.holds("text('headline').startsWith('billing runs on db-1')", "until there is an answer")
-    gap = page.get("player.recording.gaps.at(-1)")
+    gap = page.get("player.recording.unwatched(0).at(-1)")
     check((gap["from"], gap["to"]) == (30e6, 93e6), f"nothing was seen in between: {gap}")
     page.holds("of('unwatched').length === 3 && of('unwatched').every((one) => one.at === since)", "in no lane")
     page.do("clock += 60000; tick(); send('timers', [null, 400, 400]); silence(1)")
@@ -605,7 +680,7 @@ def waits_for_something_to_show(page):
     page.open()
     page.do("""for (const key of [' ', 'ArrowLeft', 'ArrowRight', 'Home', 'End', 'l', '+', '-', '0', 'f', '[', ']', 'c', 'e'])
             press(key);
-        for (const button of document.querySelectorAll('button')) button.click();
+        for (const button of [...document.querySelectorAll('button'), page.details]) button.click();
         page.help.close(); page['all-events'].click(); turn({}); turn({ shiftKey: true });
         for (const kind of ['pointermove', 'pointerdown', 'pointermove', 'pointerup', 'dblclick'])
             page.lanes.dispatchEvent(new PointerEvent(kind, { clientX: 600, clientY: 300, pointerId: 1 }))""")
@@ -708,9 +783,17 @@ def fits_and_is_readable(page):
 def remembers_the_theme(page):
     """What was chosen holds for the next page; a choice that is the system's own follows the system again."""
     theme = "document.documentElement.dataset.theme"
-    page.open("send('state', peersLed(1, 1)); page.theme.click()")
-    page.open("send('state', peersLed(1, 1))")
-    check(page.get(theme) == "dark", "dark is remembered")
+
+    def opens_dark():
+        page.open("send('state', peersLed(1, 1))")
+        if page.get(theme) == "dark":
+            return True
+        page.do("page.theme.click()")
+        return False
+
+    check(not opens_dark() or page.get("localStorage.length") > 0, "only a choice makes the page dark")
+    # Chromium passes a choice on to the next page in the background, so that page may open too early.
+    wait(opens_dark, "dark is remembered", 30)
     page.do("page.theme.click()")
     page.browser.use_theme(True)
     page.do("")
@@ -766,6 +849,8 @@ TESTS = [follows_until_somebody_moves, plays_up_to_the_present, steps_both_ways,
          is_not_flooded_by_the_store, loses_a_viewers_place_to_time_only, leaves_alone_what_says_the_same, survives_a_cancelled_drag,
          explains_ends_and_reports, walks_as_far_as_it_was_seen, shows_where_the_logs_end, takes_a_click, shows_many_peers, shows_one_lease_at_a_time, shows_where_the_service_ran,
          gives_a_woken_leader_no_star, claims_no_gap_that_it_cannot_see, names_each_gap_by_its_own_length,
+         gives_one_figure_for_a_gap, keeps_its_past_when_the_members_change, shows_whether_a_standby_is_ready,
+         calls_only_a_restart_a_restart, shows_an_operator_what_to_do,
          breaks_the_bar_at_a_restart, shows_a_writer_that_stands_still, marks_round_moments,
          shows_only_what_matters_from_afar, shows_the_command, says_where_the_service_runs,
          ends_a_leadership_by_what_is_seen, notices_silence, leaves_a_gap_after_quiet,

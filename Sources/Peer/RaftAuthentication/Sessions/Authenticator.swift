@@ -29,7 +29,7 @@ package struct Authenticator: Hashable, Sendable {
     private var peers: [PeerSessions]
     private var clients: ClientAuthenticator
 
-    /// An authenticator for one life of the peer `id`, which talks to the `others`.
+    /// An authenticator for one incarnation of the peer `id`, which talks to the `others`.
     package init(
         id: UInt64, cluster: String, others: [UInt64], ring: KeyRing,
         unsigned policy: UnsignedPolicy,
@@ -59,9 +59,22 @@ package struct Authenticator: Hashable, Sendable {
     ) {
         peers.removeAll { !others.contains($0.peer) }
         for other in others.sorted() where index(of: other) == nil {
-            let keys = PairKeys(ring, cluster: cluster, me: .peer(id), other: .peer(other))
-            peers.append(PeerSessions(with: other, keys, sending: policy.kind, using: &generator))
+            peers.append(newSessions(with: other, using: &generator))
         }
+    }
+
+    /// A new session with a machine that has this id at an unknown address.
+    package func session(
+        withStranger other: UInt64, using generator: inout some RandomNumberGenerator
+    ) -> StrangerSession {
+        StrangerSession(newSessions(with: other, using: &generator))
+    }
+
+    private func newSessions(
+        with other: UInt64, using generator: inout some RandomNumberGenerator
+    ) -> PeerSessions {
+        let keys = PairKeys(ring, cluster: cluster, me: .peer(id), other: .peer(other))
+        return PeerSessions(with: other, keys, sending: policy.kind, using: &generator)
     }
 
     /// Switches to the keys of another ring.
@@ -164,7 +177,7 @@ package struct Reception: Hashable, Sendable {
 
 /// Whether to accept a datagram that seems to come from a peer.
 package enum Verdict: Hashable, Sendable {
-    /// The peer sent it to this life of this process, and it was never accepted before.
+    /// The peer sent it to this incarnation of this process, and it was never accepted before.
     case accepted
 
     /// It has no signature, and unsigned datagrams are accepted.

@@ -2,8 +2,8 @@
 ///
 /// A session begins with a challenge. If a peer gets a datagram of a session that it does not know,
 /// it offers a name of its own. The sender also draws a name, and signs with both names from then
-/// on. So each datagram is bound to one life of its sender and to one life of its receiver. The
-/// manual's "Wire protocol" has the rules, and why they hold.
+/// on. So each datagram is bound to one incarnation of its sender and to one incarnation of its
+/// receiver. The article "Wire protocol" has the rules, and why they hold.
 struct PeerSessions: Hashable, Sendable {
     /// How many datagrams are kept: as many as a peer may send before the first answer can arrive.
     private static let keptCount = 4
@@ -74,12 +74,12 @@ struct PeerSessions: Hashable, Sendable {
 // Incoming datagrams.
 extension PeerSessions {
     /// How a datagram relates to the sessions, as its claims say.
-    private enum Standing {
+    private enum Relation {
         /// It is a new datagram of the current session.
         case fresh
         /// It begins this session, which was offered to the peer.
         case begins(Session)
-        /// The peer does not know this life of this process, or the other way round.
+        /// The peer does not know this incarnation of this process, or the other way round.
         case unknown
         /// It challenges the current session.
         case challenges
@@ -93,9 +93,9 @@ extension PeerSessions {
         using generator: inout some RandomNumberGenerator
     ) -> Reception {
         let claims = signature.claims
-        guard let standing = standing(of: claims) else { return Reception(.dropped(.replayed)) }
+        guard let relation = relation(of: claims) else { return Reception(.dropped(.replayed)) }
         guard keys.verify(signature) else { return Reception(.dropped(.unauthenticated)) }
-        switch standing {
+        switch relation {
         case .fresh:
             current.take(claims.counter)
             return Reception(.accepted)
@@ -122,7 +122,7 @@ extension PeerSessions {
     }
 
     /// Classifies a datagram; `nil` if it was accepted before, or challenges a session that is over.
-    private func standing(of claims: Signature.Claims) -> Standing? {
+    private func relation(of claims: Signature.Claims) -> Relation? {
         switch claims.kind {
         case .challenge:
             // A challenge counts only once: in the session that it begins, this process has another

@@ -1,4 +1,4 @@
-/// A conversation between one life of this process and one life of another.
+/// A conversation between one incarnation of this process and one incarnation of another.
 struct Session: Hashable, Sendable {
     /// The first counter for datagrams that are signed ahead.
     ///
@@ -56,7 +56,7 @@ struct Session: Hashable, Sendable {
 /// One end's name for a session: 64 random bits, never zero.
 ///
 /// Each end has its own name. A process draws it for a single session with a single other process.
-/// So a peer that repeats the name has heard it from that process, in its current life.
+/// So a peer that repeats the name has heard it from that process, in its current incarnation.
 struct SessionID: Hashable, Sendable {
     let number: UInt64
 

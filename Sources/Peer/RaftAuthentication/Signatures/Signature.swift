@@ -1,7 +1,7 @@
 /// The `"auth"` member at the end of a datagram.
 ///
 /// Its shape is fixed, with ``byteCount`` bytes including the brace that closes the datagram. So it
-/// can be checked before anything is parsed. The manual's "Wire protocol" has the layout.
+/// can be checked before anything is parsed. The article "Wire protocol" has the layout.
 struct Signature: Sendable {
     /// The contents of a signature, apart from the key's name and the tag.
     struct Claims: Hashable, Sendable {

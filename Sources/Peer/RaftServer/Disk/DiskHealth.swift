@@ -41,13 +41,15 @@ struct DiskHealth: Hashable, Sendable {
     var fault: DiskFault? { obstacle ?? rewrittenUntil.map { _ in .rewritten } }
 
     /// Notes why the disk has no room; `nil` if it has.
-    mutating func noteFull(_ reason: String?) -> LogRecord? {
+    mutating func noteFull(_ reason: String?) -> LogLine? {
         guard isFull != (reason != nil) else { return nil }
         isFull.toggle()
-        return reason.map { .diskFull($0) } ?? .diskHasRoom
+        guard let reason else { return .diskHasRoom }
+        // A new log file waits for a descriptor as it waits for room, but the remedy is another one.
+        return reason.contains("open files") ? .outOfDescriptors(reason) : .diskFull(reason)
     }
 
-    mutating func note(_ news: DiskNews, at now: Instant) -> LogRecord? {
+    mutating func note(_ news: DiskNews, at now: Instant) -> LogLine? {
         switch news {
         case .room: return nil
         case .unwritable(let reason, let isReadOnly):
@@ -63,7 +65,7 @@ struct DiskHealth: Hashable, Sendable {
         }
     }
 
-    mutating func advance(to now: Instant) -> LogRecord? {
+    mutating func advance(to now: Instant) -> LogLine? {
         if let end = rewrittenUntil, now >= end { rewrittenUntil = nil }
         let isLate = now - (writingSince ?? now) >= Timing.longestTimeout
         guard isWritable, isHung != isLate else { return nil }
@@ -76,26 +78,19 @@ extension RaftServer {
     var diskFault: DiskFault? { repair == nil ? disk.fault : .damaged }
 
     /// Whether this peer can save a term or a vote.
-    var canSave: Bool { repair == nil && disk.isWritable }
+    var canSave: Bool { node.storage == .writable }
 
-    /// Whether this peer is a member, has voting rights, and can save a vote.
-    var mayVote: Bool { node.mayVote && canSave && isMember && !node.isBarred }
+    /// Whether this peer has neither a term, a vote nor a record.
+    var isEmpty: Bool { node.record == nil && node.durable.isEmpty }
 
     mutating func take(_ news: DiskNews, _ turn: inout Turn) {
         if case .room(let room) = news { snapshots.room = room }
         turn.note(disk.note(news, at: turn.now))
+        reportStorage(&turn)
     }
 
-    /// Whether to drop a message, because it may lead to a term or a vote that cannot be saved.
-    ///
-    /// All later replies would wait for that save. This way the peer goes on in its term, so the
-    /// store of a leader can still be exported.
-    func mustIgnore(_ message: Message) -> Bool {
-        guard !disk.isWritable else { return false }
-        switch message {
-        case .requestVote, .requestVoteReply, .timeoutNow: return true
-        case .appendEntries, .appendEntriesReply, .probe, .probeReply, .timeoutNowReply:
-            return message.term > node.durable.term
-        }
+    /// Tells the node what the disk can do, so that it saves what its record asks for.
+    mutating func reportStorage(_ turn: inout Turn) {
+        step(.storage(repair != nil ? .damaged : disk.isWritable ? .writable : .unwritable), &turn)
     }
 }

@@ -40,19 +40,24 @@ struct SnapshotSchedule: Hashable, Sendable {
     /// The bytes that a file may take beyond its contents: spare room, headers and whole blocks.
     private static let margin = 16 << 10
 
+    /// From this many bytes on, the memory of the log counts for more than the cost of a snapshot.
+    private static let longLog = 48 << 20
+
     /// The pause after a trial that did not fit, because a full disk may stay full for days.
     private static let pause = Duration.seconds(1)
 
-    /// Whether to take a snapshot now.
+    /// Whether to take a snapshot now, before the `waiting` bytes of committed entries are applied.
     mutating func begins(
-        _ cursor: inout ApplyCursor, after last: Snapshot?, leastBytes: Int, at now: Instant
+        _ cursor: inout ApplyCursor, after last: Snapshot?, leastBytes: Int, waiting: Int = 0,
+        at now: Instant
     ) -> Bool {
         let lastSize = max(last?.data.count ?? 0, oversize)
-        // So the snapshots cost no more than a fraction of what was written anyway.
-        let interval = max(leastBytes, 4 * lastSize)
+        // So the snapshots cost a fraction of what was written anyway, or at most as much.
+        let interval = max(leastBytes, lastSize, min(4 * lastSize, Self.longLog))
         // A snapshot that finds the disk full would hold up the rest of a command that has begun.
         let patience = cursor.isBetweenCommands ? 0 : Applier.longestCommand
-        if cursor.bytes - patience > interval {
+        // The entries that wait would outdate it soon, but they may never stop coming.
+        if cursor.bytes - patience - 2 * waiting > interval {
             noteSnapshot(&cursor)
             return true
         }
@@ -98,18 +103,23 @@ struct SnapshotSchedule: Hashable, Sendable {
 extension RaftServer {
     /// Begins a snapshot if it is time for one.
     mutating func planSnapshot(_ turn: inout Turn) {
-        guard snapshots.room != nil || turn.appliedBytes > 0,
+        guard snapshots.room != nil || turn.appliedBytes > 0, replica?.mayTakeSnapshot == true,
             var cursor = replica?.cursor,
             snapshots.begins(
-                &cursor, after: node.snapshot, leastBytes: settings.leastLogBytes, at: turn.now)
+                &cursor, after: node.snapshot, leastBytes: settings.leastLogBytes,
+                waiting: replica?.queue?.waitingBytes ?? 0, at: turn.now)
         else { return }
         replica?.cursor = cursor
+        if let job = replica?.queue?.beginSnapshot(after: cursor.snapshotEnd) {
+            return turn.machineJobs.append(job)
+        }
         turn.output.actions.snapshotJobs.append(.take(Applier(machines[0], at: cursor)))
     }
 
     /// Replaces the log by a snapshot that was taken, unless it was a trial that failed, or a
     /// follower that needs it could never receive it.
     mutating func take(_ snapshot: Snapshot, _ turn: inout Turn) {
+        if replica?.queue?.endSnapshot(with: snapshot.data) == .wholeState { return }
         if var cursor = replica?.cursor {
             let isKept = snapshots.keeps(snapshot, of: &cursor, before: node.log, at: turn.now)
             replica?.cursor = cursor

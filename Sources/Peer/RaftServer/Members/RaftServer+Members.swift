@@ -2,256 +2,177 @@ internal import RaftAuthentication
 internal import Raft
 internal import RaftWire
 
-// Keeps the algorithm, the addresses, the keys and the disk in step with the file and the record.
+/// The saving of the record, which has a file of its own.
+struct RecordSaving: Hashable, Sendable {
+    /// The record that is being written.
+    var current: MembershipRecord?
+
+    /// When to try again after a save has failed.
+    var retry: Instant?
+
+    var deadline: Instant? { current == nil ? retry : nil }
+}
+
+// Passes values between the policy of the members, the node, the addresses and the disk.
 extension RaftServer {
-    /// How long a peer counts as answering after it was heard.
-    var patience: Duration { node.timing.electionTimeout.upperBound }
-
-    /// Whether this peer's answers count in every majority of its record, or of its file.
-    var isMember: Bool {
-        guard let record = members.record else { return true }
-        guard record.counts(node.id, disk: members.disk) else { return false }
-        return record[node.id]?.part == .voter || record[node.id]?.part == .leaving
-    }
-
-    /// The other members for which another disk has answered last.
-    ///
-    /// They are asked again and again, because a late datagram may come from a disk that is gone.
-    var vacancies: [NodeID] { node.membership.vacancies.filter { $0 != node.id } }
+    /// How far indexes jump in a recovery, to lie above those that only the lost peers knew.
+    private static var indexJump: UInt64 { 1_000_000_000 }
 
     /// This peer's file and standing, as its datagrams show them.
     var introduction: ConfigurationDigest {
         var introduction = digest
-        introduction.standing = members.standing
+        introduction.standing = node.standing
         return introduction
     }
 
-    /// Does what is due: saves the record, asks the others, changes the members or recovers.
-    mutating func advanceMembers(_ turn: inout Turn) {
-        guard members.disk != nil else { return }
-        let isLeaderless = node.isLeaderless(at: turn.now)
-        if isLeaderless || members.seenTerm != node.durable.term { members.stir(at: turn.now) }
-        guard members.isDue(at: turn.now) else { return }
-        members.seenTerm = node.durable.term
-        members.leaderlessSince = isLeaderless ? members.leaderlessSince ?? turn.now : nil
-        enterTermOfRecord(&turn)
-        voidPromises(&turn)
-        yieldToRivals(&turn)
-        changeMembers(&turn)
-        recoverUnattended(&turn)
-        saveRecord(&turn)
-        askAround(&turn)
+    func circumstances(at now: Instant) -> Circumstances {
+        var circumstances = Circumstances(settings.file, digest, at: now)
+        (circumstances.refusal, circumstances.misplaced) = (reloads.refusal, peers.misplaced)
+        circumstances.mistimed = mismatches.configurations
+        circumstances.isStateTooLarge = isSnapshotTooLarge
+        circumstances.secondsSince2026 =
+            wallClock.seconds + UInt64((now - wallClock.read).milliseconds / 1_000)
+        return circumstances
     }
 
-    /// Probes the peers whose records or disks may be news, a few times a second.
-    private mutating func askAround(_ turn: inout Turn) {
-        let isListed = settings.peers.contains { $0.id == node.id }
-        let isSearching =
-            members.record != nil && members.leaderlessSince != nil && (isMember || isListed)
-        let asked =
-            isSearching ? node.others + node.learners : members.foreigners(at: turn.now)
-        let (moving, unheard, lost) = (peers.moving, unheardPeers, lostPeers + vacancies)
-        let isUrgent = isSearching || !members.isSaved || !(asked + moving + unheard).isEmpty
-        guard isUrgent || !lost.isEmpty else { return members.nextRound = nil }
-        // A failover is over before the first round.
-        let pause = Duration.milliseconds(!isUrgent ? 1_000 : node.durable.isEmpty ? 100 : 250)
-        guard let due = members.nextRound, due <= turn.now + pause else {
-            return members.nextRound = turn.now + pause
+    /// Carries out what the policy decides, and saves the record.
+    mutating func advanceMembers(_ turn: inout Turn) {
+        guard node.disk != nil else { return }
+        members.watch(node, at: turn.now)
+        followOrders(&turn)
+        let decisions = members.decide(node, circumstances(at: turn.now), using: &turn.generator)
+        for decision in decisions { carryOut(decision, &turn) }
+        if node.record?.isChanging == true { followOrders(&turn) }
+        saveRecord(&turn)
+    }
+
+    mutating func followOrders(_ turn: inout Turn) {
+        for order in members.orders(for: node, settings.file, at: turn.now) { step(order, &turn) }
+    }
+
+    mutating func carryOut(_ decision: Decision, _ turn: inout Turn) {
+        switch decision {
+        case .write(let record):
+            use(.write(record), &turn)
+            for peer in peers.ids where members.contacts[peer]?.standing != nil {
+                sendRecord(to: peer, &turn)
+            }
+        case .skipAhead(let record): if skipAhead(&turn) { carryOut(.write(record), &turn) }
+        case .recover(let record):
+            use(.take(record), &turn)
+            for peer in node.others { sendRecord(to: peer, &turn) }
+        case .report(let news): turn.note(LogLine(news))
         }
-        guard turn.now >= due else { return }
-        members.nextRound = turn.now + pause
-        guard repair == nil else { return }
-        for peer in Set(asked + lost).sorted() where !moving.contains(peer) { probe(peer, &turn) }
-        for peer in moving {
-            for endpoint in peers.everyEndpoint(of: peer) { probe(peer, at: endpoint, &turn) }
+    }
+
+    /// Recovers because the operator says that these members are gone; returns why not, if not.
+    mutating func recover(gone: [NodeID]?, request: UInt64, _ turn: inout Turn) -> String? {
+        switch members.recover(
+            gone: gone, request: request, node, circumstances(at: turn.now), using: &turn.generator)
+        {
+        case .begins(let record): carryOut(.recover(record), &turn)
+        case .underWay: break
+        case .refused(let reason): return reason
         }
-        askBeforeFounding(unheard, &turn)
+        return nil
+    }
+
+    /// Replaces this leader's log by a snapshot far ahead, which replaces any log of a lost peer.
+    ///
+    /// - Returns: False while the state machine is busy with that snapshot.
+    private mutating func skipAhead(_ turn: inout Turn) -> Bool {
+        step(.commitWholeLog, &turn)
+        guard let data = wholeState(&turn) else { return !isDetached }
+        guard data.count <= Limits.snapshotBytes else { return true }
+        let index = LogIndex(node.log.last.index.number + Self.indexJump)
+        let last = LogPosition(term: node.durable.term, index: index)
+        step(.skipAhead(Snapshot(last: last, data: data)), &turn)
+        return true
     }
 
     // MARK: The record
 
-    /// Uses a record from now on.
-    mutating func adopt(_ record: MembershipRecord, _ turn: inout Turn) {
-        let old = members.record
-        members.record = record
-        members.stir(at: turn.now)
+    /// Gives the node an order about its record, and follows the record that it then has.
+    mutating func use(_ order: Reconfiguration, _ turn: inout Turn) {
+        let old = node.record
+        step(order, &turn)
+        guard let record = node.record, record != old else { return }
+        members.noteRecord(of: node, after: old)
         if record.history != old?.history {
-            members.founding = FoundingQuestions()
-            for peer in members.contacts.keys {
-                members.contacts[peer]?.foreignUntil = .zero
-                members.contacts[peer]?.confirmed = nil
-            }
-        }
-        if old == nil, !record.counts(node.id, disk: members.disk) { members.isJoining = true }
-        if let old, record.history != old.history, !record.ancestors.isEmpty {
-            turn.note(.recovered(record))
-            if canSave { step(.entered(record.version.term, isNewHistory: true), &turn) }
+            (exchange.strangers, historyQuestions) = (Sightings(), [:])
+            if let old, !record.ancestors.isEmpty { turn.note(.recovered(record, after: old)) }
         }
         if record.members != old?.members {
-            turn.note(.members(record, after: old, at: node.id, disk: members.disk))
+            turn.note(.members(record, after: old, at: node.id, disk: node.disk))
         }
-        yieldToRivals(&turn)
-        if let file = members.nextFile.take() { use(file, &turn) }
+        useNextFile(&turn)
         if record.members != old?.members { updateDirectory(&turn) }
-        updateNode(&turn)
-        if node.isDoubtingMembers { step(.joined, &turn) }
-        enterTermOfRecord(&turn)
-    }
-
-    /// No leader may come after a record with an earlier term than the record's own.
-    private mutating func enterTermOfRecord(_ turn: inout Turn) {
-        guard let term = members.record?.version.term, term > node.durable.term, canSave,
-            !members.isJoining
-        else { return }
-        step(.entered(term, isNewHistory: false), &turn)
-    }
-
-    private mutating func yieldToRivals(_ turn: inout Turn) {
-        let isBarred =
-            members.isJoining || members.founding.isHeld(at: turn.now)
-            || mayBeOutgrown(at: turn.now)
-            || members.contacts.values.contains { $0.isRival && $0.isForeign(at: turn.now) }
-        if isBarred { members.stir(at: turn.now) }
-        if isBarred != node.isBarred { step(.barred(isBarred), &turn) }
-    }
-
-    /// Whether this peer has just started as the only member, and others may have a newer record.
-    ///
-    /// A directory from a backup would otherwise lead at once, and undo their changes.
-    func mayBeOutgrown(at now: Instant) -> Bool {
-        guard now < members.unsureUntil, let record = members.record,
-            record.ids == [node.id], record.phase == .settled
-        else { return false }
-        return node.learners.contains { peer in
-            guard let standing = members.contacts[peer]?.standing else { return true }
-            return standing.history == record.history
-                && standing.version.map { $0 > record.version } ?? true
+        // At a name's previous address, the replaced machine would look like a new disk in its turn.
+        for member in record.members where member.votes {
+            guard let disk = old?[member.id]?.disk, disk != member.disk else { continue }
+            peers.lookUpAgain(member.id, at: turn.now)
         }
+        followOrders(&turn)
     }
 
     private mutating func saveRecord(_ turn: inout Turn) {
-        guard !members.isSaved, members.saving == nil, repair == nil,
-            turn.now >= members.nextSave ?? turn.now
+        guard !node.isRecordSaved, saving.current == nil, repair == nil,
+            turn.now >= saving.retry ?? turn.now
         else { return }
-        members.saving = members.record
-        turn.output.actions.record = members.record?.bytes
+        saving.current = node.record
+        turn.output.actions.record = node.record?.bytes
+        // The recovery did without this log, which may be the last copy of a confirmed change.
+        turn.output.actions.setsLogAside =
+            node.isJoining && node.record?.ancestors.isEmpty == false && node.log.last != .zero
     }
 
     /// Notes the end of a save, and tells the leader.
     mutating func noteRecordSaved(failure: String?, _ turn: inout Turn) {
-        guard let record = members.saving.take() else { return }
-        members.stir(at: turn.now)
+        guard let record = saving.current.take() else { return }
         if let failure {
-            if members.nextSave == nil { turn.note(.membersUnsaved(failure)) }
-            return members.nextSave = turn.now + .seconds(1)
+            if saving.retry == nil { turn.note(.membersUnsaved(failure)) }
+            return saving.retry = turn.now + .seconds(1)
         }
-        (members.saved, members.nextSave) = (record, nil)
-        if members.isJoining { join(&turn) }
+        saving.retry = nil
+        step(.saved(record), &turn)
         if let leader = node.leader, leader != node.id { probe(leader, &turn) }
     }
 
-    /// Begins as a newcomer, whose disk has promised nothing in this history.
-    mutating func join(_ turn: inout Turn) {
-        members.isJoining = false
-        memory = MemoryKeeper(ClusterMemory(), restoring: .empty, others: [], at: turn.now)
-        step(.joined, &turn)
-        // A leader of this peer's own founding is not the leader of the history.
-        step(.entered(members.record?.version.term ?? .zero, isNewHistory: true), &turn)
-        yieldToRivals(&turn)
+    mutating func updateDirectory(_ turn: inout Turn) {
+        peers.update(listed: settings.peers, node.record, without: node.id, at: turn.now)
+        let ids = peers.ids
+        members.keepContacts(with: ids)
+        exchange.partners = exchange.partners.filter { ids.contains($0.key) }
+        trust.authenticator?.replacePeers(ids.map(\.number), using: &turn.secrets)
     }
 
-    // MARK: The file
+    // MARK: For clients
 
-    /// Applies a reloaded file, unless it cannot be right.
-    mutating func reload(_ change: ConfigurationChange, _ turn: inout Turn) {
-        var change = change
-        turn.output.actions.logLevel = change.logLevel
-        guard let file = change.file else { return turn.note(.configurationRead(change)) }
-        members.nextFile = nil
-        // The record of a peer without a leader may be outdated.
-        let known = node.isLeaderless(at: turn.now) ? nil : members.record
-        if file == settings.file {
-            change.file = nil
-        } else if let mistake = mistake(in: file, after: known) {
-            return turn.note(.configurationRefused(mistake))
-        } else if members.record == nil, !node.durable.isEmpty || !file.lists(node.id),
-            Set(file.peers.map(\.id)) != Set(settings.peers.map(\.id))
-        {
-            (members.nextFile, change.file) = (file, nil)
-            if !change.restartKeys.contains("peers") { change.restartKeys.append("peers") }
-        } else {
-            use(file, &turn)
+    /// The members that are not where the file says, so that a client with this file finds them.
+    func movedPeers(at now: Instant) -> [MovedPeer] {
+        let moved = settings.peers.compactMap { peer -> MovedPeer? in
+            guard let contact = members.contacts[peer.id], contact.source != peer.endpoint,
+                members.wasHeard(peer.id, by: node, at: now),
+                !peers.resolves(peer, to: contact.source),
+                node.record?.counts(peer.id, disk: contact.standing?.disk) ?? true
+            else { return nil }
+            return MovedPeer(peer.id, at: "\(contact.source)")
         }
-        turn.note(.configurationRead(change))
-    }
-
-    /// Why a file can never become the membership; `nil` if it can.
-    func mistake(in file: ClusterFile, after record: MembershipRecord?) -> String? {
-        guard file.peers.contains(where: { $0.priority > 0 }) else {
-            return "all peers of the file have priority 0, so none of them could lead"
-        }
-        guard let record,
-            !(record.ids + record.nextIDs).contains(where: file.lists)
-        else { return nil }
-        return "the file keeps none of the members; change them in two steps"
-    }
-
-    private mutating func use(_ file: ClusterFile, _ turn: inout Turn) {
-        if file.isProbing != settings.timing.isProbing { step(.probing(file.isProbing), &turn) }
-        settings.file = file
-        digest = settings.digest
-        members.stir(at: turn.now)
-        updateDirectory(&turn)
-        updateNode(&turn)
-    }
-
-    // MARK: What follows from both
-
-    /// Tells the algorithm whose votes count, as far as that depends on ids.
-    mutating func updateNode(_ turn: inout Turn) {
-        let (membership, learners) = quorums
-        health.isRemoved = members.record?[node.id]?.votes == false
-        guard membership != node.membership || learners != node.learners else { return }
-        step(.members(membership, learners: learners), &turn)
-    }
-
-    /// The members without those for which another disk answers, and the peers that only get the log.
-    var quorums: (membership: Membership, learners: [NodeID]) {
-        guard let record = members.record else { return (settings.membership, []) }
-        var (vacancies, priorities) = ([NodeID](), [NodeID: Int]())
-        for member in record.members where member.votes {
-            let isOwn = member.id == node.id
-            let heard = members.contacts[member.id].map { $0.standing?.disk } ?? member.disk
-            if (isOwn ? members.disk : heard) != member.disk { vacancies.append(member.id) }
-            let isOnItsWay =
-                member.part == .leaving && !(isOwn && members.mark?.keepsLeading == true)
-            priorities[member.id] =
-                isOnItsWay
-                ? 0 : settings.peers.first { $0.id == member.id }?.priority ?? member.priority
-        }
-        let membership = record.membership(vacancies: vacancies, priorities: priorities)
-        let learners = Set(settings.peers.map(\.id) + vacancies).filter { peer in
-            peer != node.id && !membership.contains(peer)
-        }
-        return (membership, learners.sorted())
-    }
-
-    private mutating func updateDirectory(_ turn: inout Turn) {
-        peers.update(listed: settings.peers, members.record, without: node.id, at: turn.now)
-        members.contacts = members.contacts.filter { peers.ids.contains($0.key) }
-        trust.authenticator?.replacePeers(peers.ids.map(\.number), using: &turn.secrets)
+        let ordered = moved.filter { $0.id == node.leader } + moved.filter { $0.id != node.leader }
+        return Array(ordered.prefix(MovedPeer.greatestCount))
     }
 
     /// The reply to GetMembers; `nil` if the record has no such piece.
-    func membersPage(from offset: Int?) -> MembersPage? {
-        guard let offset else { return .first(introduction, waitingFor: members.wait?.reason) }
+    func membersPage(from offset: Int?, at now: Instant) -> MembersPage? {
+        guard let offset else {
+            let refusal = reloads.refusal.map { "peer \(node.id) has refused its new file: \($0)" }
+            return .first(
+                introduction, waitingFor: refusal ?? members.waitingFor,
+                members.strangers(node, at: now).first)
+        }
         let size = MembershipRecord.pieceBytes
-        guard let bytes = members.record?.bytes, offset < bytes.count, offset.isMultiple(of: size)
+        guard let bytes = node.record?.bytes, offset < bytes.count, offset.isMultiple(of: size)
         else { return nil }
         return .piece(Piece(of: bytes, at: offset, in: size))
     }
-}
-
-extension ClusterFile {
-    func lists(_ id: NodeID) -> Bool { peers.contains { $0.id == id } }
 }

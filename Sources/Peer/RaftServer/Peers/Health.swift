@@ -9,9 +9,6 @@ struct ClusterHealth: Hashable, Sendable {
     private var contradictions: [NodeID: Instant] = [:]
     private var isUsedUp = false
 
-    /// Whether this peer is a former member, which misses no leader.
-    var isRemoved = false
-
     static let reminder = Duration.seconds(10)
 
     /// The shortest pause between two lines about the contradictions of a peer.
@@ -68,7 +65,7 @@ struct ClusterHealth: Hashable, Sendable {
     private mutating func updateLeaderless(
         _ node: RaftNode, _ peers: PeerDirectory, _ patience: Duration, _ turn: inout Turn
     ) {
-        guard node.leader == nil, !isRemoved else { return leaderless = nil }
+        guard node.leader == nil, !node.isRemoved else { return leaderless = nil }
         let state = leaderless ?? Leaderless(since: turn.now, next: turn.now + Self.reminder)
         leaderless = state
         guard turn.now >= state.next else { return }

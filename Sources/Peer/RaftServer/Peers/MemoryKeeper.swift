@@ -12,12 +12,17 @@ struct MemoryKeeper: Hashable, Sendable {
     /// The latest term in which this process has answered each other peer.
     private var told: [NodeID: Term] = [:]
 
+    /// The latest term that this process has led.
+    ///
+    /// It is not saved, because a leader may lose entries in a crash that its followers have saved.
+    private(set) var ledTerm: Term?
+
     /// When the process started, and when each peer first answered in its latest term.
     private let start: Instant
     private var heard: [NodeID: Instant] = [:]
 
-    /// The peers that have not told yet what they remember of this one, and when to ask them next.
-    private var unasked: [NodeID: Instant] = [:]
+    /// The peers that have not told yet what they remember of this one, and until when to ask them.
+    private var untold: [NodeID: Instant] = [:]
 
     /// The memory on the disk, and since when there has been something new.
     private var saved: ClusterMemory
@@ -42,16 +47,14 @@ struct MemoryKeeper: Hashable, Sendable {
         (self.memory, saved, start) = (memory, memory, now)
         restoredTerm = durable.votingRights == nil ? nil : durable.term
         guard restoredTerm != nil else { return }
-        for peer in others { unasked[peer] = now + Self.pause }
+        for peer in others { untold[peer] = now }
     }
 
-    /// Whether to ask a peer that was just heard what it remembers of this one.
+    /// The peers that were just heard, but have not told yet what they remember of this one.
     ///
     /// The algorithm may have stopped asking, because it heard a leader.
-    mutating func mustAsk(_ peer: NodeID, at now: Instant) -> Bool {
-        guard let next = unasked[peer], now >= next else { return false }
-        unasked[peer] = now + Self.pause
-        return true
+    func peersToAsk(at now: Instant) -> [NodeID] {
+        untold.isEmpty ? [] : untold.filter { now < $0.value }.keys.sorted()
     }
 
     mutating func noteSent(_ message: Message, to peer: NodeID) {
@@ -70,14 +73,16 @@ struct MemoryKeeper: Hashable, Sendable {
     /// Notes a message of a peer, and returns the line for the log, if there is news.
     mutating func note(
         _ message: Message, from peer: NodeID, _ sequence: UInt64, isTwin: Bool, at now: Instant
-    ) -> LogRecord? {
+    ) -> LogLine? {
         if message.isPromise, !isTwin, memory.note(peer, answeringIn: message.term) {
             heard[peer] = now
         }
+        // The answers to the questions at the start may still be on their way.
+        if untold[peer] != nil, now >= start + Self.pause { untold[peer] = now + Self.pause }
         switch message {
         case .probe(let probe): return disprove(probe.rememberedTerm, for: .zero, by: peer, at: now)
         case .probeReply(let reply):
-            unasked[peer] = nil
+            untold[peer] = nil
             return disprove(reply.rememberedTerm, for: reply.rememberedSpan, by: peer, at: now)
         case .appendEntries(let request):
             return note(.init(of: peer, in: request.term, sequence: sequence))
@@ -89,7 +94,7 @@ struct MemoryKeeper: Hashable, Sendable {
     /// has forgotten.
     private mutating func disprove(
         _ remembered: Term?, for span: Duration, by peer: NodeID, at now: Instant
-    ) -> LogRecord? {
+    ) -> LogLine? {
         guard !isDisproved, let restoredTerm, let remembered, remembered > restoredTerm else {
             return nil
         }
@@ -100,7 +105,7 @@ struct MemoryKeeper: Hashable, Sendable {
         return .rolledBack(to: restoredTerm, peer, remembers: remembered)
     }
 
-    private mutating func note(_ leadership: ClusterMemory.Leadership) -> LogRecord? {
+    private mutating func note(_ leadership: ClusterMemory.Leadership) -> LogLine? {
         guard let other = memory.note(leadership), leadership.term != disputedTerm else {
             return nil
         }
@@ -116,6 +121,7 @@ struct MemoryKeeper: Hashable, Sendable {
     ///
     /// That is at once if the set of peers is new, and otherwise a moment after a change.
     mutating func keep(_ node: RaftNode, at now: Instant) -> ClusterMemory? {
+        if node.isLeader { ledTerm = node.durable.term }
         if node.isLeader, memory.leadership?.term ?? .zero < node.durable.term {
             _ = memory.note(
                 .init(of: node.id, in: node.durable.term, sequence: node.sequence(at: now)))
@@ -144,17 +150,6 @@ extension RaftServer {
     mutating func requestMemory(_ turn: inout Turn) {
         guard !node.timing.isProbing, node.mayVote else { return }
         for peer in node.others { probe(peer, &turn) }
-    }
-
-    /// Asks a peer that was just heard what it remembers of this one, if it has not told that yet.
-    mutating func requestMemory(by peer: NodeID, _ turn: inout Turn) {
-        if !node.isAsking(peer), memory.mustAsk(peer, at: turn.now) { probe(peer, &turn) }
-    }
-
-    mutating func probe(_ peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout Turn) {
-        let probe = Message.probe(Probe(term: node.durable.term))
-        let envelope = Envelope(to: peer, sequence: node.sequence(at: turn.now), message: probe)
-        send(envelope, to: endpoint, &turn)
     }
 
     /// Continues as if the disk were empty, if another peer has shown that the disk went back.

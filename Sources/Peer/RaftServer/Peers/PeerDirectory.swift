@@ -2,13 +2,9 @@ internal import Raft
 internal import RaftWire
 
 /// The addresses of the other peers, and when each of them was last heard.
-///
-/// If a peer is configured by name, it has the addresses from the last look-up. While a peer is
-/// silent, its name is looked up again and again, because addresses change. If a look-up fails, the
-/// peer keeps its addresses until another peer has them.
 struct PeerDirectory: Hashable, Sendable {
-    private var entries: [Entry]
-    private let family: SocketAddress.Family
+    var entries: [Entry]
+    var family: SocketAddress.Family
 
     /// How long a peer must have been silent before its name is looked up again.
     static let patience = Duration.seconds(1)
@@ -19,7 +15,7 @@ struct PeerDirectory: Hashable, Sendable {
     /// How long the directory remembers a refusal, and a port that a router has changed.
     static let memory = Duration.seconds(3)
 
-    fileprivate struct Entry: Hashable, Sendable {
+    struct Entry: Hashable, Sendable {
         let id: NodeID
         var address: String
         var isName: Bool
@@ -27,12 +23,16 @@ struct PeerDirectory: Hashable, Sendable {
         /// Where a peer that moves may still be, or be again; it is believed there too.
         var spare: [SocketAddress] = []
         /// The address of the file, if the record says that the peer has moved away from there.
-        var outdated: ServerSettings.Peer?
+        var outdated: ClusterFile.Peer?
         /// Its address in the record; behind routers, that differs from the file's.
         var recorded: String?
         /// Whether it is only a former member, whose name is looked up once.
         var isFormer = false
+        /// Whether its name leads to a new address, from which it has not been heard.
+        var isRenamed = false
         var heard: Instant?
+        /// The disk that was last heard under its id.
+        var disk: UInt64?
         /// When the peer's host last refused a datagram, because no process listens there.
         var refused: Instant?
         /// The last source of the peer's datagrams, if a router has changed its port.
@@ -45,7 +45,7 @@ struct PeerDirectory: Hashable, Sendable {
     }
 
     /// Creates the directory for a socket of this family; no name has been looked up yet.
-    init(_ peers: [ServerSettings.Peer], family: SocketAddress.Family, at now: Instant) {
+    init(_ peers: [ClusterFile.Peer], family: SocketAddress.Family, at now: Instant) {
         self.family = family
         entries = peers.map { peer in
             Entry(
@@ -59,13 +59,25 @@ struct PeerDirectory: Hashable, Sendable {
     /// The address to look up for a peer.
     func address(of id: NodeID) -> String? { self[id]?.address }
 
-    /// The peers that may be at either of two addresses.
-    var moving: [NodeID] { entries.filter { !$0.spare.isEmpty }.map(\.id) }
+    /// Whether the address that a file has for a peer is known to lead to this endpoint.
+    func resolves(_ peer: ClusterFile.Peer, to endpoint: SocketAddress) -> Bool {
+        self[peer.id].map { $0.address == peer.address && $0.endpoints.contains(endpoint) } ?? false
+    }
 
-    /// Whether a peer was last heard at the address that it has moved away from.
-    func isAtSpareAddress(_ id: NodeID) -> Bool {
-        guard let entry = self[id], let detour = entry.detour else { return false }
-        return entry.spare.contains(detour)
+    /// The peers that may be at either of two addresses.
+    var moving: [NodeID] { ids { !$0.spare.isEmpty } }
+
+    /// The peers whose names lead to a new address, from which they have not been heard.
+    var renamed: [NodeID] { ids { $0.isRenamed } }
+
+    /// The peers that were last heard at an address that they have moved away from.
+    var misplaced: [NodeID] { ids { $0.detour.map($0.spare.contains) ?? false } }
+
+    /// Every turn asks for such lists, so this copies no entry.
+    private func ids(where isMeant: (borrowing Entry) -> Bool) -> [NodeID] {
+        var ids: [NodeID] = []
+        for index in entries.indices where isMeant(entries[index]) { ids.append(entries[index].id) }
+        return ids
     }
 
     /// The present and the spare address of a peer, as far as the socket reaches them.
@@ -79,7 +91,7 @@ struct PeerDirectory: Hashable, Sendable {
 
     /// Takes each address from the file, and from the record if the file lacks it or is outdated.
     mutating func update(
-        listed: [ServerSettings.Peer], _ record: MembershipRecord?, without own: NodeID,
+        listed: [ClusterFile.Peer], _ record: MembershipRecord?, without own: NodeID,
         at now: Instant
     ) {
         let members = record?.members ?? []
@@ -101,13 +113,13 @@ struct PeerDirectory: Hashable, Sendable {
             return entry(of: peer, isTaken ? nil : member, at: now)
         }
         for member in unlisted.sorted(by: { $0.votes && !$1.votes }) {
-            // Behind routers, an earlier file has the better address, but only if it has worked.
+            // Behind routers, an earlier file has the better address, but only if the member was there.
             let known = self[member.id].flatMap {
                 $0.address == member.formerAddress
-                    || $0.heard == nil && $0.address != member.address
+                    || $0.disk != member.disk && $0.address != member.address
                     || $0.recorded ?? member.address != member.address ? nil : $0
             }
-            let peer = ServerSettings.Peer(id: member.id, address: member.address, endpoint: nil)
+            let peer = ClusterFile.Peer(id: member.id, address: member.address, endpoint: nil)
             var entry = known ?? entry(of: peer, nil, at: now)
             (entry.isFormer, entry.outdated) = (!member.votes, nil)
             if entry.isFormer { entry.spare = [] }
@@ -122,7 +134,7 @@ struct PeerDirectory: Hashable, Sendable {
     }
 
     private func entry(
-        of peer: ServerSettings.Peer, _ member: MembershipRecord.Member?, at now: Instant
+        of peer: ClusterFile.Peer, _ member: MembershipRecord.Member?, at now: Instant
     ) -> Entry {
         let moved = member?.formerAddress == peer.address && member?.votes == true ? member : nil
         let (address, endpoint) = (
@@ -136,7 +148,7 @@ struct PeerDirectory: Hashable, Sendable {
             entry = old
         } else if let old {
             entry.spare = old.endpoints.filter { $0 != endpoint }
-            entry.heard = old.heard
+            (entry.heard, entry.disk) = (old.heard, old.disk)
             let last = old.detour ?? old.endpoints.first(where: reaches)
             entry.detour = last == endpoint ? nil : last
         }
@@ -145,12 +157,12 @@ struct PeerDirectory: Hashable, Sendable {
         return entry
     }
 
-    private subscript(id: NodeID) -> Entry? {
+    subscript(id: NodeID) -> Entry? {
         get { index(of: id).map { entries[$0] } }
         set { if let newValue, let index = index(of: id) { entries[index] = newValue } }
     }
 
-    private func index(of id: NodeID) -> Int? { entries.indices.first { entries[$0].id == id } }
+    func index(of id: NodeID) -> Int? { entries.indices.first { entries[$0].id == id } }
 
     /// Where to send datagrams for this peer; an IPv6 socket reaches both versions.
     func endpoint(of id: NodeID, at now: Instant) -> SocketAddress? {
@@ -228,87 +240,23 @@ struct PeerDirectory: Hashable, Sendable {
     }
 
     /// Notes that a peer was heard, from its address or from another port of its host.
-    mutating func hear(_ id: NodeID, from source: SocketAddress, at now: Instant) {
-        if let index = index(of: id) { entries[index].hear(from: source, at: now) }
-    }
-
-    /// When the next look-up is due.
-    func deadline(isLed: Bool) -> Instant? {
-        entries.lazy.compactMap { $0.dueAt(isLed: isLed) }.min()
-    }
-
-    /// The peers whose names to look up now; without a leader, silent peers are needed sooner.
-    mutating func dueLookups(isLed: Bool, at now: Instant) -> [NodeID] {
-        let due = entries.filter { $0.dueAt(isLed: isLed).map { now >= $0 } ?? false }.map(\.id)
-        for id in due {
-            self[id]?.pausedAt = nil
-            self[id]?.tryOtherName()
-        }
-        return due
-    }
-
-    /// Notes the addresses of a name, and returns whether they are new; an empty list changes
-    /// nothing.
     ///
-    /// An address belongs to one peer: the one whose look-up had it last, because a host that is
-    /// gone leaves its address to another one. But a peer that is heard keeps its addresses,
-    /// because a name server may still have them for a host that is gone.
-    mutating func resolve(_ id: NodeID, to endpoints: [SocketAddress], at now: Instant) -> Bool {
-        guard let index = endLookup(of: id, at: now) else { return false }
-        let others = entries.indices.filter { $0 != index }
-        let taken = others.filter { entries[$0].keepsAddresses(at: now) }
-            .flatMap { entries[$0].endpoints }
-        let own = endpoints.filter { !taken.contains($0) }
-        guard !own.isEmpty else { return false }
-        for other in others { entries[other].endpoints.removeAll(where: own.contains) }
-        if entries[index].outdated.map({ $0.endpoint == nil }) == true,
-            entries[index].endpoints != own
-        {
-            entries[index].spare = entries[index].endpoints
-        }
-        defer { entries[index].endpoints = own }
-        return entries[index].endpoints != own
-    }
-
-    /// Notes that a look-up has failed, and returns whether the peer has no address at all.
-    mutating func failLookup(of id: NodeID, at now: Instant) -> Bool {
-        endLookup(of: id, at: now).map { entries[$0].endpoints.isEmpty && !entries[$0].isFormer }
-            ?? false
-    }
-
-    /// Ends a look-up; each pause before the next one is twice as long as the last.
-    private mutating func endLookup(of id: NodeID, at now: Instant) -> Int? {
-        guard let index = index(of: id) else { return nil }
-        if entries[index].pausedAt == nil {
-            let pause = min(max(entries[index].pause * 2, Self.patience), Self.longestPause)
-            (entries[index].pausedAt, entries[index].pause) = (now, pause)
-        }
-        return index
+    /// Only a member's own disk puts off the next look-up: a machine that was replaced may run on.
+    mutating func hear(
+        _ id: NodeID, with disk: UInt64?, from source: SocketAddress, isMember: Bool,
+        at now: Instant
+    ) {
+        guard let index = index(of: id) else { return }
+        entries[index].disk = disk
+        entries[index].hear(from: source, at: now)
+        if isMember { entries[index].postponeLookup(at: now) }
     }
 }
 
 extension PeerDirectory.Entry {
     fileprivate mutating func hear(from source: SocketAddress, at now: Instant) {
-        (heard, refused) = (now, nil)
+        (heard, refused, isRenamed) = (now, nil, false)
         detour = endpoints.contains(source) ? nil : source
         if detour == nil, outdated == nil { spare = [] }
-        if pausedAt != nil, !endpoints.isEmpty { (pausedAt, pause) = (now, PeerDirectory.patience) }
-    }
-
-    /// Whether its addresses are configured, or it was just heard.
-    fileprivate func keepsAddresses(at now: Instant) -> Bool {
-        !isName || heard.map { now < $0 + PeerDirectory.patience } ?? false
-    }
-
-    /// Turns from the record's address to the file's name or back, because the peer is silent.
-    fileprivate mutating func tryOtherName() {
-        guard let other = outdated, other.endpoint == nil, pause > .zero else { return }
-        outdated = ServerSettings.Peer(id: id, address: address, endpoint: nil)
-        address = other.address
-    }
-
-    fileprivate func dueAt(isLed: Bool) -> Instant? {
-        guard isName, let pausedAt, !isFormer || pause == .zero else { return nil }
-        return pausedAt + (isLed ? pause : min(pause, PeerDirectory.patience))
     }
 }

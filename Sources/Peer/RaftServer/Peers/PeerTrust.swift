@@ -92,7 +92,7 @@ struct PeerTrust: Hashable, Sendable {
     }
 
     /// The log lines at the start.
-    var announcement: [LogRecord] {
+    var announcement: [LogLine] {
         guard let authenticator else { return [] }
         return [.keysInUse(authenticator.ring)] + (acceptsUnsigned ? [.unsignedAccepted] : [])
     }
@@ -119,7 +119,7 @@ struct PeerTrust: Hashable, Sendable {
 
     mutating func replaceKeys(
         _ ring: KeyRing, using generator: inout some RandomNumberGenerator
-    ) -> LogRecord {
+    ) -> LogLine {
         authenticator?.replaceKeys(ring, using: &generator)
         return .keysInUse(ring)
     }
@@ -137,19 +137,19 @@ struct PeerTrust: Hashable, Sendable {
     }
 
     /// The log line about a problem, unless that is in the log already.
-    mutating func complain(_ complaint: Complaint, at now: Instant) -> LogRecord? {
+    mutating func complain(_ complaint: Complaint, at now: Instant) -> LogLine? {
         let last = said.first { $0.complaint.isLike(complaint) }
         if let last, !last.isSettled || now - last.time < Self.interval { return nil }
         said.removeAll { $0.complaint.isLike(complaint) }
         said.append(Said(complaint: complaint, time: now))
-        return LogRecord(complaint)
+        return LogLine(complaint)
     }
 
     /// When the next reminder of accepted unsigned datagrams is due.
     var deadline: Instant? { reminder?.due }
 
     /// The reminder that unsigned datagrams are accepted, with their number, if it is due.
-    mutating func takeReminder(at now: Instant) -> LogRecord? {
+    mutating func takeReminder(at now: Instant) -> LogLine? {
         guard let due = reminder, now >= due.due else { return nil }
         reminder = Reminder(due: now + Self.interval, count: 0)
         return .unsignedBelieved(due.count)

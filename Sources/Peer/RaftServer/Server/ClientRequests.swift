@@ -51,7 +51,12 @@ struct ClientRequests: Hashable, Sendable {
     private struct Read: Hashable {
         let ticket: UInt64
         let askedAt: Instant
+
+        /// The leader's term and its commit index at that time.
+        let committed: LogPosition
     }
+
+    var hasCommands: Bool { !commands.isEmpty }
 
     /// Adds a command whose last entry is at this position in the log.
     mutating func add(_ ticket: UInt64, of bytes: Int, at position: LogPosition, _ now: Instant) {
@@ -60,9 +65,9 @@ struct ClientRequests: Hashable, Sendable {
         commands.append(Command(ticket: ticket, index: position.index, bytes: bytes, askedAt: now))
     }
 
-    mutating func addRead(_ ticket: UInt64, at now: Instant, in term: Term) {
-        self.term = term
-        reads.append(Read(ticket: ticket, askedAt: now))
+    mutating func addRead(_ ticket: UInt64, at now: Instant, after committed: LogPosition) {
+        term = committed.term
+        reads.append(Read(ticket: ticket, askedAt: now, committed: committed))
     }
 
     /// Notes that a command was applied; no two clients wait for the same one.
@@ -83,8 +88,9 @@ struct ClientRequests: Hashable, Sendable {
     ///
     /// While an earlier leader may hold a lease, it answers reads at once, and these reads would
     /// miss a change that was acknowledged here. So this leader waits until that lease has expired.
-    /// A read also waits until the state machine `isCurrent`: until it has all committed entries.
-    mutating func answers(of node: RaftNode, isCurrent: Bool, at now: Instant) -> [ClientAnswer] {
+    /// A read also waits until the state machine has the entries that were committed before it.
+    mutating func answers(of node: RaftNode, _ replica: Replica?, at now: Instant) -> [ClientAnswer]
+    {
         lookedAt = now
         guard !commands.isEmpty || !reads.isEmpty else { return [] }
         guard let leaseFreeFrom = node.leaseFreeFrom, node.durable.term == term else {
@@ -97,7 +103,9 @@ struct ClientRequests: Hashable, Sendable {
             return []
         }
         let done = commands.prefix { $0.applied != nil }
-        let readable = reads.prefix { isCurrent && node.mayRead(askedAt: $0.askedAt, at: now) }
+        let readable = reads.prefix {
+            replica?.serves($0.committed) != false && node.mayRead(askedAt: $0.askedAt, at: now)
+        }
         commands.removeFirst(done.count)
         reads.removeFirst(readable.count)
         return done.compactMap { command in

@@ -8,6 +8,8 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         case peer(ServerInput)
         case command([UInt8], ticket: UInt64)
         case read(ticket: UInt64)
+        /// A ``DetachedMachine`` has come to this ``MachineJob/report(_:)``.
+        case reached(MachineProgress)
         /// Work waits for the lease, until ``LeaseOrder/start(_:cancelAt:)``.
         case workWaits
         /// The work has returned, or no longer waits.
@@ -19,6 +21,9 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
     package struct Actions: HeldActions {
         package internal(set) var orders: [LeaseOrder] = []
         package var peer = ServerActions()
+
+        /// The jobs for a ``DetachedMachine``; the answers count as given after these jobs.
+        package internal(set) var jobs: [MachineJob] = []
         package internal(set) var answers: [ClientAnswer] = []
         package internal(set) var hasStopped = false
 
@@ -57,13 +62,16 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
             turn.input += 1
         }
         peer.plan(&turn)
-        if let order = work.follow(peer.node, isWanted: peer.wantsWork, &turn) {
+        if let order = work.follow(
+            peer.node, isWanted: peer.wantsWork, mayStart: peer.hasAllConfirmed, &turn)
+        {
             actions.orders.append(order)
             if case .start(let term, _) = order { peer.noteWorkStarted(in: term, at: now) }
         }
         peer.work = work.state
         peer.finish(&turn, using: &generator)
-        (actions.answers, actions.hasStopped) = (turn.answers, peer.hasLeft)
+        (actions.jobs, actions.answers) = (turn.machineJobs, turn.answers)
+        actions.hasStopped = peer.hasLeft
         return turn.end(adding: actions)
     }
 
@@ -72,6 +80,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         case .peer(let input): if let query = peer.take(input, &turn) { answer(query, &turn) }
         case .command(let command, let ticket): peer.propose(command, ticket: ticket, &turn)
         case .read(let ticket): peer.read(ticket: ticket, &turn)
+        case .reached(let progress): peer.replica?.queue?.note(progress)
         case .workWaits: work.wait()
         case .workEnded: work.end()
         case .stop: if !peer.isLeaving { peer.leave(&turn) }

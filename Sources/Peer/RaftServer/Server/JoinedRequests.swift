@@ -9,6 +9,7 @@ internal import RaftWire
 struct JoinedRequests {
     private let previous: LogPosition
     private var entries: [LogEntry]
+    let standing: Standing?
 
     /// The last request, its sequence number, and the position of its datagram among the inputs.
     private var last: AppendEntries
@@ -19,8 +20,8 @@ struct JoinedRequests {
     private var origin: (datagram: ArrivedDatagram, proof: Proof)?
     private var frame: BurstFrame?
 
-    init(_ request: AppendEntries, sequence: UInt64, input: Int) {
-        (previous, entries) = (request.previous, request.entries)
+    init(_ request: AppendEntries, _ standing: Standing?, sequence: UInt64, input: Int) {
+        (previous, entries, self.standing) = (request.previous, request.entries, standing)
         (last, self.sequence, self.input) = (request, sequence, input)
     }
 
@@ -69,28 +70,30 @@ extension RaftServer {
     ///
     /// Only entries of the known leader wait, so neither a term nor a role changes late.
     mutating func deliver(
-        _ message: Message, from peer: NodeID, sequence: UInt64, in datagram: ArrivedDatagram,
+        _ message: Message, from peer: NodeID, _ standing: Standing?, sequence: UInt64,
+        in datagram: ArrivedDatagram,
         _ proof: Proof, _ turn: inout Turn
     ) {
-        guard case .appendEntries(let request) = message, !request.entries.isEmpty,
-            request.snapshot == nil, request.term == node.durable.term, node.leader == peer
-        else {
-            step(.received(message, from: peer, sequence: sequence), &turn)
-            return
-        }
         let input = turn.input
-        defer { turn.joined?.noteOrigin(datagram, proof) }
-        guard turn.joined?.add(request, sequence: sequence, input: input) != true else { return }
-        deliverJoinedRequests(&turn)
-        turn.joined = JoinedRequests(request, sequence: sequence, input: input)
+        guard case .appendEntries(let request) = message, !request.entries.isEmpty,
+            request.snapshot == nil, request.term == node.durable.term, node.leader == peer,
+            turn.joined?.add(request, sequence: sequence, input: input) != false
+        else {
+            return step(message, from: peer, standing, sequence: sequence, &turn)
+        }
+        if turn.joined == nil {
+            turn.joined = JoinedRequests(request, standing, sequence: sequence, input: input)
+        }
+        turn.joined?.noteOrigin(datagram, proof)
     }
 
-    /// Takes the step for the requests that wait; that comes before any other step.
+    /// Takes the step for the requests that wait; that comes before any other step, or else
+    /// after the last input of the turn.
     mutating func deliverJoinedRequests(_ turn: inout Turn) {
         guard let joined = turn.joined.take() else { return }
         let input = turn.input
         turn.input = joined.input
-        step(.received(joined.message, from: joined.leader, sequence: joined.sequence), &turn)
+        step(joined.message, from: joined.leader, joined.standing, sequence: joined.sequence, &turn)
         noteCatchUp(after: joined.message)
         turn.input = input
     }

@@ -58,13 +58,15 @@ struct LeaderWork: Hashable, Sendable {
     mutating func end() { phase = .idle }
 
     /// Keeps the work in step with the lease, and returns the order that this takes, if any.
-    mutating func follow(_ node: RaftNode, isWanted: Bool, _ turn: inout Turn) -> LeaseOrder? {
+    mutating func follow(_ node: RaftNode, isWanted: Bool, mayStart: Bool, _ turn: inout Turn)
+        -> LeaseOrder?
+    {
         let now = turn.now
         lookedAt = now
         let limit = node.lease(at: now).map { now + $0 - LeaseOrder.notice }
         switch phase {
         case .waiting:
-            guard isWanted, let limit, limit >= now + Self.leastRun else { return nil }
+            guard isWanted, mayStart, let limit, limit >= now + Self.leastRun else { return nil }
             phase = .running(node.durable.term, cancelAt: limit)
             return .start(node.durable.term, cancelAt: limit)
         case .running(let term, let cancelAt):

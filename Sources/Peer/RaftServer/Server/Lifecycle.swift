@@ -53,15 +53,20 @@ extension RaftServer {
         turn.note(startup.warnings.map { .misconfigured($0) })
         turn.note(node.membership.evenNumberAdvice.map { .evenNumber($0) })
         turn.note(trust.announcement)
-        if health.isRemoved, let record = members.record { turn.note(.removed(from: record)) }
-        if node.isDoubtingMembers, let doubt = settings.memory.doubt(about: node.membership) {
+        if node.isRemoved, let record = node.record { turn.note(.removed(from: record)) }
+        if node.abstains(because: .outdatedFile),
+            let doubt = settings.memory.doubt(about: node.membership)
+        {
             turn.note(.otherMembers(settings.memory.members, node, doubt))
         }
-        if node.keepsEarlierPromise { turn.note(.earlierPromise(settings.promiseSpan)) }
-        // A newcomer was stopped right after it had saved its first record.
-        if members.record != nil, node.durable.isEmpty, canSave { join(&turn) }
+        if node.abstains(because: .earlierPromise) {
+            turn.note(.earlierPromise(settings.promiseSpan))
+        }
+        if node.record != nil { reportStorage(&turn) }
         requestMemory(&turn)
-        if mayBeOutgrown(at: turn.now) { for peer in node.learners { probe(peer, &turn) } }
+        if members.mayBeOutgrown(node, at: turn.now) {
+            for peer in node.learners { probe(peer, &turn) }
+        }
         if settings.isDrained {
             step(.willingness(false), &turn)
             turn.note(.drained)
@@ -91,7 +96,7 @@ extension RaftServer {
         guard let succession = preferredSuccession(at: turn.now) else {
             return handOverWhileWarming(&turn)
         }
-        turn.note(.givesWay(succession, isLeaving: members.record?[node.id]?.part == .leaving))
+        turn.note(.givesWay(succession, isLeaving: node.isLeaving, isUnfit: isUnfit))
         lifecycle = .givingWay(to: succession.successor)
     }
 

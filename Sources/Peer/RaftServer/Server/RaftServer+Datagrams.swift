@@ -12,6 +12,7 @@ extension RaftServer {
             return try take(datagram, &turn)
         } catch {
             suspectOtherCluster(datagram, &turn)
+            overhear(datagram, error, &turn)
             noteDrop(error, from: datagram.source, at: turn.now)
             return nil
         }
@@ -28,9 +29,10 @@ extension RaftServer {
         _ datagram: ArrivedDatagram, _ turn: inout Turn
     ) throws(DropReason) -> ClientQuery? {
         guard !datagram.isTruncated else { throw .tooLong }
-        var speaker = peers.peer(at: datagram.source)
+        // A peer that asks about a history does that as a client, from its own address.
+        var speaker = codec.isQuery(datagram.bytes) ? nil : peers.peer(at: datagram.source)
         guard speaker != nil || strangers.spend(at: turn.now) else { throw .tooMany }
-        if let speaker, takeFoundingReply(datagram.bytes, from: speaker, &turn) { return nil }
+        if takeAnswer(datagram, &turn) { return nil }
         speaker = speaker ?? speakerBehindRouter(datagram, &turn)
         guard let proof = try prove(datagram, from: speaker, &turn) else { return nil }
         let input = turn.input
@@ -42,36 +44,45 @@ extension RaftServer {
         }
         switch try decode(datagram.bytes) {
         case .peer(let from, let to, let sequence, let message, let configuration):
-            try hear(from, to: to, configuration, in: datagram, of: speaker, proof, &turn)
+            try verify(from, to: to, in: datagram, of: speaker, proof)
+            try compare(configuration, of: from, &turn)
+            try hear(from, with: configuration, at: datagram.source, &turn)
+            noteCommand(of: from, in: message)
             guard try admits(message, from: from, configuration?.standing, &turn) else {
                 return nil
             }
-            if case .probeReply(let reply) = message { repair?.note(reply, from: from, sequence) }
-            guard repair == nil, !mustIgnore(message) else { return nil }
+            if case .probeReply(let reply) = message {
+                repair?.note(reply, from: from, configuration?.standing, sequence)
+            }
+            guard node.canAnswer(message) else { return nil }
             // The answers of another disk say nothing about the member's.
-            let isTwin = members.isTwin(from, disk: configuration?.standing?.disk)
+            let isTwin =
+                node.record?[from].map { $0.disk != configuration?.standing?.disk } ?? false
             turn.note(memory.note(message, from: from, sequence, isTwin: isTwin, at: turn.now))
             guard !forgetPromises(&turn) else { return nil }
             // A follower that could not save its own vote does not offer to take over.
             if case .appendEntries = message, disk.isHung || !disk.isWritable {
                 step(.electionCooldown(for: node.timing.heartbeatInterval), &turn)
             }
-            deliver(message, from: from, sequence: sequence, in: datagram, proof, &turn)
-            requestMemory(by: from, &turn)
+            deliver(
+                message, from: from, configuration?.standing, sequence: sequence, in: datagram,
+                proof, &turn)
             noteCatchUp(after: message)
             return nil
         case .record(let piece, let from, let to, let configuration):
             // A copy of a data directory, at another port, must not depose the real cluster.
             guard peers.isConfigured(datagram.source) || peers.peer(at: datagram.source) == from
             else { throw .stranger }
-            try hear(from, to: to, configuration, in: datagram, of: speaker, proof, &turn)
+            try verify(from, to: to, in: datagram, of: speaker, proof)
+            // A machine that was left behind must learn that, even if the timing has changed since.
+            if node.record == nil { try compare(configuration, of: from, &turn) }
+            try hear(from, with: configuration, at: datagram.source, &turn)
             take(piece, from: from, configuration.standing, &turn)
             return nil
         case .query(.store(let inquiry), let sequence):
             return try admit(inquiry, sequence, in: datagram, proof, &turn)
         case .query(let query, let sequence):
-            // Peers send no queries, so a client uses this peer's address: charge it for this
-            // datagram, too.
+            // A client at a peer's address has not been charged for this datagram yet.
             let look = speaker == nil ? 0 : 1
             let page = query.asksForPage ? StrangerBudget.page : 0
             guard strangers.spend(look + page, at: turn.now) else { throw .tooMany }
@@ -85,10 +96,10 @@ extension RaftServer {
         }
     }
 
-    /// Checks that a datagram comes from the peer that it names, and notes that this peer answers.
-    private mutating func hear(
-        _ from: NodeID, to: NodeID, _ configuration: ConfigurationDigest?,
-        in datagram: ArrivedDatagram, of speaker: NodeID?, _ proof: Proof, _ turn: inout Turn
+    /// Checks that a datagram is for this peer, and comes from the peer that it names.
+    private mutating func verify(
+        _ from: NodeID, to: NodeID, in datagram: ArrivedDatagram, of speaker: NodeID?,
+        _ proof: Proof
     ) throws(DropReason) {
         guard to == node.id else { throw .misaddressed }
         guard speaker == from, proof == .signed || peers.isConfigured(datagram.source) else {
@@ -96,10 +107,18 @@ extension RaftServer {
         }
         trust.note(proof, of: from)
         guard proof.isPeers else { throw .unauthenticated }
-        try compare(configuration, of: from, &turn)
-        try meet(from, with: configuration, at: datagram.source, &turn)
-        peers.hear(from, from: datagram.source, at: turn.now)
-        if !mismatches.isEmpty { mismatches.clusters.remove(from) }
+    }
+
+    /// Notes that a peer answers.
+    private mutating func hear(
+        _ peer: NodeID, with file: ConfigurationDigest?, at source: SocketAddress,
+        _ turn: inout Turn
+    ) throws(DropReason) {
+        try meet(peer, with: file, at: source, &turn)
+        let isMember = node.record?.counts(peer, disk: file?.standing?.disk) ?? true
+        peers.hear(peer, with: file?.standing?.disk, from: source, isMember: isMember, at: turn.now)
+        paths.hear(peer)
+        if !mismatches.isEmpty { mismatches.clusters.remove(peer) }
     }
 
     /// The silent peer that sends from another port of its host, if its signature can prove that.
@@ -154,8 +173,8 @@ extension RaftServer {
 
     /// Whether this peer and the sender both take their files for the membership.
     private mutating func areFixed(_ other: ConfigurationDigest, _ turn: inout Turn) -> Bool {
-        if members.record == nil, other.standing != nil { recordSoleMembership(&turn) }
-        return members.disk == nil || members.record == nil && other.standing?.history == nil
+        if other.standing != nil { recordSoleMembership(&turn) }
+        return node.disk == nil || node.record == nil && other.standing?.history == nil
     }
 
     /// Logs once that a peer is not heard because its cluster, and so its signature, has another

@@ -31,6 +31,9 @@ extension RaftServer {
         let bytes: [UInt8]?
         switch query {
         case .state, .lease: return .state(asksForLease: query == .lease, client)
+        case .paths:
+            tryPaths(at: turn.now)
+            return .state(asksForLease: false, client)
         case .metrics(let line): return .metrics(afterLine: line, client)
         case .store(let inquiry): return .store(inquiry, client)
         case .transfer(let target):
@@ -49,12 +52,14 @@ extension RaftServer {
                 $0.recover(gone: gone, request: client.sequence, &$1)
             }
         case .members(let offset):
-            bytes = membersPage(from: offset).flatMap { encode(.members($0), for: client) }
+            bytes = membersPage(from: offset, at: turn.now).flatMap {
+                encode(.members($0), for: client)
+            }
             post(bytes, to: client, promisesNothing: true, &turn)
             return nil
         case .history(let number):
             bytes = try? codec.encode(
-                history.changes(after: number, at: turn.now), from: node.id,
+                leaders.changes(after: number, at: turn.now), from: node.id,
                 sequence: client.sequence, maximumBytes: client.room)
             post(bytes, to: client, promisesNothing: true, &turn)
             return nil
@@ -174,11 +179,12 @@ extension RaftServer {
     private mutating func vouch(_ isForFile: Bool, _ request: UInt64, _ turn: inout Turn) -> String?
     {
         guard canSave else { return "it cannot write its files" }
-        if let record = members.record, isForFile, node.mayVote {
-            let isLost = members.leaderlessSince != nil && !hasQuorum(record, at: turn.now)
+        if node.record != nil, isForFile, node.mayVote {
+            let isLost = members.isLeaderless && !members.canElect(node, at: turn.now)
             return isLost ? recover(gone: nil, request: request, &turn) : nil
         }
-        guard isMember else { return "it is no member yet; see raftctl members" }
+        if isEmpty, !settings.mayBootstrap { return "it has heard no cluster, and may found none" }
+        guard node.isMember else { return "it is no member yet; see raftctl members" }
         guard node.mayVote || node.isDoubtingMembers == isForFile else {
             return isForFile
                 ? "its disk was empty or rolled back" : "it has run; see --current-file"
@@ -192,15 +198,24 @@ extension RaftServer {
         var report = StateReport(
             id: node.id, role: StateReport.Role(node.role), term: node.durable.term,
             leader: node.leader, votedFor: node.durable.vote, commitIndex: node.commitIndex,
-            lastLog: node.log.last, cause: node.cause?.rawValue ?? history.loss,
-            mayVote: mayVote, configuration: introduction,
+            lastLog: node.log.last, cause: node.cause?.rawValue ?? leaders.loss,
+            mayVote: node.hasFullVote, configuration: introduction,
             key: trust.signingKey.map { "\($0)" })
         report.holdsLease = node.lease(at: now) != nil
         report.electionTimer = node.electionDeadline.map { max(.zero, $0 - now) }
         report.awaitedPeers = awaitedPeers
         report.refusingPeers = peers.refusing(at: now)
-        report.members = members.record?.ids ?? []
-        report.otherHistory = otherHistory(at: now)
+        (report.unheard, report.untried) = silentPaths(at: now)
+        report.isChanging = members.isChanging(node)
+        report.refusal = reloads.refusal
+        report.restartKeys =
+            reloads.restartKeys.isEmpty ? nil : reloads.restartKeys.joined(separator: ", ")
+        report.members = node.record?.ids ?? []
+        report.moved = movedPeers(at: now)
+        report.otherHistory = members.otherHistory(node, at: now)
+        (report.stranger, report.mayBootstrap) = (
+            members.strangers(node, at: now).first, settings.mayBootstrap
+        )
         report.isDrained = node.isDrained
         report.catchUp = node.catchUp
         (report.isDiskFull, report.isDiskHung) = (disk.isFull, disk.isHung)
@@ -208,12 +223,6 @@ extension RaftServer {
         report.priority = priority
         report.version = settings.version
         return report
-    }
-
-    /// The peers whose history is not this one's, so that a person has to choose.
-    func otherHistory(at now: Instant) -> [NodeID] {
-        let elders = hasEntries ? members.founding.elders(at: now) : []
-        return Set(members.foreigners(at: now) + elders).sorted()
     }
 
     /// This peer's priority; `nil` if no peer has a configured one.
@@ -226,7 +235,11 @@ extension RaftServer {
 extension StateReport {
     /// The parts to leave out, one after the other, until the rest fits.
     fileprivate static let omissions: [@Sendable (inout StateReport) -> Void] = [
+        { $0.refusal = $0.refusal?.cut(to: 120) },
+        { $0.moved = Array($0.moved.prefix(2)) },
+        { $0.moved = [] },
         { $0.members = [] },
+        { ($0.refusal, $0.restartKeys) = ($0.refusal.map { _ in "" }, nil) },
         { $0.configuration?.standing = nil },
         { ($0.electionTimer, $0.refusingPeers) = (nil, []) },
         {
@@ -236,8 +249,10 @@ extension StateReport {
         { $0.store = nil },
         { $0.version = nil },
         { $0.command = nil },
-        { ($0.key, $0.catchUp) = (nil, nil) },
+        { ($0.key, $0.catchUp, $0.stranger) = (nil, nil, nil) },
         { ($0.priority, $0.cause, $0.awaitedPeers, $0.otherHistory) = (nil, nil, [], []) },
+        { ($0.mayBootstrap, $0.isChanging, $0.refusal) = (true, false, nil) },
+        { ($0.unheard, $0.untried) = ([], []) },
         // The lease itself says the same.
         { $0.holdsLease = $0.holdsLease && $0.lease == nil },
     ]

@@ -61,18 +61,20 @@ extension RaftServer {
     }
 
     /// Adds to a message what the algorithm does not know.
-    private mutating func complete(
+    mutating func complete(
         _ message: Message, to peer: NodeID, at now: Instant
     ) -> Message {
         memory.noteSent(message, to: peer)
         switch message {
         case .probe(var probe):
             probe.rememberedTerm = memory.memory.latestTerm(of: peer)
+            probe.hasCommand = settings.hasCommand == true
             return .probe(probe)
         case .probeReply(var reply):
-            // During a recovery, a new disk is a member before it has the log.
-            let isWhole = disk.isWritable && members.record?.isUnanimous != true
-            reply.hasWholeLog = reply.hasWholeLog.map { $0 && isWhole }
+            if reply.hasWholeLog == true, disk.isWritable { reply.ledTerm = memory.ledTerm }
+            reply.hasWholeLog = reply.hasWholeLog.map { $0 && disk.isWritable }
+            members.complete(&reply, of: node, at: now)
+            reply.hasCommand = settings.hasCommand == true
             return .probeReply(memory.complete(reply, to: peer, at: now))
         case .appendEntriesReply(var reply) where now < unpreferredUntil || disk.isFull:
             // Otherwise, a leader might stop a working service for a machine on which the service

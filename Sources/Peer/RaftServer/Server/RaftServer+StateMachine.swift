@@ -15,7 +15,13 @@ extension RaftServer {
 
     /// Asks to read the state machine, which is linearizable after the answer in ``Turn/answers``.
     package mutating func read(ticket: UInt64, _ turn: inout Turn) {
-        requests.addRead(ticket, at: turn.now, in: node.durable.term)
+        requests.addRead(ticket, at: turn.now, after: committedInTerm)
+    }
+
+    /// The commit index with the present term: an entry that is no earlier than this follows every
+    /// entry that is committed now, including those that a new leader does not know to be (§8).
+    var committedInTerm: LogPosition {
+        LogPosition(term: node.durable.term, index: node.commitIndex)
     }
 
     /// Proposes the clients' commands, each in as many entries as it takes.
@@ -26,7 +32,7 @@ extension RaftServer {
         for (command, ticket) in turn.commands {
             if command.count > Applier.longestCommand {
                 refuse(ticket, .refused(.tooLong(limit: Applier.longestCommand)), &turn)
-            } else if command.count > room {
+            } else if command.count > room || isSealed {
                 refuse(ticket, .busy, &turn)
             } else {
                 room -= command.count
@@ -53,13 +59,12 @@ extension RaftServer {
     }
 
     mutating func serveClients(_ turn: inout Turn) {
-        if node.lacksOwnEntry, replica != nil {
+        if node.lacksOwnEntry, replica != nil, !isSealed {
             step(.proposed(command: [EntryKind.empty.rawValue]), &turn)
         }
-        applyBacklog(&turn)
-        let isCurrent = replica?.isCurrent ?? true
-        turn.answers += requests.answers(of: node, isCurrent: isCurrent, at: turn.now)
-        if isCurrent { planSnapshot(&turn) }
+        if isDetached { queueBacklog(&turn) } else { applyBacklog(&turn) }
+        turn.answers += requests.answers(of: node, replica, at: turn.now)
+        planSnapshot(&turn)
     }
 
     mutating func apply(_ promises: Output.Promises, _ turn: inout Turn) {
@@ -67,10 +72,11 @@ extension RaftServer {
         guard !promises.committed.isEmpty else { return }
         turn.output.actions.committed += promises.committed
         replica?.backlog += promises.committed
+        replica?.queue?.waitingBytes += promises.committed.reduce(0) { $0 + $1.bytes }
         applyBacklog(&turn)
     }
 
-    mutating func applyBacklog(_ turn: inout Turn) {
+    private mutating func applyBacklog(_ turn: inout Turn) {
         guard replica?.deadline != nil else { return }
         let limit = settings.appliedBytesPerTurn
         let applied = replica?.apply(to: &machines[0], upTo: limit, &turn) ?? []
@@ -86,13 +92,28 @@ extension RaftServer {
         }
         replica?.backlog = []
         replica?.restoring = snapshot
+        replica?.queue?.waitingBytes = 0
+        guard !isDetached else { return }
         guard snapshot.data.count > settings.appliedBytesPerTurn else { return restoreNow(&turn) }
         turn.output.actions.snapshotJobs.append(
             .restore(snapshot, like: Applier(machine, at: cursor)))
     }
 
+    /// The state after all committed entries; a leader needs it to replace its whole log.
+    ///
+    /// A detached state machine takes a while: ask again in later turns, while this is `nil`.
+    mutating func wholeState(_ turn: inout Turn) -> [UInt8]? {
+        guard !isDetached else { return replica?.queue?.takeWholeState(in: node.durable.term) }
+        restoreNow(&turn)
+        while replica?.backlog.isEmpty == false {
+            turn.appliedBytes = 0
+            applyBacklog(&turn)
+        }
+        return machine?.snapshot()
+    }
+
     /// Decodes the snapshot that the state machine waits for, if any, within this turn.
-    mutating func restoreNow(_ turn: inout Turn) {
+    private mutating func restoreNow(_ turn: inout Turn) {
         guard let snapshot = replica?.restoring else { return }
         endRestoring(snapshot.last, with: Machine(snapshot: snapshot.data), &turn)
     }

@@ -1,5 +1,5 @@
 public import Raft
-package import RaftWire
+internal import RaftWire
 
 /// A peer with all its decisions: which datagrams it accepts, what it answers, what it applies to
 /// its state machine, when it hands over, and what it logs.
@@ -15,24 +15,36 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     let codec: DatagramCodec
     var lifecycle = Lifecycle.running
     var peers: PeerDirectory
+    var paths = PathTrials()
+    var reloads = Reloads()
     var trust: PeerTrust
     var strangers: StrangerBudget
     var mismatches = Mismatches()
     var requests = ClientRequests()
-    var history = LeaderHistory()
+    var leaders = LeaderChanges()
     var counters = Counters()
     var health = ClusterHealth()
     var drops = DropSummary()
     var heartbeatDelay = HeartbeatDelay()
     var memory: MemoryKeeper
-    var members: MembersKeeper
+    var members: MembersPolicy
+    var exchange: RecordExchange
+    var schedule = QuestionSchedule()
+    var historyQuestions: [SocketAddress: HistoryQuestion] = [:]
+    var saving = RecordSaving()
     var promise: SavedPromise
     var disk = DiskHealth()
     var snapshots = SnapshotSchedule()
     var repair: LogRepair?
 
+    /// The time of day in seconds since 2026, as it was last told, and when that was.
+    var wallClock: WallClock
+
     /// Until when no leader should hand over to this peer for its priority alone.
     var unpreferredUntil = Instant.zero
+
+    /// The peers that have said that they run a command when they lead.
+    var peersWithCommand: Set<NodeID> = []
 
     /// When this peer may next hand over because it is warming.
     var nextWarmingHandOver = Instant.zero
@@ -70,8 +82,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         digest = settings.digest
         codec = DatagramCodec(cluster: settings.cluster, datagramBytes: settings.datagramBytes)
         node = RaftNode(
-            settings.id,
-            in: settings.record == nil ? settings.membership : Membership([settings.id]),
+            settings.id, disk: settings.disk, file: settings.membership, record: settings.record,
             timing: settings.timing, limits: codec.replication, restoring: durable, log: log,
             snapshot: snapshot, at: now,
             using: &generator)
@@ -79,31 +90,27 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             snapshot.map { Machine(snapshot: $0.data) } ?? initial
         }
         machines = restored.map { [$0] } ?? []
-        replica = restored.map { _ in Replica(after: snapshot?.last ?? .zero) }
+        replica = restored.map {
+            Replica(after: snapshot?.last ?? .zero, isDetached: $0 is DetachedMachine)
+        }
         peers = PeerDirectory(
             settings.peers.filter { $0.id != settings.id }, family: family, at: now)
         if let record = settings.record {
             peers.update(listed: settings.peers, record, without: settings.id, at: now)
         }
-        members = MembersKeeper(
-            disk: settings.disk, record: settings.record, settings.timing, at: now)
+        (members, exchange) = (MembersPolicy(for: node, at: now), RecordExchange(at: now))
+        wallClock = WallClock(seconds: 0, read: now)
         trust = PeerTrust(settings, others: peers.ids, at: now, using: &generator)
         strangers = StrangerBudget(at: now)
         repair = settings.logDamage.map { _ in LogRepair(at: now) }
-        memory = MemoryKeeper(settings.memory, restoring: durable, others: node.others, at: now)
+        memory = MemoryKeeper(settings.memory, restoring: durable, others: peers.ids, at: now)
         promise = SavedPromise(settings.promiseSpan)
-        if settings.record != nil {
-            let (membership, learners) = quorums
-            _ = node.reconfigure(
-                .members(membership, learners: learners), at: now, using: &generator)
-            health.isRemoved = settings.record?[settings.id]?.votes == false
-            if !learners.isEmpty, settings.record?.ids == [settings.id] {
-                members.unsureUntil = now + patience
-            }
-            if mayBeOutgrown(at: now) {
-                _ = node.reconfigure(.barred(true), at: now, using: &generator)
-            }
-            memory = MemoryKeeper(settings.memory, restoring: durable, others: peers.ids, at: now)
+        if repair != nil { _ = node.reconfigure(.storage(.damaged), at: now, using: &generator) }
+        if members.mayBeOutgrown(node, at: now) {
+            _ = node.reconfigure(.barred(true), at: now, using: &generator)
+        }
+        if !settings.mayBootstrap {
+            _ = node.reconfigure(.bootstrap(false), at: now, using: &generator)
         }
         node.keepEarlierPromises(of: settings.promiseSpan, at: now)
         if settings.record == nil, let doubt = settings.memory.doubt(about: node.membership) {
@@ -113,12 +120,12 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
 
     /// When the server next needs ``ServerInput/tick``, if nothing else happens before.
     package var deadline: Instant {
-        (repair?.deadline ?? node.deadline).orEarlier(requests.deadline(of: node)).orEarlier(
-            replica?.deadline
-        )
-        .orEarlier(peers.deadline(isLed: node.leader != nil))
-        .orEarlier(health.deadline).orEarlier(drops.deadline).orEarlier(trust.deadline)
-        .orEarlier(members.nextRound)
+        // With a damaged log, the node gets no ticks, and the first question is due at once.
+        let first = repair == nil ? node.deadline : schedule.deadline ?? .zero
+        return first.orEarlier(schedule.deadline).orEarlier(requests.deadline(of: node))
+            .orEarlier(replica?.deadline).orEarlier(peers.deadline(isLed: node.leader != nil))
+            .orEarlier(health.deadline).orEarlier(drops.deadline).orEarlier(trust.deadline)
+            .orEarlier(members.deadline).orEarlier(saving.deadline).orEarlier(reloads.held?.until)
     }
 
     /// Begins a turn; `now` is never earlier than in the previous turn.
@@ -130,6 +137,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         var turn = Turn(at: now, seed: generator.next())
         if trust.hasKeys { turn.secrets.source = generator }
         turn.note(disk.advance(to: now))
+        members.beginTurn(at: now)
         return turn
     }
 
@@ -139,12 +147,13 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         case .started(let startup): start(startup, &turn)
         case .datagram(let datagram): return receive(datagram, &turn)
         case .refused(let endpoint): noteRefusal(by: endpoint, &turn)
+        case .socketsReach(let family): peers.family = family
         case .undelivered(let failure): counters.unsent[failure, default: 0] += 1
         case .tick:
-            deliverJoinedRequests(&turn)
             guard turn.now >= node.deadline, repair == nil else { break }
             if node.isLeader { turn.note(heartbeatDelay.note(due: node.deadline, at: turn.now)) }
             step(.clockAdvanced, &turn)
+        case .wallClock(let seconds): wallClock = WallClock(seconds: seconds, read: turn.now)
         case .event(.snapshotTaken(let snapshot)): take(snapshot, &turn)
         case .snapshotRestored(let last, let applier):
             endRestoring(last, with: applier?.machine as? Machine, &turn)
@@ -153,9 +162,21 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         case .disk(let news): take(news, &turn)
         case .recordSaved(let failure): noteRecordSaved(failure: failure, &turn)
         case .configurationRead(let change): reload(change, &turn)
-        case .configurationRefused(let reason): turn.note(.configurationRefused(reason))
-        case .keysRead(let ring): turn.note(trust.replaceKeys(ring, using: &turn.secrets))
-        case .keysRefused(let reason): turn.note(.keysRefused(reason, trust.signingKey))
+        case .configurationRefused(let reason): refuseReload(because: reason, &turn)
+        case .keysRead(let ring):
+            reloads.areKeysRefused = false
+            if node.record != nil {
+                members.forgetStrangers()
+                exchange.strangers = Sightings()
+            }
+            turn.note(trust.replaceKeys(ring, using: &turn.secrets))
+        case .keysRefused(let reason):
+            reloads.areKeysRefused = true
+            turn.note(.keysRefused(reason, trust.signingKey))
+        case .resolved(let id, let endpoints) where reloads.unwanted?.ids.contains(id) == true:
+            _ = reloads.unwanted?.resolve(id, to: endpoints, at: turn.now)
+        case .lookupFailed(let id, _) where reloads.unwanted?.ids.contains(id) == true:
+            _ = reloads.unwanted?.failLookup(of: id, at: turn.now)
         case .resolved(let id, let endpoints):
             if peers.resolve(id, to: endpoints, at: turn.now), let name = peers.address(of: id),
                 name != "\(endpoints[0])"
@@ -174,15 +195,15 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     package mutating func plan(_ turn: inout Turn) {
         deliverJoinedRequests(&turn)
         advanceRepair(&turn)
+        endHeldReload(&turn)
         advanceMembers(&turn)
+        ask(&turn)
         proposeCommands(&turn)
         planHandOver(&turn)
         turn.note(drops.take(at: turn.now))
         turn.note(trust.takeReminder(at: turn.now))
-        turn.output.actions.lookups = peers.dueLookups(isLed: node.leader != nil, at: turn.now)
-        for id in turn.output.actions.lookups {
-            turn.output.actions.names[id] = peers.address(of: id)
-        }
+        peers.startLookups(isLed: node.leader != nil, &turn)
+        reloads.unwanted?.startLookups(isLed: false, &turn)
     }
 
     /// Hands over if that is planned and the work has ended, and answers the clients.
@@ -206,27 +227,42 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// Takes one step of the algorithm, and returns the outcome of a proposed command, if any.
     @discardableResult
     mutating func step(_ event: Event, _ turn: inout Turn) -> ProposalOutcome? {
+        step(for: event, &turn) { $0.handle(event, at: $1, using: &$2) }
+    }
+
+    mutating func step(_ order: Reconfiguration, _ turn: inout Turn) {
+        let wasJoining = node.isJoining
+        step(for: nil, &turn) { $0.reconfigure(order, at: $1, using: &$2) }
+        // A newcomer has promised nothing in this leaders.
+        guard wasJoining, !node.isJoining else { return }
+        memory = MemoryKeeper(ClusterMemory(), restoring: .empty, others: [], at: turn.now)
+    }
+
+    mutating func step(
+        _ message: Message, from peer: NodeID, _ standing: Standing?, sequence: UInt64,
+        _ turn: inout Turn
+    ) {
+        step(for: .received(message, from: peer, sequence: sequence), &turn) {
+            $0.receive(message, from: peer, standing, sequence: sequence, at: $1, using: &$2)
+        }
+    }
+
+    /// Every step of the node passes here, after the requests that wait to be joined.
+    @discardableResult
+    private mutating func step(
+        for event: Event?, _ turn: inout Turn,
+        _ step: (inout RaftNode, Instant, inout SplitMix64) -> Output
+    ) -> ProposalOutcome? {
         deliverJoinedRequests(&turn)
         let old = settings.keepsSteps ? node : nil
         node.leaseUse = work == .stuck ? .unbounded : .until(toldUntil)
-        let output = node.handle(event, at: turn.now, using: &turn.generator)
+        let output = step(&node, turn.now, &turn.generator)
         if let old {
             turn.output.steps.append(
                 NodeStep(input: turn.input, event: event, old: old, new: node, output: output))
         }
         carryOut(output, &turn)
         return output.proposal
-    }
-
-    mutating func step(_ change: Reconfiguration, _ turn: inout Turn) {
-        deliverJoinedRequests(&turn)
-        let old = settings.keepsSteps ? node : nil
-        let output = node.reconfigure(change, at: turn.now, using: &turn.generator)
-        if let old {
-            turn.output.steps.append(
-                NodeStep(input: turn.input, event: nil, old: old, new: node, output: output))
-        }
-        carryOut(output, &turn)
     }
 
     private mutating func carryOut(_ output: Output, _ turn: inout Turn) {
@@ -243,27 +279,32 @@ extension RaftServer {
     private mutating func observe(_ observations: [Observation], _ turn: inout Turn) {
         for observation in observations {
             counters.note(observation)
-            history.note(
+            leaders.note(
                 observation, by: node.id, in: node.durable.term,
                 lastContact: peers.lastContact, at: turn.now)
-            if health.isNews(observation, at: turn.now) { turn.note(LogRecord(observation)) }
+            if health.isNews(observation, at: turn.now) { turn.note(LogLine(observation)) }
             if observation == .bootstrapped, settings.givesTokens { turn.note(.tokenBegins) }
         }
-        history.learn(node.cause)
+        leaders.learn(node.cause)
         guard observations.contains(where: { $0.isAboutLeadership }) else { return }
         turn.changes.append(
             ChangeNotice(
                 term: node.durable.term, leader: node.leader,
                 address: node.leader.flatMap {
-                    settings.address(of: $0) ?? members.record?[$0]?.address
+                    settings.address(of: $0) ?? node.record?[$0]?.address
                 },
-                reason: node.cause?.rawValue ?? history.loss ?? ""))
+                reason: node.cause?.rawValue ?? leaders.loss ?? ""))
     }
 
-    /// Notes for the history of leaders that the work of this term has started.
+    /// Notes among the changes of leader that the work of this term has started.
     package mutating func noteWorkStarted(in term: Term, at now: Instant) {
-        history.noteCommand(of: node.id, in: term, at: now)
+        leaders.noteCommand(of: node.id, in: term, at: now)
     }
+}
+
+struct WallClock: Hashable, Sendable {
+    let seconds: UInt64
+    let read: Instant
 }
 
 /// Keeps a server at its address when it is passed to a function.

@@ -11,14 +11,33 @@ struct Replica: Hashable, Sendable {
     /// The snapshot that another thread is decoding; the backlog follows it.
     var restoring: Snapshot?
 
-    init(after position: LogPosition) { cursor = ApplyCursor(after: position) }
+    /// The jobs of a ``DetachedMachine``; `nil` if the server applies the commands itself.
+    ///
+    /// With a queue, an entry counts as applied when it is queued, because later jobs wait for it.
+    var queue: MachineQueue?
+
+    init(after position: LogPosition, isDetached: Bool) {
+        cursor = ApplyCursor(after: position)
+        queue = isDetached ? MachineQueue() : nil
+    }
 
     /// Whether the state machine has every entry that is known to be committed.
     var isCurrent: Bool { backlog.isEmpty && restoring == nil }
 
-    /// When to go on applying.
+    var mayTakeSnapshot: Bool {
+        queue.map { $0.isFreeForSnapshot && restoring == nil } ?? isCurrent
+    }
+
+    /// Whether a read that must see the entries up to this one may go ahead.
+    ///
+    /// Under load, the backlog of a slow state machine is never empty.
+    func serves(_ position: LogPosition) -> Bool {
+        isCurrent || queue != nil && restoring == nil && cursor.lastApplied >= position
+    }
+
+    /// When to go on applying; a queue goes on when its thread reports.
     var deadline: Instant? {
-        backlog.isEmpty || restoring != nil ? nil : backlogSince + .microseconds(1)
+        backlog.isEmpty || restoring != nil || queue != nil ? nil : backlogSince + .microseconds(1)
     }
 
     /// Applies entries of the backlog until this turn has applied `limit` bytes.

@@ -1,6 +1,7 @@
 @_exported public import RaftAddress
 public import RaftAuthentication
 public import Raft
+@_exported public import RaftMembers
 
 /// Everything that the network, the disk, the clock and the files can tell a peer.
 @usableFromInline
@@ -16,8 +17,14 @@ package enum ServerInput: Hashable, Sendable {
     /// A datagram could not be sent, or came back for another reason.
     case undelivered(SendFailure)
 
+    /// The sockets listen at other addresses, and reach those of this family.
+    case socketsReach(SocketAddress.Family)
+
     /// Time has passed; the server needs this input when its `deadline` is reached.
     case tick
+
+    /// The time of day; only the term of a recovery depends on it.
+    case wallClock(secondsSince2026: UInt64)
 
     /// An event for the algorithm, such as a change that the disk has saved.
     case event(Event)

@@ -14,7 +14,7 @@ package struct ServerOutput<Actions: HeldActions>: Hashable, Sendable {
     /// The requests to other peers and the grants of pre-votes, which leave before anything is saved.
     @usableFromInline package internal(set) var requests: [OutgoingDatagram] = []
 
-    @usableFromInline package internal(set) var log: [LogRecord] = []
+    @usableFromInline package internal(set) var log: [LogLine] = []
 
     /// The steps of the algorithm within this step, if ``ServerSettings/keepsSteps``.
     package internal(set) var steps: [NodeStep] = []
@@ -70,6 +70,12 @@ package struct ServerActions: Hashable, Sendable {
 
     /// The membership record to save; answer with ``ServerInput/recordSaved(failure:)``.
     package internal(set) var record: [UInt8]?
+
+    /// Whether to keep a copy of the saved log before ``record``; if that fails, so does the record.
+    ///
+    /// The copy is made when the action is performed. So the server must take no entry or snapshot
+    /// of the later history until the record is saved, and must set this again with each retry.
+    package internal(set) var setsLogAside = false
 
     /// The peer's memory of the others, if it is time to save it; nothing waits for that.
     package internal(set) var memory: ClusterMemory?
@@ -133,6 +139,9 @@ package struct Turn {
     /// The commands that clients want applied, with their tickets.
     var commands: [(command: [UInt8], ticket: UInt64)] = []
 
+    /// The jobs for a ``DetachedMachine``, in order.
+    var machineJobs: [MachineJob] = []
+
     /// The answers to proposals and reads, and the changes of leader, for the peer's owner.
     package internal(set) var answers: [ClientAnswer] = []
     package var changes: [ChangeNotice] = []
@@ -148,8 +157,8 @@ package struct Turn {
         output.durableChange = output.durableChange.take()?.followed(by: change) ?? change
     }
 
-    package mutating func note(_ record: LogRecord?) { if let record { output.log.append(record) } }
-    package mutating func note(_ records: [LogRecord]) { output.log += records }
+    package mutating func note(_ line: LogLine?) { if let line { output.log.append(line) } }
+    package mutating func note(_ lines: [LogLine]) { output.log += lines }
 
     /// Ends the step, with the actions of the peer's owner.
     package consuming func end<Actions>(adding actions: consuming Actions) -> ServerOutput<Actions>

@@ -1,43 +1,24 @@
 package import RaftAuthentication
 package import Raft
-package import RaftWire
+internal import RaftWire
 
 /// The settings that a server gets at its start: its cluster, and its behaviour in it.
 package struct ServerSettings: Hashable, Sendable {
-    package struct Peer: Hashable, Sendable {
-        package let id: NodeID
-
-        /// Its configured address, for people and commands.
-        package let address: String
-
-        /// The endpoint of that address; `nil` if it is a name that must be looked up.
-        package let endpoint: SocketAddress?
-
-        package let priority: Int
-
-        package init(
-            id: NodeID, address: String, endpoint: SocketAddress?,
-            priority: Int = Membership.defaultPriority
-        ) {
-            self.id = id
-            self.address = address
-            self.endpoint = endpoint
-            self.priority = priority
-        }
-    }
-
     package let cluster: String
 
     /// The id of this peer.
     package let id: NodeID
 
     /// The peers of the file, which may omit this one if there is a ``record``.
-    package var peers: [Peer]
+    package var peers: [ClusterFile.Peer]
 
     package var timing: Timing
 
     /// Whether a leader hands over to a healthy peer of higher priority.
     package var isPreempting: Bool
+
+    /// Whether the peer may found a cluster, or begin a recovery, without an operator.
+    package var mayBootstrap = true
 
     /// Whether the peer is drained, and its memory of the others, as they were last saved.
     package var isDrained: Bool
@@ -59,6 +40,9 @@ package struct ServerSettings: Hashable, Sendable {
 
     /// The keys for signatures; `nil` if nothing is signed.
     package var keys: KeySettings?
+
+    /// Whether it runs a command when it leads; `nil` in a program that has its own work.
+    package var hasCommand: Bool?
 
     /// Whether its terms are used as fencing tokens, so that a new beginning is worth a warning.
     package var givesTokens = false
@@ -82,7 +66,7 @@ package struct ServerSettings: Hashable, Sendable {
     package var version: String?
 
     package init(
-        cluster: String, id: NodeID, peers: [Peer], timing: Timing = Timing(),
+        cluster: String, id: NodeID, peers: [ClusterFile.Peer], timing: Timing = Timing(),
         isPreempting: Bool = false, isDrained: Bool = false,
         keys: KeySettings? = nil, version: String? = nil
     ) {
@@ -98,29 +82,24 @@ package struct ServerSettings: Hashable, Sendable {
         self.version = version
     }
 
-    package var membership: Membership {
-        Membership(
-            peers.map(\.id),
-            priorities: Dictionary(uniqueKeysWithValues: peers.map { ($0.id, $0.priority) }))
-    }
+    package var membership: Membership { file.membership }
 
-    package var digest: ConfigurationDigest {
-        ConfigurationDigest(
-            membership, timing,
-            addresses: Dictionary(uniqueKeysWithValues: peers.map { ($0.id, $0.address) }),
-            isPreempting: isPreempting)
-    }
+    package var digest: ConfigurationDigest { file.digest(with: timing) }
 
     /// The settings that a reload replaces.
     var file: ClusterFile {
-        get { ClusterFile(peers: peers, isProbing: timing.isProbing, isPreempting: isPreempting) }
+        get {
+            ClusterFile(
+                peers: peers, isProbing: timing.isProbing, isPreempting: isPreempting,
+                mayBootstrap: mayBootstrap)
+        }
         set {
             (peers, isPreempting) = (newValue.peers, newValue.isPreempting)
-            timing.isProbing = newValue.isProbing
+            (timing.isProbing, mayBootstrap) = (newValue.isProbing, newValue.mayBootstrap)
         }
     }
 
-    func address(of id: NodeID) -> String? { peers.first { $0.id == id }?.address }
+    func address(of id: NodeID) -> String? { file[id]?.address }
 }
 
 package struct KeySettings: Hashable, Sendable {

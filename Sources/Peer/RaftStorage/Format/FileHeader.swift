@@ -1,9 +1,9 @@
 import Raft
 
-/// The beginning of every file in a data directory, and of every copy of the record in `state`.
+/// The beginning of every file in a data directory, and of every copy of the revision in `state`.
 ///
 /// Its own layout is the same in all versions of the format, so the program can always tell a newer
-/// version from damage (see "Data files" in the manual).
+/// version from damage (see the article "Data files").
 struct FileHeader {
     /// The kind of a file, in its first eight bytes.
     enum Kind: String {

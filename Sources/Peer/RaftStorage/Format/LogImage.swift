@@ -10,30 +10,42 @@ struct LogImage {
     /// The log of a peer that has never run.
     var blank: [UInt8] { FileHeader(kind: .log, owner: owner).encoded }
 
+    /// The position at which a copy begins: beyond every length that `state` can promise.
+    ///
+    /// So the copy can be opened with any later `state` of its directory, to export the store.
+    private static let copyPosition = 1 << 60
+
+    /// A log as a file without spare room; the same log always has the same bytes.
+    func copy(of snapshot: Snapshot?, _ log: Log) -> [UInt8] {
+        var (bytes, layout) = LogLayout.encode(snapshot, after: Self.copyPosition, of: owner)
+        LogBatch.append(log.entries, to: &bytes, layout)
+        return bytes
+    }
+
     struct Recovery {
         let layout: LogLayout
         var snapshot: Snapshot?
         var log: Log
-        var lastRecord: Range<Int>
+        var lastBatch: Range<Int>
 
         /// The size of the file without the spare room at its end, in bytes.
         let writtenSize: Int
 
-        var end: Int { lastRecord.upperBound }
+        var end: Int { lastBatch.upperBound }
 
         init(_ layout: LogLayout, _ snapshot: Snapshot?, writtenSize: Int) {
             self.layout = layout
             self.snapshot = snapshot
             self.writtenSize = writtenSize
             log = Log(after: snapshot?.last ?? .zero)
-            lastRecord = layout.start..<layout.start
+            lastBatch = layout.start..<layout.start
         }
     }
 
-    /// Reads the log up to its last complete record, but at least the `promised` bytes that were
+    /// Reads the log up to its last complete batch, but at least the `promised` bytes that were
     /// flushed.
     ///
-    /// The file must also have the `size` that was flushed, because a record may have been written
+    /// The file must also have the `size` that was flushed, because a batch may have been written
     /// into its spare room since. Both numbers include the files that this one replaced.
     ///
     /// - Throws: ``StorageError`` if something is unreadable, unless an interrupted last write
@@ -42,13 +54,13 @@ struct LogImage {
         _ bytes: [UInt8], of file: String, promised: Int, size: Int = 0
     ) throws(StorageError) -> Recovery {
         let (layout, snapshot) = try LogLayout.decode(bytes, of: file, for: owner)
-        // The last byte of a record is never zero, so the zeros after it are spare room.
+        // The last byte of a batch is never zero, so the zeros after it are spare room.
         let writtenSize = layout.hasRoom ? (bytes.lastIndex { $0 != 0 } ?? 0) + 1 : bytes.count
         let (fileSize, leastSize) = (bytes.count, size - layout.precedingBytes)
         let bytes = Array(bytes.prefix(max(writtenSize, layout.start)))
         var recovery = Recovery(layout, snapshot, writtenSize: bytes.count)
-        while recovery.end < bytes.count, let record = try next(after: recovery, bytes, file) {
-            guard replay(record.record, record.entries, on: &recovery) else {
+        while recovery.end < bytes.count, let batch = try next(after: recovery, bytes, file) {
+            guard replay(batch.batch, batch.entries, on: &recovery) else {
                 throw .damaged(file: file, offset: recovery.end, .entries)
             }
         }
@@ -62,51 +74,51 @@ struct LogImage {
         return recovery
     }
 
-    /// The next record; `nil` if its write was interrupted.
+    /// The next batch; `nil` if its write was interrupted.
     private func next(
         after recovery: Recovery, _ bytes: [UInt8], _ file: String
-    ) throws(StorageError) -> (record: LogRecord, entries: [LogEntry])? {
+    ) throws(StorageError) -> (batch: LogBatch, entries: [LogEntry])? {
         let offset = recovery.end
-        let record = LogRecord(at: offset, of: bytes, recovery.layout)
-        if let record, let entries = record.entries(in: bytes) { return (record, entries) }
+        let batch = LogBatch(at: offset, of: bytes, recovery.layout)
+        if let batch, let entries = batch.entries(in: bytes) { return (batch, entries) }
         let wasInterrupted =
-            record.map { isTorn($0, in: bytes) }
+            batch.map { isTorn($0, in: bytes) }
             ?? isHeaderTorn(at: offset, in: bytes, recovery.layout)
         guard wasInterrupted else { throw .damaged(file: file, offset: offset, .entries) }
         return nil
     }
 
-    /// Applies a record to the log; false if it cannot follow the records before it.
+    /// Applies a batch to the log; false if it cannot follow the batches before it.
     private func replay(
-        _ record: LogRecord, _ entries: [LogEntry], on recovery: inout Recovery
+        _ batch: LogBatch, _ entries: [LogEntry], on recovery: inout Recovery
     ) -> Bool {
         let next = recovery.log.last.index.next
-        guard record.start > recovery.log.base.index, record.start <= next else { return false }
-        recovery.log.removeAll(from: record.start)
+        guard batch.start > recovery.log.base.index, batch.start <= next else { return false }
+        recovery.log.removeAll(from: batch.start)
         for entry in entries {
-            guard entry.term >= recovery.log.last.term else { return false }
+            guard entry.term >= recovery.log.last.term, entry.term <= .last else { return false }
             recovery.log.append(entry)
         }
-        recovery.lastRecord = record.offset..<record.end
+        recovery.lastBatch = batch.offset..<batch.end
         return true
     }
 }
 
 extension LogImage {
-    /// Whether the file ends before these entries, or a sector of the last record never reached the
+    /// Whether the file ends before these entries, or a sector of the last batch never reached the
     /// disk.
-    private func isTorn(_ record: LogRecord, in bytes: [UInt8]) -> Bool {
-        if record.end > bytes.count { return true }
-        return record.end == bytes.count && hasHole(in: record.offset..<record.end, of: bytes)
+    private func isTorn(_ batch: LogBatch, in bytes: [UInt8]) -> Bool {
+        if batch.end > bytes.count { return true }
+        return batch.end == bytes.count && hasHole(in: batch.offset..<batch.end, of: bytes)
     }
 
-    /// Whether a crash explains why there is no header here, and no record after it.
+    /// Whether a crash explains why there is no header here, and no batch after it.
     private func isHeaderTorn(at offset: Int, in bytes: [UInt8], _ layout: LogLayout) -> Bool {
-        let end = offset + LogRecord.headerSize
+        let end = offset + LogBatch.headerSize
         guard end <= bytes.count else { return true }
         guard hasHole(in: offset..<end, of: bytes) else { return false }
         return !(end..<bytes.count).contains { later in
-            LogRecord(at: later, of: bytes, layout) != nil
+            LogBatch(at: later, of: bytes, layout) != nil
         }
     }
 

@@ -13,16 +13,16 @@ struct LogLayout: Hashable {
     /// stays valid when the file is replaced.
     let precedingBytes: Int
 
-    /// Where the first record begins.
+    /// Where the first batch begins.
     let start: Int
 
     /// The checksum of everything before the data of the snapshot.
     ///
-    /// The checksums of all records continue from it, so they also cover the owner and the
+    /// The checksums of all batches continue from it, so they also cover the owner and the
     /// snapshot.
     let seal: UInt32
 
-    /// Whether the file has spare room for more records at its end, filled with zeros.
+    /// Whether the file has spare room for more batches at its end, filled with zeros.
     var hasRoom: Bool { version > 1 }
 
     init(original owner: Owner) {
@@ -39,7 +39,7 @@ struct LogLayout: Hashable {
         seal = Checksum.of(header)
     }
 
-    /// A file of version 2 with this snapshot, if any, and without records.
+    /// A file of version 2 with this snapshot, if any, and without batches.
     static func encode(
         _ snapshot: Snapshot?, after precedingBytes: Int, of owner: Owner
     ) -> (bytes: [UInt8], layout: LogLayout) {
@@ -56,6 +56,14 @@ struct LogLayout: Hashable {
         return (bytes + data, layout)
     }
 
+    /// The ``precedingBytes`` that the beginning of a file claims, before it is checked.
+    static func precedingBytes(in start: [UInt8]) -> Int {
+        guard start.count >= FileHeader.size + 8, start[...].number(at: 8) as UInt32 > 1 else {
+            return 0
+        }
+        return Int(clamping: start[...].number(at: FileHeader.size) as UInt64)
+    }
+
     static func decode(
         _ bytes: [UInt8], of file: String, for owner: Owner
     ) throws(StorageError) -> (layout: LogLayout, snapshot: Snapshot?) {
@@ -66,7 +74,10 @@ struct LogLayout: Hashable {
         guard version > 1 else { return (LogLayout(original: owner), nil) }
         let end = FileHeader.size + snapshotHeaderSize
         let fields = bytes[FileHeader.size..<max(FileHeader.size, min(end, bytes.count))]
-        guard fields.count == snapshotHeaderSize, bytes[..<end].hasValidChecksum else {
+        guard fields.count == snapshotHeaderSize, bytes[..<end].hasValidChecksum,
+            fields.number(at: 0) <= FormatLimits.position,
+            [8, 16].allSatisfy({ fields.number(at: $0) <= FormatLimits.number })
+        else {
             throw .damaged(file: file, offset: FileHeader.size, .snapshot)
         }
         let data = bytes[end...].prefix(Int(fields.number(at: 24) as UInt32))

@@ -5,7 +5,7 @@ extension DirectoryOpener {
     /// Reads the directory, and makes sure that everything it read is on the disk.
     ///
     /// After a process was killed, or after a flush failed, some bytes can be read but are not on
-    /// the disk. So the last record is written and flushed again.
+    /// the disk. So the last batch is written and flushed again.
     func load(
         isNew: Bool, keepingDamagedLog: Bool, newDisk: UInt64?
     ) throws(StorageError) -> DataDirectory<Files> {
@@ -46,13 +46,13 @@ extension DirectoryOpener {
         )
     }
 
-    /// Reads the log that this record of the state promises, and writes nothing.
+    /// Reads the log that this revision of the state promises, and writes nothing.
     func recoverLog(
-        _ record: StateRecord
+        _ revision: StateRevision
     ) throws(StorageError) -> (file: OpenFile, bytes: [UInt8], recovery: LogImage.Recovery) {
-        let log = try existing(.log)
+        let log = try existing(.log, promised: revision.log.size)
         let recovery = try LogImage(owner: owner).recover(
-            log.bytes, of: path(of: .log), promised: record.logEnd, size: record.logSize)
+            log.bytes, of: path(of: .log), promised: revision.logEnd, size: revision.logSize)
         return (log.file, log.bytes, recovery)
     }
 
@@ -65,19 +65,19 @@ extension DirectoryOpener {
 
     /// Reads a file that must be there, because the directory has an identity.
     private func existing(
-        _ name: FileName
+        _ name: FileName, promised: Int = 0
     ) throws(StorageError) -> (file: OpenFile, bytes: [UInt8]) {
-        guard let found = try read(name) else {
+        guard let found = try read(name, promised: promised) else {
             throw .damaged(file: path(of: name), offset: 0, .missing)
         }
         return found
     }
 
-    /// Removes an interrupted write, and writes the last record again.
+    /// Removes an interrupted write, and writes the last batch again.
     private func seal(
         _ log: OpenFile, _ bytes: [UInt8], _ recovery: LogImage.Recovery
     ) throws(StorageError) {
-        let last = recovery.lastRecord
+        let last = recovery.lastBatch
         let tornSize = recovery.writtenSize - recovery.end
         try asking { () throws(SystemError) in
             if tornSize > 0, recovery.layout.hasRoom {
@@ -86,6 +86,9 @@ extension DirectoryOpener {
                 try log.truncate(to: recovery.end)
             }
             try log.write(Array(bytes[last]), at: last.lowerBound)
+            if recovery.layout.hasRoom, bytes.count > recovery.end {
+                try log.writeSize(bytes.count)
+            }
             try log.flush()
         }
     }

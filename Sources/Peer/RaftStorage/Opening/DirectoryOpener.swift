@@ -28,11 +28,33 @@ struct DirectoryOpener<Files: FileSystem> {
     func path(of name: FileName) -> String { path + ("/" + name.rawValue) }
 
     /// Opens and reads a file; `nil` if there is no such file.
-    func read(_ name: FileName) throws(StorageError) -> (file: OpenFile, bytes: [UInt8])? {
-        try asking { () throws(SystemError) in
-            guard let file = try directory.open(name.rawValue) else { return nil }
-            return (file, try file.read(atMost: .max))
+    ///
+    /// - Parameters:
+    ///   - name: The file.
+    ///   - promised: For the log, its size as `state` has it.
+    /// - Returns: The open file and its bytes.
+    /// - Throws: ``StorageError``, without reading it, if it is larger than such a file can be.
+    func read(
+        _ name: FileName, promised: Int = 0
+    ) throws(StorageError) -> (file: OpenFile, bytes: [UInt8])? {
+        guard let file = try asking({ () throws(SystemError) in try directory.open(name.rawValue) })
+        else { return nil }
+        let size = try asking(file.status).size
+        if size > FormatLimits.identityBytes {
+            let start = try asking { () throws(SystemError) in try file.read(atMost: 4_096) }
+            // A later format may have larger files, and its header says so.
+            if let kind = FileHeader.Kind(
+                rawValue: String(decoding: start.prefix(8), as: UTF8.self))
+            {
+                _ = try FileHeader(kind: kind, owner: owner).version(
+                    in: start[...], of: path(of: name))
+            }
+            let room = max(0, promised - LogLayout.precedingBytes(in: start))
+            guard name == .log, size - room <= FormatLimits.unpromisedLogBytes else {
+                throw .damaged(file: path(of: name), offset: 0, .size(size))
+            }
         }
+        return (file, try asking { () throws(SystemError) in try file.read(atMost: size) })
     }
 }
 
@@ -47,6 +69,9 @@ enum FileName: String {
 
     /// The last log that could not be read, kept for the operator.
     case damagedLog = "log.damaged"
+
+    /// A log that a later history has replaced, kept for the operator; further ones have a number.
+    case replacedLog = "log.replaced"
 
     /// The peer's memory of the others; this file may be missing.
     case peers
@@ -189,12 +214,23 @@ extension DataDirectory {
         return free + (log?.size ?? 0)
     }
 
+    /// The owner of the directory at this path; `nil` if there is none, or if it cannot be read.
+    package static func examineOwner(_ path: String, in files: Files) -> Owner? {
+        let file = try? files.openDirectory(path).open(FileName.identity.rawValue)
+        guard let header = try? file?.read(atMost: FileHeader.size)[...],
+            header.count == FileHeader.size, header.hasValidChecksum
+        else { return nil }
+        return FileHeader.owner(in: header)
+    }
+
     /// The owner of the directory at this path and its membership record; `nil` if there is none.
     package static func examineRecord(
         _ path: String, in files: Files
     ) -> (owner: Owner, record: [UInt8])? {
         let name = FileName.identity.rawValue
-        guard let bytes = try? files.openDirectory(path).open(name)?.read(atMost: .max),
+        guard
+            let bytes = try? files.openDirectory(path).open(name)?.read(
+                atMost: FormatLimits.identityBytes),
             bytes.count > FileHeader.size, let owner = FileHeader.owner(in: bytes[...]),
             let record = try? IdentityImage(owner: owner).record(in: bytes, of: name)
         else { return nil }

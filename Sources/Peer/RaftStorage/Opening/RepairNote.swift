@@ -6,7 +6,7 @@ package enum RepairNote: Hashable, Sendable, CustomStringConvertible {
     /// An interrupted write of entries was removed; the peer had not acknowledged them.
     case tornTail(file: String, offset: Int, bytes: Int)
 
-    /// One of the two copies of a record is damaged, and the other one is used.
+    /// One of the two copies of a revision is damaged, and the other one is used.
     case damagedCopy(file: String, offset: Int)
 
     /// One line with the place and the problem.

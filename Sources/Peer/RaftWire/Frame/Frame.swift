@@ -14,6 +14,12 @@ extension DatagramCodec {
         return third.map { bytes.dropFirst($0).starts(with: #","seq""#.utf8) } ?? false
     }
 
+    /// Whether a datagram begins as this codec writes a query; it is not parsed for that.
+    package func isQuery(_ bytes: [UInt8]) -> Bool {
+        let start = #"{"v":1,"cluster":"","#.utf8.count + cluster.utf8.count
+        return bytes.dropFirst(start).starts(with: #""seq""#.utf8)
+    }
+
     /// The only version of the protocol so far.
     private static let version: UInt64 = 1
 

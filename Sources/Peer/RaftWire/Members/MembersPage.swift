@@ -2,8 +2,8 @@ internal import Raft
 
 /// The reply to GetMembers.
 package enum MembersPage: Hashable, Sendable {
-    /// The peer's file and standing, and what a change waits for if this peer leads.
-    case first(ConfigurationDigest, waitingFor: String?)
+    /// The peer's file and standing, what a change waits for if this peer leads, and a stranger.
+    case first(ConfigurationDigest, waitingFor: String?, Stranger?)
 
     /// A piece of the peer's membership record.
     case piece(Piece)
@@ -30,7 +30,7 @@ extension RPC {
 extension MembersPage: Report {
     var nextPage: Query? {
         switch self {
-        case .first(let file, _): return file.standing?.history == nil ? nil : .members(from: 0)
+        case .first(let file, _, _): return file.standing?.history == nil ? nil : .members(from: 0)
         case .piece(let piece):
             let end = piece.offset + piece.data.count
             return end < piece.wholeBytes ? .members(from: end) : nil
@@ -39,7 +39,8 @@ extension MembersPage: Report {
 
     init(_ fields: FieldReader) throws(WireError) {
         if let file = try fields.configuration() {
-            self = .first(file, waitingFor: try fields.textIfPresent("waitingFor"))
+            self = .first(
+                file, waitingFor: try fields.textIfPresent("waitingFor"), try fields.stranger())
         } else {
             self = .piece(try MembershipRecord.piece(fields))
         }
@@ -47,9 +48,10 @@ extension MembersPage: Report {
 
     func write(to fields: inout FieldWriter) throws(WireError) {
         switch self {
-        case .first(let file, let waitingFor):
+        case .first(let file, let waitingFor, let stranger):
             try fields.writeIfPresent(file)
             fields.writeIfPresent(waitingFor, "waitingFor")
+            try fields.writeIfPresent(stranger)
         case .piece(let piece): try piece.write(to: &fields)
         }
     }

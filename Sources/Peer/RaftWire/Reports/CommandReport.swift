@@ -60,6 +60,28 @@ package struct CommandReport: Hashable, Sendable {
     /// How the clean-up has failed, such as `took too long`, as long as the peer repeats it.
     package var cleanup: String?
 
+    /// Whether the command may start processes as another user, which the peer may not kill.
+    package var mayEscape = false
+
+    /// The floating addresses, as ``summary(ofAddresses:)`` writes them; `nil` if there are none.
+    package var addresses: String?
+
+    /// Whether the peer's machine has the floating addresses.
+    package var holdsAddresses = false
+
+    /// Whether the peer does not lead, because its machine could not serve at the floating addresses.
+    package var isUnfit = false
+
+    /// A short text that is equal for two peers if they have the same addresses, in any order.
+    package static func summary(ofAddresses addresses: [String]) -> String {
+        let sorted = addresses.sorted()
+        let all = sorted.joined(separator: " ")
+        guard all.utf8.count > 64 else { return all }
+        // A reply has no room for a long list, so the rest becomes its hash (FNV-1a).
+        let hash = all.utf8.reduce(0x811C_9DC5 as UInt32) { ($0 ^ UInt32($1)) &* 0x0100_0193 }
+        return "\(sorted[0]) and \(sorted.count - 1) more (\(String(hash, radix: 16)))"
+    }
+
     package init(
         state: State, process: UInt64? = nil, since: Duration, exits: UInt64 = 0,
         lastStatus: UInt64? = nil, nextTry: Duration? = nil, reason: String? = nil
@@ -84,6 +106,10 @@ extension CommandReport: WireObject {
             reason: try fields.textIfPresent("reason"))
         failures = try fields.numberIfPresent("failures")
         cleanup = try fields.textIfPresent("cleanup")
+        mayEscape = try fields.flagIfPresent("mayEscape")
+        addresses = try fields.textIfPresent("ips")
+        holdsAddresses = try fields.flagIfPresent("hasIPs")
+        isUnfit = try fields.flagIfPresent("unfit")
         standby = try fields.textIfPresent("standby").flatMap(Standby.init)
     }
 
@@ -97,6 +123,10 @@ extension CommandReport: WireObject {
         fields.writeIfPresent(reason, "reason")
         try fields.writeIfPresent(failures, "failures")
         fields.writeIfPresent(cleanup, "cleanup")
+        fields.writeIfSet(mayEscape, "mayEscape")
+        fields.writeIfPresent(addresses, "ips")
+        fields.writeIfSet(holdsAddresses, "hasIPs")
+        fields.writeIfSet(isUnfit, "unfit")
         fields.writeIfPresent(standby?.rawValue, "standby")
     }
 }

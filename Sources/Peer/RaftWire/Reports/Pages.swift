@@ -43,7 +43,7 @@ package struct LeaderChange: Hashable, Sendable {
 }
 
 /// A page of changes of leader, as many as fit into a datagram: the reply to History.
-package struct HistoryPage: Hashable, Sendable {
+package struct LeaderChangePage: Hashable, Sendable {
     /// The changes, oldest first.
     package var changes: [LeaderChange]
 
@@ -86,7 +86,7 @@ extension RPC {
     ) { fields throws(WireError) in .history(after: try fields.number("after")) }
 }
 
-extension HistoryPage: Report {
+extension LeaderChangePage: Report {
     var nextPage: Query? { hasMore ? changes.last.map { .history(after: $0.number) } : nil }
 
     init(_ fields: FieldReader) throws(WireError) {

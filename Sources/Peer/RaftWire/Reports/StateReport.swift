@@ -71,11 +71,35 @@ package struct StateReport: Hashable, Sendable {
     /// Linux reports a refusal at most once a second, so another client may not hear of it.
     package var refusingPeers: [NodeID] = []
 
+    /// The members from which no datagram arrives: its leader, or those whose paths it has tried.
+    package var unheard: [NodeID] = []
+
+    /// The members whose paths the peer is still trying.
+    package var untried: [NodeID] = []
+
+    /// Whether the peer's members are changing, or it leads and a change waits.
+    package var isChanging = false
+
+    /// Why the peer has refused its last reload; empty if the reply had no room for the reason.
+    package var refusal: String?
+
+    /// The keys of its reloaded file that take effect only after a restart, with commas.
+    package var restartKeys: String?
+
     /// The members as the peer knows them; empty while its file is its membership.
     package var members: [NodeID] = []
 
+    /// The members whose disks the peer hears at other addresses than its file has, the leader first.
+    package var moved: [MovedPeer] = []
+
     /// The peers that answer with another history than this one's.
     package var otherHistory: [NodeID] = []
+
+    /// A machine that holds up a founding or a recovery, or has another history.
+    package var stranger: Stranger?
+
+    /// The key `bootstrap` of the peer's file.
+    package var mayBootstrap = true
 
     /// The digest of the peer's configuration; `nil` from an earlier version.
     package var configuration: ConfigurationDigest?
@@ -137,7 +161,9 @@ package struct StateReport: Hashable, Sendable {
 extension RPC {
     static let getState = RPC(
         "GetState", Reply.state, changesSomething: false
-    ) { fields throws(WireError) in try fields.flagIfPresent("lease", else: true) ? .lease : .state
+    ) { fields throws(WireError) in
+        guard try !fields.flagIfPresent("lease", else: true) else { return .lease }
+        return try fields.flagIfPresent("paths") ? .paths : .state
     }
 }
 
@@ -168,8 +194,15 @@ extension StateReport: Report {
         self.priority = priority.map { Int(clamping: $0) }
         awaitedPeers = try fields.numbers("awaitedPeers")
         refusingPeers = try fields.numbers("refusingPeers")
+        (unheard, untried) = (try fields.numbers("unheard"), try fields.numbers("untried"))
+        isChanging = try fields.flagIfPresent("changing")
+        refusal = try fields.textIfPresent("reloadRefused")
+        restartKeys = try fields.textIfPresent("restartKeys")
         members = try fields.numbers("members")
+        moved = try fields.movedPeers()
         otherHistory = try fields.numbers("otherHistory")
+        stranger = try fields.stranger()
+        mayBootstrap = try fields.flagIfPresent("bootstrap", else: true)
         version = try fields.textIfPresent("version")
         store = try fields.contains("store") ? StoreReport(fields.object("store")) : nil
         catchUp = try fields.contains("catchUp") ? CatchUp(fields.object("catchUp")) : nil
@@ -193,8 +226,16 @@ extension StateReport: Report {
         if let mayVote { fields.write(mayVote, "mayVote") }
         fields.write(numbers: awaitedPeers, "awaitedPeers")
         fields.write(numbers: refusingPeers, "refusingPeers")
+        fields.write(numbers: unheard, "unheard")
+        fields.write(numbers: untried, "untried")
+        fields.writeIfSet(isChanging, "changing")
+        fields.writeIfPresent(refusal, "reloadRefused")
+        fields.writeIfPresent(restartKeys, "restartKeys")
         fields.write(numbers: members, "members")
+        fields.write(moved: moved)
         fields.write(numbers: otherHistory, "otherHistory")
+        try fields.writeIfPresent(stranger)
+        if !mayBootstrap { fields.write(false, "bootstrap") }
         try fields.writeIfPresent(configuration)
         fields.writeIfPresent(key, "key")
         fields.writeIfSet(isDrained, "drained")

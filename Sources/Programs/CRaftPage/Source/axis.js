@@ -11,8 +11,11 @@ class Axis extends Brush {
     this.laneHeight = (count <= 3 ? 112 : count <= 5 ? 92 : count <= 7 ? 74 : 64) * unit;
     /** At which share of a lane its peer is: the terms below need as much room in every lane. */
     this.middle = count <= 7 ? 0.54 : 0.46;
-    this.axisHeight = 30 * unit;
-    this.top = this.axisHeight + (this.spans.length ? 24 : 4) * unit + (this.services.length ? 30 * unit : 0);
+    /** The buttons of the rests have a row of their own, above the marks of the axis. */
+    const hasRests = !document.body.classList.contains("brief") && (this.recording.isGrowing || this.scale.folds.length);
+    this.restsHeight = hasRests ? 26 * unit : 0;
+    this.axisHeight = this.restsHeight + (hasRests ? 24 : 30) * unit;
+    this.top = this.axisHeight + (this.spans.length ? 24 : 4) * unit + (this.services.length || this.requests.length ? 30 * unit : 0);
     this.plot = { left: (this.isNarrow ? 68 : 92) * unit, right: width - (!this.hasLog || this.isNarrow ? 12 : this.recording.commands ? 156 : 132) * unit };
     this.resize(width, this.top + count * this.laneHeight + 10 * unit);
     this.overview.layOut();
@@ -48,20 +51,21 @@ class Axis extends Brush {
 
   drawFolds() {
     const { colours, unit } = this;
+    if (!this.restsHeight) return;
     for (const [piece, from, to] of this.visible(this.scale.folds)) {
       this.shapes.push({ kind: "fold", item: piece, from, to });
       if (piece.isOpen) {
-        this.box(from, this.axisHeight - 5 * unit, to - from, 3 * unit, colours.fold);
+        this.box(from, this.restsHeight / 2 - 1.5 * unit, to - from, 3 * unit, colours.fold);
         continue;
       }
-      this.box(from, this.axisHeight, to - from, this.height, colours.fold);
+      this.box(from, 0, to - from, this.height, colours.fold);
       for (const edge of [from, to]) {
-        this.line([[edge, this.axisHeight], [edge, this.height]], colours["fold-line"], 1, [4 * unit, 3 * unit]);
+        this.line([[edge, 0], [edge, this.height]], colours["fold-line"], 1, [4 * unit, 3 * unit]);
       }
     }
   }
 
-  /** The place on the axis for the length of a rest, if there is room. */
+  /** The place above the axis for the length of a rest, if there is room. */
   pillOf(piece) {
     const from = Math.max(this.xOfDrawn(piece.start), this.plot.left);
     const to = Math.min(this.xOfDrawn(piece.start + piece.width), this.edge);
@@ -69,14 +73,13 @@ class Axis extends Brush {
     const words = piece.isOpen ? `fold ${length}` : length;
     const half = this.textWidth(words, 11) / 2 + 9 * this.unit;
     const middle = (from + to) / 2;
-    return { words, middle, from: middle - half, to: middle + half, isSeen: to - from > 2 * half };
+    return { words, middle, isSeen: to - from > 2 * half };
   }
 
   drawAxis() {
     const { colours, unit } = this;
     let occupied = -Infinity;
     const step = niceStep((72 * unit) / this.pixels);
-    const pills = this.visible(this.scale.folds).map(([piece]) => this.pillOf(piece));
     for (const [piece] of this.visible(this.scale.pieces)) {
       if (piece.isFold && !piece.isOpen) continue;
       const first = Math.max(piece.from, this.scale.time(this.view.from));
@@ -88,8 +91,7 @@ class Axis extends Brush {
         const width = this.textWidth(words, 11);
         const [from, to] = [x - width / 2, x + width / 2];
         if (from < Math.max(occupied, this.plot.left) || to > this.edge) continue;
-        if (pills.some((pill) => pill.isSeen && from < pill.to && to > pill.from)) continue;
-        this.text(words, x, this.axisHeight / 2, colours.quiet, { align: "center", size: 11 });
+        this.text(words, x, this.axisHeight - 15 * unit, colours.quiet, { align: "center", size: 11 });
         occupied = to + 10 * unit;
       }
     }

@@ -120,9 +120,10 @@ class Brush {
   bar(look, left, right, y) {
     const { colours, unit } = this;
     if (look === "down" || look === "away") return this.line([[left, y], [right, y]], colours.down, 1.5 * unit, [2 * unit, 6 * unit]);
-    const half = ({ leader: 9, candidate: 8, paused: 4, replaced: 4, lease: 3 }[look] ?? 5) * unit;
+    if (look === "outside") return this.line([[left, y], [right, y]], colours.down, 1.5 * unit, [8 * unit, 5 * unit]);
+    const half = ({ warming: 3, ready: 3, leader: 9, candidate: 8, paused: 4, replaced: 4, lease: 3 }[look] ?? 5) * unit;
     this.box(left, y - half, right - left, 2 * half, colours[look]);
-    const lines = { candidate: colours["candidate-ink"], paused: colours.card, replaced: colours.card }[look];
+    const lines = { candidate: colours["candidate-ink"], paused: colours.card, replaced: colours.card, warming: colours.card }[look];
     return lines && this.hatch(left, right, y, half, lines);
   }
 
@@ -197,5 +198,7 @@ const SIGNS = {
   pause: { colour: "quiet", lines: [[[-2, -3], [-2, 3]], [[2, -3], [2, 3]]] },
   start: { colour: "good", points: [[-5.6, -7.7], [8.4, 0], [-5.6, 7.7]] },
   cut: { colour: "alarm", lines: [[[-3, 3], [3, -3]]] },
+  join: { colour: "accent", words: "+" },
+  leave: { colour: "accent", words: "−" },
   note: { colour: "ink" },
 };

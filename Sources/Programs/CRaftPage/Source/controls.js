@@ -43,6 +43,11 @@ class Controls {
     on("zoom-out", () => player.zoom(1 / 0.6));
     on("fit", () => player.fit());
     on("folds", () => player.toggleFolds());
+    on("details", () => {
+      const areShown = page.details.ariaPressed !== "true";
+      remembered("details", areShown ? "on" : "off");
+      player.showDetails(areShown);
+    });
     page.speed.addEventListener("change", () => { player.speed = Number(page.speed.value); });
     page["all-events"].addEventListener("change", () => player.showList());
   }

@@ -4,7 +4,7 @@
    is looked up in the shapes of the last picture. */
 
 /** The signs that remain when the view is zoomed out. */
-const FAR_SIGNS = new Set(["lead", "crash", "pause", "cut"]);
+const FAR_SIGNS = new Set(["lead", "crash", "pause", "cut", "join", "leave"]);
 
 class Drawing extends Lanes {
   constructor(canvas, overview) {
@@ -18,6 +18,7 @@ class Drawing extends Lanes {
     this.recording = recording;
     this.scale = scale;
     this.spans = networkSpans(recording);
+    this.requests = requestsOf(recording);
     this.hasLog = recording.lives.some((life) => life.some((event) => event.after.log.length));
     this.refresh();
     this.layOut();
@@ -41,6 +42,7 @@ class Drawing extends Lanes {
     this.drawServices();
     recording.peers.forEach((_, peer) => this.drawLane(peer));
     if (!this.isFar) this.drawDatagrams(selected);
+    this.drawClient();
     c.restore();
     this.clipAt(plot.right);
     this.drawSigns(selected);
@@ -49,8 +51,30 @@ class Drawing extends Lanes {
     for (const note of recording.notes) this.drawNote(...note);
     c.restore();
     recording.peers.forEach((_, peer) => this.drawNames(peer));
-    if (this.services.length) this.name("Service", this.top - 13 * this.unit, this.colours.ink, 12, "650");
+    const topRow = this.services.length ? "Service" : this.requests.length && "Client";
+    if (topRow) this.name(topRow, this.top - 13 * this.unit, this.colours.ink, 12, "650");
     this.overview.draw(this, horizon);
+  }
+
+  /** The client of a lesson: it asks the leader for a change, waits, and gets its answer. */
+  drawClient() {
+    const { colours, unit, plot } = this;
+    const y = this.top - 13 * unit;
+    if (this.requests.length) this.line([[plot.left, y], [plot.right, y]], colours.line, 2 * unit);
+    for (const [{ peer, command, to: answered }, from, to] of this.visible(this.requests)) {
+      const [upper, lower] = [y + 5 * unit, this.y(peer) - 10 * unit];
+      const write = (words, x) => [-6 * unit - this.textWidth(words, 11, "600"), 6 * unit]
+        .some((side) => this.label(words, x + side, (upper + lower) / 2 + 4 * unit, colours.append));
+      this.box(from, y - 5 * unit, to - from, 10 * unit, colours.append, 0.35);
+      this.arrow([from, upper], [from, lower], "append", false, 2.2);
+      write(`set ${command}`, from);
+      if (answered > this.cursor.time) {
+        this.label("waits", Math.max(from, plot.left) + 8 * unit, y + 14 * unit, colours.append);
+      } else {
+        this.arrow([to, lower], [to, upper], "append", true, 2.2);
+        write("done", to);
+      }
+    }
   }
 
   drawDatagrams(selected) {

@@ -1,6 +1,6 @@
 "use strict";
 
-/* The rests, each a button on the axis of time: folded to its length, or open. They are one stop for
+/* The rests, each a button above the axis of time: folded to its length, or open. They are one stop for
    the Tab key, as a toolbar is; the arrow keys go from one to the next, and bring it into sight. */
 
 class FoldBar {
@@ -62,7 +62,7 @@ class FoldBar {
     const { plot } = drawing;
     this.box.style.left = `${plot.left}px`;
     this.box.style.width = `${plot.right - plot.left}px`;
-    this.box.style.height = `${drawing.axisHeight}px`;
+    this.box.style.height = `${drawing.restsHeight}px`;
     for (const [piece, button] of this.buttons) {
       const { words, middle, isSeen } = drawing.pillOf(piece);
       setWords(button, words);

@@ -9,9 +9,11 @@ class Lanes extends Axis {
     this.terms = [...new Set(this.stretches.flat().map((one) => one.term))].sort((a, b) => a - b);
     this.gaps = gapsOf(this.recording, this.stretches);
     this.leases = leasesOf(this.recording);
-    const { services } = this;
+    this.standbys = standbysOf(this.recording);
+    const { services, peers } = this;
     this.services = servicesOf(this.recording);
-    if (services && !services.length !== !this.services.length) this.layOut();
+    this.peers = this.recording.peers;
+    if (services && (!services.length !== !this.services.length || peers.length !== this.peers.length)) this.layOut();
   }
 
   /** Faults of the network, above the lanes. */
@@ -24,14 +26,16 @@ class Lanes extends Axis {
       this.line([[from, y], [from, y + 15 * unit]], colours.alarm, 2);
       this.shapes.push({ kind: "span", item: event, from, to: Math.max(to, from + 4), y: y + 7 * unit, half: 9 * unit });
       const words = event.peer === undefined ? sentence(eventWords(recording, event)) : eventSentence(recording, event);
-      const width = this.textWidth(words, 11) + 12 * unit;
-      const [last, next] = [all[place - 1]?.[2] ?? 0, all[place + 1]?.[1] ?? Infinity];
-      // The words stand after its beginning, or else before it.
-      const start = [Math.max(from, plot.left), from - width].find((x, isBefore) => (
-        x >= Math.max(occupied, isBefore && last) && x + width <= Math.min(this.edge, next)));
-      if (start === undefined) return;
-      this.words.push([words, start + 6 * unit, y + 8 * unit, colours.ink, { size: 11 }]);
-      occupied = start + width;
+      const [last, next] = [all[place - 1]?.[2] ?? 0, Math.min(this.edge, all[place + 1]?.[1] ?? Infinity)];
+      const widthOf = (some) => this.textWidth(some, 11) + 12 * unit;
+      // The words stand wholly inside the band, or wholly beside it.
+      const [left, right] = [Math.max(from, plot.left), Math.min(to, next)];
+      const short = event.because === "linksCut" ? [["Network cut", left, right], ["Cut", left, right]] : [];
+      const [fitting, start] = [[words, left, right], ...short, [words, to, next], [words, from - widthOf(words), from]]
+        .find(([some, x, limit]) => x >= Math.max(occupied, x < from && last) && x + widthOf(some) <= Math.min(this.edge, limit + 0.5)) ?? [];
+      if (!fitting) return;
+      this.words.push([fitting, start + 6 * unit, y + 8 * unit, colours.ink, { size: 11 }]);
+      occupied = start + widthOf(fitting);
     });
   }
 
@@ -42,9 +46,10 @@ class Lanes extends Axis {
     for (const [gap, from, to] of [...gaps].reverse()) {
       const colour = gap.isBlind ? colours.quiet : colours.alarm;
       this.box(from, this.axisHeight, Math.max(2 * unit, to - from), this.height, colour, gap.isBlind ? 0.12 : 0.25);
-      const span = `${gap.isLeast ? "at least " : ""}${roundSpanWords(gap.to - gap.from)}`;
+      const span = gap.words ?? `${gap.isLeast ? "at least " : ""}${roundSpanWords(gap.to - gap.from)}`;
       const others = gaps.filter(([other]) => other !== gap);
-      (gap.isBlind ? ["cannot tell"] : [`${span} without a leader`, span]).some((words) => this.nameGap(words, from, to, others, colour));
+      const names = gap.isBlind ? ["leader unknown"] : span ? [`${span} without a leader`, span] : ["no leader"];
+      names.some((words) => this.nameGap(words, from, to, others, colour));
     }
   }
 
@@ -69,7 +74,7 @@ class Lanes extends Axis {
       const left = Math.max(from, this.plot.left) + 6 * unit;
       const name = recording.machines?.[peer] ?? `peer ${recording.peers[peer]}`;
       const font = { size: 11.5, weight: "600" };
-      const fitting = (room) => [`${isRestart ? "restarted" : "runs"} on ${name}, fencing token ${term}`, `${name}, token ${term}`, `${term}`]
+      const fitting = (room) => [`${isRestart ? "restarted" : "runs"} on ${name}, fencing token ${term}`, `${name}, token ${term}`, `token ${term}`, `${term}`]
         .find((some) => this.textWidth(some, 11.5, "600") < room);
       const words = fitting(Math.min(this.x(service.known), this.edge) - left - 4 * unit);
       // In a story, there is room for the name of a service that has just begun beside the cursor.
@@ -85,10 +90,16 @@ class Lanes extends Axis {
     const y = this.y(peer);
     const bottom = this.top + (peer + 1) * this.laneHeight;
     this.line([[this.plot.left, bottom], [this.plot.right, bottom]], colours.line, 1);
+    const { untaught } = this.recording;
+    if (!this.isFar && !untaught.includes("timers")) this.drawTimers(peer, y - 11 * unit);
+    this.drawStandby(peer, y - 21 * unit);
+    for (const { event, mark, x } of this.signs) {
+      const words = event.peer === peer && { join: "becomes a member", leave: "is no longer a member" }[mark];
+      if (words) this.label(words, x + 8 * unit, y + 18 * unit, colours.accent);
+    }
     if (!this.isFar) {
-      this.drawTimers(peer, y - 11 * unit);
       for (const lease of this.leases) if (lease.peer === peer) this.drawLease(lease, y - 14 * unit);
-      this.drawTerms(peer, y + 12 * unit);
+      if (!untaught.includes("terms")) this.drawTerms(peer, y + 12 * unit);
     }
     for (const [stretch, from, to] of this.visible(this.stretches[peer])) {
       const left = Math.max(from, this.plot.left - 4);
@@ -97,6 +108,16 @@ class Lanes extends Axis {
       if (isQuiet) this.line([[left, y], [right, y]], colours.line, 2 * unit);
       else this.bar(stretch.look, left, right, y);
       if (!isQuiet) this.nameStretch(stretch, peer, left, right, y);
+    }
+  }
+
+  /** Whether the standby of a peer could take over. */
+  drawStandby(peer, y) {
+    const { colours, unit } = this;
+    for (const [{ look }, from, to] of this.visible(this.standbys[peer])) {
+      const [left, right] = [Math.max(from, this.plot.left), Math.min(to, this.edge)];
+      this.bar(look, left, right, y);
+      if (right - left > this.textWidth(look, 11, "600") + 12 * unit) this.label(look, left + 6 * unit, y - 11 * unit, colours.quiet);
     }
   }
 
@@ -144,8 +165,8 @@ class Lanes extends Axis {
   nameStretch({ look, term }, peer, left, right, y) {
     const { colours, unit } = this;
     if (look === "follower") return;
-    const words = { leader: `leads term ${term}`, candidate: `candidate in term ${term}`, away: "no answer",
-      paused: "stopped" }[look] ?? look;
+    const withTerm = { leader: `leads term ${term}`, candidate: `candidate in term ${term}` }[look];
+    const words = !this.recording.untaught.includes("terms") && withTerm || (LOOK_WORDS[look] ?? look);
     const width = this.textWidth(words, 11.5, "600");
     let x = left + 8 * unit;
     for (const sign of this.signs) {
@@ -182,10 +203,10 @@ class Lanes extends Axis {
     const id = recording.peers[peer];
     const look = lookOf(state);
     const colour = { leader: colours.good, candidate: colours.vote, down: colours.alarm, away: colours.alarm }[look] ?? colours.quiet;
-    const role = { none: "", paused: "stopped", away: "no answer" }[look] ?? look;
+    const hasTerm = look !== "none" && !recording.untaught.includes("terms");
     this.name(this.isNarrow ? `${id}` : `Peer ${id}`, y - 9 * unit, colours.ink, 14, "650");
-    this.name(role, y + 8 * unit, colour, 11.5, "600");
-    this.name(recording.machines?.[peer] ?? `term ${state.term}`, y + 23 * unit, colours.quiet, 11);
+    if (!recording.untaught.includes("roles")) this.name(roleWords(state), y + 8 * unit, colour, 11.5, "600");
+    this.name(recording.machines?.[peer] ?? (hasTerm ? `term ${state.term}` : ""), y + 23 * unit, colours.quiet, 11);
     if (this.hasLog && !this.isNarrow) this.drawLog(state, y);
     else if (recording.commands) this.writeLog(state, y - 38 * unit);
   }

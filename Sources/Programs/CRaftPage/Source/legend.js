@@ -11,6 +11,8 @@ const LEGEND = [
   ["leader", "leads"], ["candidate", "is a candidate"], ["follower", "follows"], ["paused", "stands still"],
   ["replaced", "live: its last answer says that it leads, but a later term has a leader"],
   ["down", "is down, or does not answer"], ["lease", "holds the lease"], ["doubtful", "a lease that may still run: its holder is silent, dead or deposed"],
+  ["join", "live: becomes a member"], ["leave", "live: is no longer a member"], ["outside", "live: is no member, so its vote does not count"],
+  ["warming", "live: its standby is warming"], ["ready", "live: its standby is ready to take over"],
   ["timer", "its election timer runs down"], ["term", "its term: a step up is a new one"],
   ["vote", "asks for a vote"], ["reply", "replies: the head is open"], ["preVote", "asks for a pre-vote"],
   ["heartbeat", "sends a heartbeat"], ["append", "sends entries of the log"], ["probe", "asks for a sign of life"],

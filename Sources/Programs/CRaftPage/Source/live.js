@@ -30,17 +30,18 @@ const LAG = 3e5;
 
 /** A recording of what is reported, as it comes in. */
 class LiveRecording extends Recording {
-  constructor(peers, settings, now) {
+  constructor(settings, now) {
     liveSince = Date.now();
     super({
-      title: settings.cluster, peers, end: 0, events: [], datagrams: [],
+      title: settings.cluster, peers: [], end: 0, events: [], datagrams: [],
       heartbeat: settings.heartbeatMilliseconds * 1000,
       electionTimeout: settings.electionTimeoutMilliseconds.map((span) => span * 1000),
     });
     this.start = now;
-    /** The times before the page was opened, and without a connection. */
-    this.gaps = [{ from: -KEPT, to: 0 }];
-    this.past = [];
+    /** The ids in the last report, in its order. A peer keeps its lane when the reports no longer have it. */
+    this.listed = [];
+    /** The leaderships that the peers remember. */
+    this.tenures = [];
     /** For each peer, the last moment at which its last report was certainly still true. */
     this.known = [];
   }
@@ -89,7 +90,7 @@ class LiveRecording extends Recording {
 
   /** The end of the last leadership before this term, if the page saw it. */
   endBefore(event) {
-    return this.lastSeen(event, (one) => one.because !== "unwatched" && one.before.role === "leader"
+    return this.lastSeen(event, (one) => one.after.process !== "none" && one.before.role === "leader"
       && one.after.role !== "leader" && one.after.term < event.after.term, LAG);
   }
 
@@ -97,13 +98,50 @@ class LiveRecording extends Recording {
   advance(now) {
     this.end = Math.round((now - this.start) * 1000);
     const { length } = this.events;
-    return this.forget(Math.max(countOf(this.events, (event) => event.at < this.end - KEPT), length - MOST_EVENTS));
+    const hasDropped = this.forget(Math.max(countOf(this.events, (event) => event.at < this.end - KEPT), length - MOST_EVENTS));
+    return this.arrangeLanes() || hasDropped;
   }
+
+  /** Gives a lane to each peer that is listed, or of which something is still kept; whether that has changed the lanes. */
+  arrangeLanes() {
+    const ids = [...new Set([...this.listed, ...this.peers.filter((_, peer) => this.lives[peer].length),
+      ...this.tenures.filter(({ to }) => to > this.end - KEPT).map(({ leader }) => leader)])].sort((one, other) => one - other);
+    if (ids.join() === this.peers.join()) return false;
+    const moved = (list, fresh) => ids.map((id) => list[this.peers.indexOf(id)] ?? fresh?.(id));
+    this.firstStates = moved(this.firstStates, (id) => ({ ...FIRST_STATE, member: this.isMember(id) }));
+    for (const name of ["lives", "timers"]) this[name] = moved(this[name], () => []);
+    for (const name of ["known", "machines"]) this[name] &&= moved(this[name]);
+    this.peers = ids;
+    this.lives.forEach((life, peer) => life.forEach((event) => { event.peer = peer; }));
+    return true;
+  }
+
+  /** In a fixed cluster, no peer names the members: they are those of the file. */
+  isMember(id) { return (this.members ?? this.listed).includes(id); }
+
+  /** Follows the peers of a report and the members that they name. */
+  noteMembers(report) {
+    const members = membersOf(report, this.members);
+    this.listed = report.map(({ id }) => id);
+    this.members ??= members;
+    this.arrangeLanes();
+    this.members = members;
+    const names = machinesOf(report);
+    this.machines = names && this.peers.map((id, peer) => names[this.listed.indexOf(id)] ?? this.machines?.[peer]);
+    this.peers.forEach((id, peer) => {
+      const [before, member] = [this.stateNow(peer), this.isMember(id)];
+      const note = (because, state) => this.addEvent({ peer, at: this.end, because, state, known: this.known[peer] });
+      if (member !== before.member) note(member ? "joined" : "removed", { member });
+      if (before.process !== "none" && !this.listed.includes(id)) note("unlisted");
+    });
+  }
+
+  /** The lane of the peer at this place of the reports. */
+  laneOf(place) { return this.peers.indexOf(this.listed[place]); }
 
   /** Drops the oldest events; what the peers were after them stays known. */
   forget(count) {
     this.begin = Math.max(this.begin, this.end - KEPT);
-    for (const what of ["gaps", "past"]) this[what] = this[what].filter(({ to }) => to > this.end - KEPT);
     if (count <= 0) return false;
     for (const event of this.events.splice(0, count)) {
       event.index = -1;
@@ -118,11 +156,13 @@ class LiveRecording extends Recording {
 
   /** Takes a report in; whether it says anything new. */
   take(report) {
-    this.noteTimers(report.map((peer) => peer.electionTimer ?? null));
     const before = this.count;
+    this.noteMembers(report);
+    this.noteTimers(report.map((peer) => peer.electionTimer ?? null));
     const leaderships = [...this.states(Infinity).map(({ led }, place) => ({ leader: this.peers[place], term: led })), ...report]
       .filter(({ leader, term }) => leader && term);
-    report.forEach((peer, place) => {
+    report.forEach((peer) => {
+      const place = this.peers.indexOf(peer.id);
       const event = eventOf(peer, place, this.stateNow(place), this.end, leaderships);
       const last = this.lives[place].at(-1);
       if (event?.isGrowth && last?.isGrowth && this.end - last.at < GROWTH) Object.assign(last.after, event.state);
@@ -134,7 +174,7 @@ class LiveRecording extends Recording {
   /** Takes the age of each peer's last answer that confirms its last report, in milliseconds. */
   noteAnswers(ages, now) {
     ages.forEach((age, place) => {
-      if (age !== null) this.known[place] = (now - this.start - age) * 1000;
+      if (age !== null && place < this.listed.length) this.known[this.laneOf(place)] = (now - this.start - age) * 1000;
     });
   }
 
@@ -142,7 +182,7 @@ class LiveRecording extends Recording {
   noteTimers(spans) {
     const most = MOST_TIMERS / this.peers.length;
     spans.forEach((span, place) => {
-      const timers = this.timers[place];
+      const timers = this.timers[this.laneOf(place)];
       if (span === null && !timers.at(-1)?.timer) return;
       timers.push({ at: this.end, timer: span === null ? null : this.end + span * 1000 });
       const old = countOf(timers, (one) => one.at < this.begin - this.unseen);
@@ -171,11 +211,12 @@ class LiveRecording extends Recording {
 
   /** The times in which a peer that does not answer may lead. As for the first line of the page, a silent peer proves nothing. */
   get blindSpans() {
-    const quorum = Math.floor(this.peers.length / 2) + 1;
     const isSure = (states) => {
-      const answering = states.filter(({ process }) => process === "running");
+      const members = states.filter(({ member }) => member);
+      const quorum = Math.floor(members.length / 2) + 1;
+      const answering = members.filter(({ process }) => process === "running");
       const silent = this.peers.filter((_, peer) => isSilent(states[peer]));
-      return answering.length + silent.length < quorum
+      return answering.length + members.filter(isSilent).length < quorum
         || answering.length >= quorum && !answering.some(({ leader }) => silent.includes(leader));
     };
     const [spans, states] = [[], [...this.firstStates]];
@@ -204,23 +245,42 @@ class LiveRecording extends Recording {
   noteGap(from, now) {
     this.start -= Math.max(0, Date.now() - liveSince - (now - this.start));
     this.advance(now);
-    this.gaps.push({ from, to: this.end });
     this.peers.forEach((_, peer) => {
       if (this.stateNow(peer).process === "none") return;
       this.addEvent({ peer, at: from, because: "unwatched", known: this.known[peer] });
     });
   }
 
-  /** Takes the leaders of the times that the page did not see. The server's clock is `ahead` by so many
-      milliseconds. */
+  /** Takes the leaderships that the peers remember. The server's clock is `ahead` by so many milliseconds. */
   remember(changes, ahead) {
-    this.past = changes.flatMap(({ leader, term, since, isOver, ledMilliseconds }) => {
+    this.tenures = changes.map(({ leader, term, since, isOver, ledMilliseconds, nobodyBeforeMilliseconds, nobodyBeforeIs }) => {
       const from = (Date.parse(since) - ahead - liveSince) * 1000;
-      const to = isOver ? from + ledMilliseconds * 1000 : Infinity;
-      return this.gaps.map((gap) => ({ peer: this.peers.indexOf(leader), look: "leader", term,
-        from: Math.max(from, gap.from, this.end - KEPT), to: Math.min(to, gap.to) }));
-    }).filter((span) => span.from < span.to);
+      return { leader, term, from, to: from + ledMilliseconds * 1000 + (isOver ? 0 : BLUR),
+        gap: nobodyBeforeMilliseconds * 1000, words: gapWords(nobodyBeforeMilliseconds, nobodyBeforeIs) };
+    });
+    this.arrangeLanes();
     this.begin = Math.min(this.begin, ...this.past.map((span) => span.from));
+  }
+
+  /** The times in which the page did not watch a peer: before it was opened, without a connection, or if it was not listed. */
+  unwatched(peer) { return spansOf(this, peer, ({ process }) => process === "none", this.end - KEPT); }
+
+  /** The leaders of the times that the page did not see. */
+  get past() {
+    const unwatched = this.peers.map((_, peer) => this.unwatched(peer));
+    return this.tenures.flatMap(({ leader, term, from, to }) => {
+      const peer = this.peers.indexOf(leader);
+      return (unwatched[peer] ?? []).map((gap) => ({ peer, look: "leader", term, from: Math.max(from, gap.from), to: Math.min(to, gap.to) }));
+    }).filter((span) => span.from < span.to);
+  }
+
+  /** The gap ends where the page first `saw` the next leader, unless that was much later. */
+  gapBetween(before, term, saw) {
+    const place = this.tenures.findIndex((one) => one.term === term);
+    if (this.tenures[place - 1]?.term !== before) return undefined;
+    const { from, gap, words } = this.tenures[place];
+    const to = saw - from > BLUR ? from : saw;
+    return { from: to - gap, to, words };
   }
 }
 
@@ -238,6 +298,7 @@ class LiveCluster {
   constructor(address) {
     this.address = address;
     this.player = new Player(page);
+    this.player.offerDetails();
     this.status = new LiveStatus();
     this.tickedAt = performance.now();
     this.listen();
@@ -278,10 +339,8 @@ class LiveCluster {
 
   take(report) {
     const now = performance.now();
-    const peers = report.map((peer) => peer.id);
-    const isOther = peers.join() !== this.recording?.peers.join();
-    if (isOther) this.recording = new LiveRecording(peers, this.settings, now);
-    this.recording.machines = machinesOf(report);
+    const isOther = !this.recording;
+    if (isOther) this.recording = new LiveRecording(this.settings, now);
     if (this.lostAt !== undefined && !isOther) this.recording.noteGap(this.lostAt, now);
     this.lostAt = undefined;
     this.isTold = true;
@@ -294,7 +353,7 @@ class LiveCluster {
   }
 
   takeTimers(spans) {
-    if (!this.isTold || spans.length !== this.recording?.peers.length) return;
+    if (!this.isTold || spans.length !== this.recording?.listed.length) return;
     const hasNews = this.recording.advance(performance.now());
     this.heardUntil = this.recording.end;
     this.recording.noteTimers(spans);

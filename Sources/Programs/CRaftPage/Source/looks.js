@@ -4,7 +4,40 @@
 
 /** How a peer looks. */
 function lookOf(state) {
+  if (state.member === false && state.process !== "none" && state.role !== "leader") return "outside";
   return state.process === "running" ? state.role : state.process;
+}
+
+const LOOK_WORDS = { none: "", paused: "stopped", away: "no answer", outside: "no member" };
+
+/** What a peer is, in a word or two; nothing if that is not known. */
+function roleWords(state) {
+  const look = lookOf(state);
+  return look === "none" && state.member === false ? LOOK_WORDS.outside : LOOK_WORDS[look] ?? look;
+}
+
+/** The spans in which a peer has the same state, as far as `keyOf` tells states apart. */
+function spansOf({ end, lives, firstStates }, peer, keyOf, begin) {
+  const spans = [];
+  [{ at: begin, after: firstStates[peer] }, ...lives[peer]].forEach(({ at, after }, place) => {
+    const [look, to] = [keyOf(after), lives[peer][place]?.at ?? end];
+    if (spans.at(-1)?.look === look) spans.at(-1).to = to; else spans.push({ look, from: at, to });
+  });
+  return spans.filter(({ look, from, to }) => look && from < to);
+}
+
+/** For each peer, when its standby was warming or ready. */
+function standbysOf(recording) {
+  const keyOf = ({ process, command }) => process === "running" && ["warming", "ready"].includes(command) && command;
+  return recording.peers.map((_, peer) => spansOf(recording, peer, keyOf, recording.begin));
+}
+
+/** The changes that the client of a lesson asks for, each until the leader applies it. */
+function requestsOf({ commands, events, end }) {
+  return events.filter(({ because }) => commands && because === "proposal").map(({ peer, at, after: { log } }) => {
+    const answer = events.find((one) => one.because === "applied" && one.peer === peer && one.after.commit >= log.length);
+    return { peer, command: commands[log.length - 1], from: at, to: answer?.at ?? end + 1 };
+  });
 }
 
 /** The life of a peer as stretches in which it looks the same, or has the same term. */
@@ -20,16 +53,32 @@ function stretchesOf({ begin, end, lives, firstStates, past = [] }, peer, keyOf 
   return stretches;
 }
 
-/** The times in which no leader was seen, from the first leader on. A gap `isBlind` if there may have been one. */
-function gapsOf({ end, blindSpans }, stretches) {
+/** The times in which no leader was seen, from the first leader on. A gap `isBlind` if there may have been one. The
+    peers know a gap better than a page that asks them now and then, so their figure counts, and stands in `words`. */
+function gapsOf(recording, stretches) {
+  const { end, blindSpans } = recording;
   const found = [];
   let last;
   const leaders = stretches.flat().filter(({ look }) => look === "leader").sort((one, other) => one.from - other.from);
-  for (const { from, to } of [...leaders, { from: end, to: end }]) {
-    if (last < from) found.push(...partsOf({ from: last, to: from }, blindSpans));
-    last = Math.max(last ?? to, to);
+  for (const { from, to, term } of [...leaders, { from: end, to: end }]) {
+    const told = last && recording.gapBetween(last.term, term, from);
+    if (told?.words) {
+      if (told.from < told.to) found.push(told);
+    } else if (last?.to < from - (told ? ROUNDING : 0)) {
+      found.push(...partsOf({ from: last.to, to: from }, blindSpans).map((part) => ({ ...part, words: told?.words })));
+    }
+    last = { term, to: Math.max(last?.to ?? to, to) };
   }
   return found;
+}
+
+/** The peers remember whole milliseconds, so two leaderships that touch may seem so many microseconds apart. */
+const ROUNDING = 2000;
+
+/** A gap that the peers remember, in the same words for the lanes and for the table; nothing if it is not known. */
+function gapWords(milliseconds, bound) {
+  if (milliseconds === null || milliseconds === undefined) return "";
+  return `${{ atMost: "at most ", atLeast: "at least " }[bound] ?? ""}${milliseconds ? spanWords(milliseconds * 1000) : "0 ms"}`;
 }
 
 /** A gap, divided where a blind span begins or ends. A part beside a blind span may have been longer: it `isLeast`. */
@@ -50,7 +99,8 @@ function servicesOf(recording) {
     RUNS.has(command) && [since ?? at, Infinity, process === "paused" ? at : Infinity, pid]));
   runs.forEach((run, place) => {
     const last = runs[place - 1];
-    run.isRestart = last?.peer === run.peer && last.term === run.term && (last.pid !== run.pid || run.event.because === "command");
+    run.isRestart = last?.peer === run.peer && last.term === run.term && (
+      last.pid !== run.pid || run.event.because === "command" && !RUNS.has(run.event.before.command));
   });
   return runs;
 }

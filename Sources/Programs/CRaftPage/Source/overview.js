@@ -14,7 +14,7 @@ class Overview extends Brush {
     const x = (drawn) => 6 + scale.share(drawn) * (width - 12);
     const row = (height - 10) / stretches.length;
     stretches.forEach((some, peer) => some.forEach(({ look, from, to }) => {
-      if (["down", "away"].includes(look) || from > horizon) return;
+      if (["down", "away", "outside"].includes(look) || from > horizon) return;
       const thick = Math.max(1, row * ({ leader: 0.8, candidate: 0.8, paused: 0.2 }[look] ?? 0.4));
       const [left, right] = [x(scale.drawn(from)), x(scale.drawn(Math.min(to, horizon)))];
       this.box(left, 5 + row * (peer + 0.5) - thick / 2, Math.max(1, right - left), thick, colours[look]);

@@ -233,8 +233,8 @@ class StateCards {
   /** Shows the peers where the cursor is. What says the same stays as it is, for somebody may just mark
       or read it. */
   show(recording, cursor) {
-    if (this.recording !== recording) {
-      this.recording = recording;
+    if (this.peers !== recording.peers) {
+      this.peers = recording.peers;
       this.cards = recording.peers.map((id) => new StateCard(id));
       this.box.replaceChildren(...this.cards.map((card) => card.element));
     }
@@ -265,7 +265,7 @@ class StateCard {
   show(recording, state, now) {
     const look = lookOf(state);
     this.element.className = `peer ${look}`;
-    const role = { none: recording.isGrowing ? "not known" : "not started", away: "no answer", paused: "stopped" }[look] ?? look;
+    const role = roleWords(state) || (recording.isGrowing ? "not known" : "not started");
     setWords(this.role, role);
     for (const row of this.rows) {
       row.element.hidden = !ON_CARDS[row.name](state) || recording.isPlain && recording.untold.has(row.name);

@@ -35,9 +35,23 @@ class Player {
     this.controls = new Controls(page, this);
   }
 
+  /** An operator and a beginner get the controls for a close study only when they ask. */
+  offerDetails() {
+    this.page.details.hidden = false;
+    this.showDetails(remembered("details") === "on");
+  }
+
+  showDetails(areShown) {
+    document.body.classList.toggle("brief", !areShown);
+    this.page.details.setAttribute("aria-pressed", areShown);
+    if (!areShown && this.recording && !this.scale.isAllOpen) this.toggleFolds();
+    this.layOut();
+  }
+
   /** Shows a recording from its beginning. */
   show(recording) {
     this.recording = recording;
+    plainSince = recording.isPlain ? recording.begin : undefined;
     this.scale = new TimeScale(recording);
     this.selected = undefined;
     this.isPlaying = this.isFollowing = false;
@@ -59,6 +73,8 @@ class Player {
     const { recording, drawing, cursor } = this;
     const known = cursor.index < 0 ? recording.events[0] : cursor.event;
     this.scale.cut(this.isFollowing ? recording.end : known?.at ?? recording.begin);
+    // An event that was dropped does not follow its peer to another lane.
+    if (drawing.peers !== recording.peers && this.selected?.index < 0) this.selected = undefined;
     drawing.refresh();
     this.isNews ||= hasNews;
     if (this.isFollowing) this.lookAtPresent(drawing.view.to - drawing.view.from);
@@ -366,6 +382,7 @@ class Player {
 
   toggleFolds() {
     this.scale.openAll(!this.scale.isAllOpen);
+    if (!this.scale.isAllOpen && !this.page.details.hidden) this.showDetails(true);
     this.fit();
     this.showFolds();
   }

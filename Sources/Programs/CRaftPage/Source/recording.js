@@ -22,6 +22,8 @@ class Recording {
     this.horizon = Infinity;
     /** The words that the step of a story writes beside the lanes, each with its peer. */
     this.notes = [];
+    /** What a story has not explained yet, and the picture leaves out: "roles", "timers", "terms". */
+    this.untaught = [];
     /** A plain recording is for beginners: it has only the calls of the paper, and no folds. */
     this.isPlain = json.plain ?? false;
     this.commands = json.commands;
@@ -99,6 +101,9 @@ class Recording {
 
   /** The times for which it is not known whether there is a leader. */
   get blindSpans() { return []; }
+
+  /** What the peers remember of the time between the leaders of two terms, if they remember both. */
+  gapBetween() { return undefined; }
 
   /** The newest event of a peer up to this one, or up to this moment. */
   lastOf(peer, isUpTo) { return this.lives[peer][countOf(this.lives[peer], isUpTo) - 1]; }
@@ -194,7 +199,7 @@ const FIRST_STATE = {
 /** What the world may do to the process of a peer. */
 const PROCESS_AFTER = {
   started: "running", resumed: "running", paused: "paused", killed: "down", lostPower: "down",
-  diskFailed: "down", unreachable: "away", unwatched: "none",
+  diskFailed: "down", unreachable: "away", unwatched: "none", unlisted: "none",
 };
 
 /** Whether the world did it, and no peer: to one of them, or to the network. */

@@ -31,10 +31,18 @@ function machinesOf(report) {
   return new Set(hosts).size === hosts.length ? hosts : undefined;
 }
 
+/** The members, as the newest leader has them. Without a leader they are those `before`, if any are known. */
+function membersOf(report, before) {
+  const knowing = report.filter(({ members }) => members).sort((one, other) => other.term - one.term);
+  return knowing.find(({ isLeader }) => isLeader)?.members ?? before ?? knowing[0]?.members;
+}
+
 /** The state of a peer by its report. The beginning of its lease is only known from its last state. */
 function reportedState(peer, before, now) {
   const command = peer.command?.state === "idle" ? peer.command.standby ?? "idle" : peer.command?.state;
-  const isSameRun = before.pid === (peer.command?.pid ?? null) && before.command === command;
+  // Only another process id shows a restart, not a missing one.
+  const pid = peer.command?.pid ?? (RUNS.has(command) && RUNS.has(before.command) ? before.pid : null);
+  const isSameRun = before.pid === pid && before.command === command;
   return {
     led: peer.role === "leader" ? peer.term : before.led,
     role: peer.role, term: peer.term, vote: peer.votedFor, leader: peer.leader,
@@ -42,7 +50,7 @@ function reportedState(peer, before, now) {
     ...(peer.store?.revision && { store: `${peer.store.keys} keys, revision ${peer.store.revision}` }),
     lease: peer.holdsLease ? before.lease ?? [now, null] : null,
     ...(peer.command && {
-      command, pid: peer.command.pid ?? null,
+      command, pid,
       // A service ends before the lease does. A peer that says otherwise was frozen, and has not noticed yet.
       since: !peer.holdsLease ? Infinity : before.since < Infinity && isSameRun ? before.since : now - peer.command.since * 1000,
     }),

@@ -11,6 +11,7 @@ function startRecorded() {
     ...json, sights: passages.filter((one) => one.recording === place).flatMap((one) => one.sights),
   }));
   const player = new Player(page);
+  if (recordings[0].isPlain) player.offerDetails();
   const tabs = recordings.map((recording, place) => element("button", {
     type: "button", "aria-pressed": "false", onclick: () => (
       passages.length ? player.story.tell(passages.findIndex((one) => one.recording === place)) : turnTo(place)),

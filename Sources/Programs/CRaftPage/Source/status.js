@@ -1,7 +1,7 @@
 "use strict";
 
-/* The first line of the live page: where the service runs, in words, in the title of the tab and in its
-   icon. And the changes of leader that the peers remember. */
+/* The head of the live page: where the service runs, in words, in the title of the tab and in its
+   icon; what is wrong, and what to do about it. And the changes of leader that the peers remember. */
 
 /** A duration in whole seconds. */
 function wholeSeconds(milliseconds) { return spanWords(Math.max(1, Math.floor(milliseconds / 1000)) * 1e6); }
@@ -28,6 +28,13 @@ function timeElement(moment) {
   const isToday = day === new Date(Date.now() + clockAhead).toISOString().split("T")[0];
   return element("time", { datetime: date.toISOString(), title: localWords((moment - liveSince) * 1000) },
     `${isToday ? "" : `${day} `}${time.slice(0, 8)} UTC`);
+}
+
+/** Fills a list with items that have a tone. Equal items stay: somebody may be copying a command from them. */
+function showItems(list, items, contentOf) {
+  const made = items.map((item) => element("li", { "data-tone": item.tone }, ...contentOf(item)));
+  if (made.map((one) => one.outerHTML).join("") !== list.innerHTML) list.replaceChildren(...made);
+  list.hidden = !made.length;
 }
 
 class LiveStatus {
@@ -59,20 +66,20 @@ class LiveStatus {
     if (this.lostSince) {
       const why = this.isSilent ? "The server says nothing: its machine or its process stands still. " : "";
       return this.show("unknown", ["Cannot tell: no connection for ", wholeSeconds(Date.now() - this.lostSince)],
-        `${why}Trying again. Below is what was last known.`);
+        `${why}Check raftctl serve, or open the page of another machine. This page keeps trying; below is what it last knew.`);
     }
     if (!this.headline) return undefined;
-    const { text, tone, since, advice } = this.headline;
+    const { text, tone, since, facts, findings, places } = this.headline;
     const parts = text.split(/(\{since\}|\{for\})/).map((part) => (
       { "{since}": timeElement(since), "{for}": wholeSeconds(Date.now() - since) }[part] ?? part));
-    return this.show(tone, parts, advice && `${sentence(advice)}.`);
+    return this.show(tone, parts, facts && `${sentence(facts)}.`, findings, places);
   }
 
   /** Shows a text of words and spans in turn; a screen reader hears when it changes, and not each second anew. */
-  show(tone, parts, more = "") {
+  show(tone, parts, more = "", findings = [], places = []) {
     const [said, lasting] = [parts, parts.filter((_, place) => place % 2 === 0)]
       .map((some) => some.map((part) => part.textContent ?? part).join(""));
-    const key = `${tone} ${said} ${more}`;
+    const key = `${tone} ${said} ${more} ${JSON.stringify([findings, places])}`;
     if (key === this.shown) return;
     this.shown = key;
     page.headline.dataset.tone = tone;
@@ -81,7 +88,11 @@ class LiveStatus {
       .map((word, place) => (place % 2 ? element("span", { class: "whole" }, word) : word)) ?? part));
     page.subtitle.textContent = more;
     document.title = lasting.replace(/ (since|for) *(?=:|$)/, "");
-    setWords(page.news, `${document.title}. ${more}`);
+    // A finding may begin with the name of a machine or a program, which keeps its spelling.
+    showItems(page.findings, findings, ({ cause, remedy }) => [
+      element("b", {}, `${cause.replace(/^(the|peers?|there|a|no|this|only|after) /, sentence)}.`), remedy && ` ${sentence(remedy)}.`]);
+    showItems(page.places, places, ({ machine, text }) => [element("b", {}, machine), " ", element("span", { class: "doing" }, text)]);
+    setWords(page.news, [`${document.title}.`, more, ...[...page.findings.children].map((one) => one.textContent)].join(" "));
     page.icon.href = iconOf(...TONES[tone]);
   }
 
@@ -96,16 +107,14 @@ class LiveStatus {
       equal lines stay: somebody may be reading them. */
   showChanges() {
     const lines = this.changes.slice(-12).reverse().map((change) => {
-      const { since, leader, term, isOver, ledMilliseconds, nobodyBeforeMilliseconds, cause } = change;
-      const { noServiceBeforeMilliseconds: gap = nobodyBeforeMilliseconds } = change;
-      const bound = "noServiceBeforeMilliseconds" in change ? change.noServiceBeforeIs : change.nobodyBeforeIs;
-      const about = { atMost: "at most ", atLeast: "at least " }[bound] ?? "";
+      const { since, leader, term, isOver, ledMilliseconds, cause } = change;
       // The peers are asked for what they remember more seldom than for what they are.
       const isLeader = this.report?.some((peer) => peer.id === leader && peer.isLeader && peer.term === term);
       return element("tr", {}, ...[
         timeElement(Date.parse(since) - clockAhead), `peer ${leader}`, term,
         isOver ? spanWords(ledMilliseconds * 1000) : isLeader ? "leads now" : "leads no longer",
-        gap === null ? "–" : about + spanWords(gap * 1000), CAUSES[cause]?.what ?? cause ?? "–",
+        gapWords(change.nobodyBeforeMilliseconds, change.nobodyBeforeIs) || "–",
+        gapWords(change.noServiceBeforeMilliseconds, change.noServiceBeforeIs) || "–", CAUSES[cause]?.what ?? cause ?? "–",
       ].map((cell) => element("td", {}, cell)));
     });
     const body = page["remembered-body"];

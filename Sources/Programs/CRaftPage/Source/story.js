@@ -87,6 +87,7 @@ class Story {
     Object.assign(recording, { horizon: time, notes: [] });
     const run = this.recordings.indexOf(recording);
     const place = countOf(this.steps, (step) => step.recording < run || step.recording === run && step.event <= index && step.at <= time) - 1;
+    recording.untaught = this.steps[Math.max(0, place)].untaught ?? [];
     if (place === this.place) return;
     this.place = place;
     const { text = this.introduction, details = "" } = this.steps[place] ?? {};

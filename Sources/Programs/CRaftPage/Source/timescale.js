@@ -122,7 +122,7 @@ function niceStep(least) {
 
 /** The first moment from this one on that is a whole number of steps: of the run, or of the time of day. */
 function roundMoment(time, step) {
-  const origin = liveSince === undefined ? 0 : (liveSince + clockAhead) * 1000;
+  const origin = liveSince === undefined ? -(plainSince ?? 0) : (liveSince + clockAhead) * 1000;
   return Math.ceil((time + origin) / step) * step - origin;
 }
 
@@ -152,11 +152,14 @@ function roundSpanWords(microseconds) {
 let liveSince;
 let clockAhead = 0;
 
+/** The beginning of a lesson for beginners, whose clock starts there and counts whole milliseconds. */
+let plainSince;
+
 /** A moment, or a mark on the axis with so much to the next: of a run in milliseconds, of a live cluster the
     time of day in UTC, as in the logs. */
-function momentWords(microseconds, step = 1) {
+function momentWords(microseconds, step = plainSince === undefined ? 1 : 1000) {
   const digits = [1000, 100, 10].filter((size) => step < size).length;
-  if (liveSince === undefined) return `${(microseconds / 1000).toFixed(digits)} ms`;
+  if (liveSince === undefined) return `${((microseconds - (plainSince ?? 0)) / 1000).toFixed(digits)} ms`;
   const moment = new Date(liveSince + clockAhead + microseconds / 1000);
   return moment.toISOString().slice(11, step < 1e5 ? 23 : step < 1e6 ? 21 : 19);
 }

@@ -114,7 +114,7 @@ const CAUSES = {
   silent: { rule: "silent", what: "the leader's heartbeat was late and probes went unanswered" },
   refused: { rule: "refusal", what: "the leader's process was gone" },
   deposed: { rule: "deposed", what: "the leader said that it no longer led" },
-  handover: { rule: "transfer", what: "the leader asked for it, or its guard did when its process was gone" },
+  handover: { rule: "transfer", what: "the leader handed over" },
 };
 
 /** For what makes a peer take a step: the rule where nothing more precise is known, and why it did. */
@@ -127,6 +127,7 @@ const STEPS = {
   timeout: { rule: "timeout", mark: "doubt", text: "has an election timeout", why: "Its election timer ran out.", what: "It has heard no leader for too long. It checks that the others agree, which this lesson leaves out, and then stands for election." },
   told: { rule: "willingness", text: "is told something", why: "It was told so from outside.", what: "It hears something that no datagram brought: not to stand for election for a while, say." },
   unwatched: { rule: "network", text: "is not watched any more", why: "This page lost its connection to the server beside the cluster.", what: "From here on nothing was seen of it, until the connection was there again." },
+  unlisted: { rule: "members", text: "is no longer asked", why: "The server's cluster.json no longer lists it.", what: "From here on, the page knows only what the other peers remember of it." },
   reported: { rule: "state", text: "says how it is", why: "The peer was asked for its state, and this is what it said. What led to it is in its log, and in raftctl history.", what: "It answers a question (GetState)." },
 };
 
@@ -156,6 +157,8 @@ const WORLD_WORDS = {
   move: { mark: "note", rule: "network", what: "Its host has another address now; the others have to look its name up." },
   configuration: { mark: "crash", rule: "staleFile", what: "Its process ends, and starts again with another cluster.json. Where that is not the one of the others, they believe nothing that it says." },
   members: { mark: "note", rule: "members", what: "Only the members have a vote. During a change, every decision needs a majority of the old members and one of the new members." },
+  joined: { mark: "join", rule: "members", text: "becomes a member", why: "The peers have read a cluster.json that lists it.", what: "Its vote counts from here on." },
+  removed: { mark: "leave", rule: "members", text: "is no longer a member", why: "The peers have read a cluster.json that omits it, or have recovered without it.", what: "Its vote no longer counts, and it is never elected." },
   healing: { mark: "start", rule: "healing", what: "From here on what is named works, and the cluster has to find a leader." },
   trial: { mark: "note", rule: "trial", what: "All is well. What comes now is done to see how long nobody leads." },
 };
@@ -176,7 +179,8 @@ const DATAGRAMS = {
   put: { label: "write", family: "append", rule: "command", what: "A service changes a key of the store. It sends the token that it was started with." },
   putReply: { label: "", family: "append", rule: "command", what: "The store says what has become of a write." },
   members: { label: "members", family: "append", rule: "members", what: "SetMembers: a peer passes its record of the members on." },
-  challenge: { label: "prove it", family: "probe", rule: "challenge", what: "Challenge: what you said is signed with the right key, but it may be old. Say it again for this life of mine." },
+  GetState: { label: "which cluster?", family: "probe", rule: "members", what: "GetState: a peer asks an unknown machine which history it has, so that no second cluster arises." },
+  challenge: { label: "prove it", family: "probe", rule: "challenge", what: "Challenge: what you said is signed with the right key, but it may be old. Say it again, in a new session." },
   refused: { label: "nobody here", family: "refused", rule: "refusal", what: "The host says that no process listens there (connection refused)." },
 };
 
@@ -266,7 +270,7 @@ function reportedNews({ before, after, isLate }) {
   if (!wasSeen) return STEPS.reported;
   const isOther = after.command !== before.command && after.command in COMMAND_NEWS;
   if (isOther) return { ...COMMAND_NEWS[after.command], isTold: true };
-  if (after.command === "running" && after.pid !== before.pid) return RESTARTED;
+  if (after.command === "running" && before.pid && after.pid !== before.pid) return RESTARTED;
   if (after.mayVote && !before.mayVote) return { text: "may vote", rule: "rightToVote" };
   if (after.commit > before.commit) {
     return { text: `has committed up to ${after.commit}`, rule: after.role === "leader" ? "commit" : "followCommit" };
@@ -509,7 +513,7 @@ function datagramRules(recording, datagram) {
 /** What Figure 2 and we call a part of the state. */
 const STATE_NAMES = {
   process: "process", role: "role", term: "currentTerm", vote: "votedFor", leader: "leader",
-  mayVote: "may vote", commit: "commitIndex", last: "last log entry", log: "log[]", votes: "votes", timer: "election timer",
+  member: "member", mayVote: "may vote", commit: "commitIndex", last: "last log entry", log: "log[]", votes: "votes", timer: "election timer",
   health: "leader's health", followers: "next, match", lease: "lease", command: "command", store: "store",
 };
 
@@ -518,6 +522,7 @@ function stateWords(name, value, recording, now) {
   if (value === null || value === undefined) return "–";
   switch (name) {
     case "mayVote": return value ? "yes" : "not yet";
+    case "member": return value ? "yes" : "no";
     case "log": return value.length ? value.map((term) => `${term}`).join(" ") : "empty";
     case "votes":
       return `yes: ${value.granted.join(", ") || "–"}; no: ${value.refused.join(", ") || "–"}`;

@@ -25,19 +25,26 @@ struct Overview {
         return "{\n\(fields.joined(separator: ",\n"))\n}\n"
     }
 
-    /// A row for each service and a column for each machine; below, the verdicts that tell more.
-    func table(_ paint: Paint) -> [String] {
+    /// The machines of all services, in the order in which the files first name them.
+    var machines: [String] {
         var machines: [String] = []
         for place in rows.flatMap(\.places) where !machines.contains(place.machine) {
             machines.append(place.machine)
         }
-        let cells = rows.map { row -> [Table.Cell] in
-            let places = row.places
-            return [Table.Cell(row.service.name)]
-                + machines.map { machine in
-                    places.first { $0.machine == machine }?.peer.summary ?? .init("-", .faint)
-                }
+        return machines
+    }
+
+    /// What each of the ``machines`` does for a service.
+    func cells(of row: Row) -> [Table.Cell] {
+        let places = row.places
+        return machines.map { machine in
+            places.first { $0.machine == machine }?.peer.summary ?? .init("-", .faint)
         }
+    }
+
+    /// A row for each service and a column for each machine; below, the verdicts that tell more.
+    func table(_ paint: Paint) -> [String] {
+        let cells = rows.map { [Table.Cell($0.service.name)] + self.cells(of: $0) }
         let table = Table(columns: (["SERVICE"] + machines).map { ($0, false) }, rows: cells)
         let verdicts = rows.filter(\.view.hasTrouble).map { row in
             paint("\(row.service.name): \(row.view.verdict)", row.view.isHealthy ? .doubtful : .bad)
@@ -53,7 +60,7 @@ extension ClusterView {
 
 extension PeerView {
     /// What the peer does for its service, in a word or two.
-    fileprivate var summary: Table.Cell {
+    var summary: Table.Cell {
         guard let report else { return .init("unreachable", .bad) }
         let role = report.roleCell
         guard role.text != report.role.rawValue else { return report.activity }

@@ -95,6 +95,7 @@ extension CommandContext {
             return try peersHere(client, named: id(word, client), by: "")
         }
         try client.resolveNames(until: deadline - timeout / 2)
+        try searchHere(client)
         let peers = client.configuration.peers
         let here = try client.peersHere()
         // A name without an address might be this machine's.
@@ -105,12 +106,14 @@ extension CommandContext {
     }
 
     /// Drains these peers, and waits until the cluster can do without them.
-    fileprivate func drain(_ ids: [NodeID], _ client: ClusterClient) throws -> String {
+    func drain(_ ids: [NodeID], _ client: ClusterClient) throws -> String {
         guard ids.count < client.configuration.peers.count else {
             throw CommandError("all its peers are on this machine, so nothing was drained")
         }
-        for id in ids where try demand(.drain, of: id, client).leader == id {
-            _ = try successor(of: id, client) { !ids.contains($0.leader) }
+        try awaitWarmSuccessor(of: ids, client)
+        let context = restarted
+        for id in ids where try context.demand(.drain, of: id, client).leader == id {
+            _ = try context.successor(of: id, client) { !ids.contains($0.leader) }
         }
         let (found, view) = try client.leader(until: .now + timeout) {
             $1.obstacle(toLosing: ids) == nil
@@ -120,6 +123,27 @@ extension CommandContext {
             throw CommandError("\(drained), but \(view.obstacle(toLosing: ids) ?? view.verdict)")
         }
         return "\(drained); \(found)"
+    }
+
+    /// Waits until another peer could take the service over at once, if one of these peers runs it.
+    private func awaitWarmSuccessor(of ids: [NodeID], _ client: ClusterClient) throws {
+        func obstacle(_ view: ClusterView) -> Finding? {
+            guard let leader = view.agreement.leadership?.leader, ids.contains(leader) else {
+                return nil
+            }
+            return view.changingReports { if ids.contains($0.id) { $0.isDrained = true } }
+                .withoutSuccessor
+        }
+        let patience = waitingByDefault(.seconds(30))
+        var view = try client.view(until: .now + timeout / 4)
+        // Only a standby that is warming has no remedy but to wait.
+        while let found = obstacle(view) {
+            guard found.remedy == nil, .now < patience.deadline else {
+                throw CommandError("nothing was drained, because \(found.text)")
+            }
+            Poll.pause(for: .milliseconds(100))
+            view = try client.view(until: .now + timeout / 4)
+        }
     }
 
     fileprivate func undrain(_ ids: [NodeID], _ client: ClusterClient) throws -> String {
@@ -134,9 +158,7 @@ extension ClusterView {
         guard let leader = agreement.leadership?.leader else { return "there is \(verdict)" }
         guard !ids.contains(leader) else { return "this machine still leads; see raftctl state" }
         let others = peers.filter { !ids.contains($0.id) }.map { peer in
-            let hasBadDisk = peer.report.map { $0.isDiskFull || $0.isDiskHung } ?? false
-            let obstacle = hasBadDisk ? "its disk takes no writes" : obstacleToReadiness(of: peer)
-            return obstacle.map { " (peer \(peer.id): \($0))" }
+            obstacleToVoting(of: peer).map { " (peer \(peer.id): \($0))" }
         }
         guard others.count(where: { $0 == nil }) < quorum else { return nil }
         return "the cluster has no majority without this machine"

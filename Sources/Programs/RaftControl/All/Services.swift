@@ -22,13 +22,11 @@ struct Services {
     /// Why the other files cannot be used, a sentence each that names the file.
     private(set) var problems: [String] = []
 
-    private static let systemDirectory = "/etc/raft"
-
     /// Reads every file; a link such as `cluster.json` to another file is not another cluster.
     ///
     /// - Throws: ``CommandError``, if the directory has no cluster.
     init(in given: String?) throws {
-        let directory = given ?? Self.systemDirectory
+        let directory = given ?? ClusterConfiguration.systemDirectory
         var seen: Set<String> = []
         for name in try Self.fileNames(in: directory) {
             let path = directory + (directory.hasSuffix("/") ? "" : "/") + name

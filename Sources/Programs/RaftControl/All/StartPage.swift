@@ -2,6 +2,7 @@ internal import RaftHTTP
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftPage
 internal import RaftWire
 
 /// The paths of `raftctl serve --all` that are about all clusters: `/`, `/state` and `/metrics`.
@@ -34,7 +35,7 @@ struct StartPage {
     /// The response for a path; `nil` until every cluster has contributed.
     func response(for path: String, at now: Instant) -> Response? {
         switch path {
-        case "/": overview.map { Response(.ok, .html, html($0, at: now), policy: Self.policy) }
+        case "/": overview.map { page($0, at: now) }
         case "/state": overview.map { Response(.ok, .json, $0.json) }
         case "/metrics": exposition.map { Response(.ok, .metrics, $0.text) }
         case "*": Response(.ok)
@@ -66,51 +67,60 @@ struct StartPage {
 }
 
 extension StartPage {
-    private static let policy = Response.strictPolicy + "; style-src 'unsafe-inline'; img-src data:"
-
-    private func html(_ overview: Overview, at now: Instant) -> String {
-        let items =
-            overview.rows.map { item($0, at: now) }
-            + problems.map { #"<li class="bad">\#($0.inHTML)</li>"# }
-        return """
-            <!doctype html>
-            <html lang="en">
-            <meta charset="utf-8">
-            <meta name="viewport" content="width=device-width">
-            <meta http-equiv="refresh" content="5">
-            <link rel="icon" href="data:,">
-            <title>Services</title>
-            <style>
-            html { color-scheme: light dark; font: 1rem/1.5 system-ui, sans-serif }
-            body { max-width: 50rem; margin: 2rem auto; padding: 0 1rem }
-            ul { list-style: none; padding: 0 }
-            li { border-left: .4rem solid grey; margin: .8rem 0; padding: .2rem .8rem }
-            a { color: inherit; font-weight: 600 }
-            small { display: block; opacity: .75 }
-            .good { border-color: seagreen } .warning { border-color: darkorange } .bad { border-color: crimson }
-            </style>
-            <h1>Services</h1>
-            <ul>
-            \(items.joined(separator: "\n"))
-            </ul>
-
-            """
+    /// The grid of `raftctl state --all`, below what is wrong.
+    private func page(_ overview: Overview, at now: Instant) -> Response {
+        let headlines = overview.rows.map { headline(of: $0, at: now) }
+        let troubled = headlines.count { $0.tone != .good } + problems.count
+        let total = counted(headlines.count + problems.count, "service")
+        let isBad = !problems.isEmpty || headlines.contains { $0.tone == .bad }
+        let tone: Tone = isBad ? .bad : troubled > 0 ? .warning : .good
+        let title = troubled == 0 ? "All is well with \(total)" : "Look at \(troubled) of \(total)"
+        let findings =
+            zip(overview.rows, headlines).flatMap { row, headline in
+                headline.findings.map { $0.html(about: row.service.name) }
+            } + problems.map { #"<li data-tone="bad"><b>\#($0.inHTML)</b></li>"# }
+        let columns = (["service"] + overview.machines + ["state"])
+            .map { #"<th scope="col">\#($0.inHTML)</th>"# }
+        let rows = zip(overview.rows, headlines).map { html(of: $0, $1, in: overview) }
+        let page = StillPage(
+            title: title,
+            body: """
+                <header><div id="headline" data-tone="\(tone.rawValue)"><h1>\(title)</h1>
+                <ul id="findings">\(findings.joined(separator: "\n"))</ul></div></header>
+                <main id="grid" class="scrolled"><table>
+                <thead><tr>\(columns.joined())</tr></thead>
+                <tbody>\(rows.joined(separator: "\n"))</tbody>
+                </table></main>
+                """)
+        return Response(.ok, .html, page.html, policy: page.policy + "; frame-ancestors 'none'")
     }
 
-    /// A service's headline, as a link to its page.
-    private func item(_ row: Overview.Row, at now: Instant) -> String {
+    /// A service's headline, with a duration in place of the marks that the live page fills in.
+    private func headline(of row: Overview.Row, at now: Instant) -> Headline {
         var watch = ServiceWatch(Machines(row.service.configuration))
-        let headline = watch.headline(for: row.view, at: now)
-        var text = headline.text
-        let mark = "since {since}"
-        if let since = headline.since, text.hasSuffix(mark) {
-            text = "\(text.dropLast(mark.count))for \((now - since).inWords)"
+        var headline = watch.headline(for: row.view, at: now)
+        for mark in ["since {since}", "for {for}"] where headline.text.hasSuffix(mark) {
+            let span = now - (headline.since ?? now)
+            headline.text = "\(headline.text.dropLast(mark.count))for \(span.inWords)"
         }
-        let name = row.service.name
-        if !text.hasPrefix("\(name) ") { text = "\(name): \(text)" }
-        let advice = headline.advice.isEmpty ? [row.view.verdict] : headline.advice
-        return #"<li class="\#(headline.tone.rawValue)"><a href="cluster/\#(name.inHTML)/">"#
-            + "\(text.inHTML)</a><small>\(advice.joined(separator: "; ").inHTML)</small></li>"
+        return headline
+    }
+
+    private func html(of row: Overview.Row, _ headline: Headline, in overview: Overview) -> String {
+        let name = row.service.name.inHTML
+        let cells = overview.cells(of: row).map {
+            #"<td data-tone="\#($0.colour.tone.rawValue)"><span class="doing">\#($0.text.inHTML)</span></td>"#
+        }
+        return #"<tr><th scope="row"><a href="cluster/\#(name)/">\#(name)</a></th>"#
+            + "\(cells.joined())<td>\(headline.text.inHTML)</td></tr>"
+    }
+}
+
+extension Headline.Remark {
+    fileprivate func html(about service: String) -> String {
+        let step = remedy.map { ": \($0.inHTML)" } ?? ""
+        return #"<li data-tone="\#(tone.rawValue)"><b>\#(service.inHTML): \#(cause.inHTML)</b>"#
+            + "\(step).</li>"
     }
 }
 

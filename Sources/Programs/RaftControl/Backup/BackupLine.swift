@@ -44,12 +44,11 @@ extension BackupLine {
         guard !object.isDocument else { throw .oneDocument }
         guard let name = try object.string("key") else { throw .lacking("key") }
         guard object["create_revision"] == nil else { throw .ofEtcd }
+        guard !object.isOfConsul else { throw .ofConsul }
         switch (try object.string("value"), try object.string("value64")) {
-        case (nil, nil): throw object["flags"] == nil ? .lacking("value") : .ofConsul
+        case (nil, nil): throw .lacking("value")
         case (_?, _?): throw .invalid("the line has both value and value64: remove one")
-        case (let text?, nil):
-            guard object["flags"] == nil else { throw .ofConsul }
-            value = Array(text.utf8)
+        case (let text?, nil): value = Array(text.utf8)
         case (nil, let encoded?):
             guard let bytes = Base64.bytes(of: encoded) else {
                 throw .invalid("value64 is padded Base64")
@@ -109,6 +108,18 @@ extension JSONValue {
         if case .list = self { return true }
         guard case .object(let members) = self, self["key"] == nil else { return false }
         return members.contains { if case .list = $0.value { true } else { false } }
+    }
+
+    /// Whether this has Consul's fields and no others: a number in `flags`, and then Base64 in `value`.
+    fileprivate var isOfConsul: Bool {
+        guard case .object(let members) = self, case .number? = self["flags"] else { return false }
+        let names = members.map(\.key).filter { !["key", "namespace", "partition"].contains($0) }
+        switch self["value"] {
+        case nil, .null?: return names.allSatisfy(["flags", "value"].contains)
+        case .string(let text)?:
+            return names == ["flags", "value"] && Base64.bytes(of: text) != nil
+        case .number?, .bool?, .list?, .object?: return false
+        }
     }
 
     /// The text in a field; `nil` if the field is not there, or null.

@@ -14,7 +14,9 @@ extension Command {
                 Checks whether the configuration is valid, whether all names can be looked up,
                 whether all peers answer and agree, whether the paths from this machine carry
                 long datagrams and fit the timing, and whether the store has room.
-                Exits with 0 if everything is in order.
+                It also checks whether the service runs, and whether it could move if its machine
+                were lost. Exits with 0 if everything is in order. A small cluster, a drain and a
+                coming upgrade are only warnings.
 
                 With --all, it also looks for clusters with the same name or port, and for priorities that
                 pile the services on one machine if another fails.
@@ -34,19 +36,17 @@ extension Command {
             keyFile: context.arguments.value(.keyFile) ?? client.configuration.keyFile)
         try client.resolveNames(until: context.deadline)
         for problem in client.addressProblems { checklist.add(.bad, problem) }
-        var query = client.query(.state)
-        try client.run(&query, until: .now + context.timeout)
-        var view = query.view(of: client.configuration, at: .now)
-        if client.followMembers(in: view, until: .now + context.timeout) {
-            query = client.query(.state)
-            try client.run(&query, until: .now + context.timeout)
-            view = query.view(of: client.configuration, at: .now)
-        }
+        var (view, roundTrips) = try client.examine(
+            until: .now + context.timeout, isGood: \.isSettled)
         try client.addWait(to: &view, until: .now + context.timeout)
         let unknown = client.configuration.peers.indices.map(client.lookupProblem)
         view.patience = context.timeout
         for (index, peer) in view.peers.enumerated() {
-            checklist.add(peer, roundTrip: query.targets[index].roundTrip, unknown: unknown[index])
+            if peer.report != nil, let other = client.otherAddress(ofPeerAt: index) {
+                checklist.add(peer, answeringAt: other)
+            } else {
+                checklist.add(peer, roundTrip: roundTrips[index], unknown: unknown[index])
+            }
         }
         // Ten attempts at least, so that random losses do not look like a narrow path.
         let narrow = try client.peersBehindNarrowPath(
@@ -54,11 +54,18 @@ extension Command {
             patience: max(context.timeout, .seconds(1)))
         for index in narrow { checklist.add(narrowPathTo: view.peers[index]) }
         checklist.add(
-            roundTrips: query.targets.compactMap(\.roundTrip), client.configuration.timing, in: view
+            roundTrips: roundTrips.compactMap(\.self), client.configuration.timing, in: view
         )
         checklist.add(storeOf: view)
-        if let advice = view.mixedStandbys { checklist.add(.doubtful, advice) }
-        checklist.add(view.isHealthy ? .good : .bad, view.verdict)
+        for finding in view.findings where finding.isSummarized && finding.severity == .advice {
+            checklist.add(.doubtful, finding.text)
+        }
+        // The rows of `raftctl state` show these, so its last line does not.
+        for finding in view.findings where !finding.isSummarized && finding.severity == .fault {
+            guard finding.peers.contains(where: { view.report(of: $0) != nil }) else { continue }
+            checklist.add(.bad, finding.text)
+        }
+        checklist.add(view.isSound ? .good : .bad, view.verdict)
         return checklist
     }
 }
@@ -100,6 +107,13 @@ extension Checklist {
         }
     }
 
+    fileprivate mutating func add(_ peer: PeerView, answeringAt other: SocketAddress) {
+        add(
+            .bad,
+            "peer \(peer.id) at \(peer.peer.address) answers only at \(other): restart it with this "
+                + "file, or correct the file")
+    }
+
     fileprivate mutating func add(narrowPathTo peer: PeerView) {
         add(
             .bad,
@@ -126,8 +140,4 @@ extension Checklist {
                 + "lose its lease; "
                 + Observation.advice(timing.electionTimeout(forRoundTrip: longest)))
     }
-}
-
-extension PeerQuery.Target {
-    fileprivate var roundTrip: Duration? { replies.last.map { $0.at - $0.asked } }
 }

@@ -18,7 +18,8 @@ extension Command {
                 keys, run it on the peer's own machine.
 
                 With --all, it exits with 0 only if this machine then leads nothing, and each cluster
-                keeps its majority without it.
+                keeps its majority without it. Before it stops a service, it waits for a standby that
+                is ready (default --timeout 30s), and drains nothing in that cluster if there is none.
                 """,
             flags: [.all], operands: [.init("ID", isOptional: true)],
             examples: [

@@ -50,7 +50,7 @@ extension ClusterConfiguration {
     /// The changes of leader that these peers remember, merged; `nil` if none of them answers.
     func timeline(of targets: [PeerQuery.Target]) -> LeaderTimeline? {
         let histories = zip(peers, targets).compactMap { peer, target in
-            target.replies.isEmpty ? nil : PeerHistory(of: peer.id, target.replies)
+            target.replies.isEmpty ? nil : RememberedChanges(of: peer.id, target.replies)
         }
         return histories.isEmpty ? nil : LeaderTimeline(histories)
     }

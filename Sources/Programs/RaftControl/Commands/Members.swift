@@ -21,6 +21,7 @@ extension Command {
                 This shows the members, whether each peer's file lists the same ids as the local one,
                 and what a change waits for. Exits with 0 if the committed members are the peers of
                 the file, each with its present disk. A member that does not answer counts as having it.
+                Exits with 1 if a peer hears another cluster of this name.
 
                 A cluster is fixed until all of its peers have answered with this version or a later
                 one. Until then, a change of the members needs restarts.
@@ -35,9 +36,16 @@ extension Command {
         var status = try client.membersStatus(within: round)
         // A member that is just starting may have an empty disk.
         let grace = Instant.now + .seconds(1)
-        while isWaiting, !status.waitingFor.isEmpty || status.hasSilentPeer && .now < grace,
-            .now < context.deadline
-        {
+        // New machines that have just founded a cluster hear an older one within two of its rounds.
+        var quietFrom = Instant.now
+        while isWaiting, .now < context.deadline {
+            if !status.waitingFor.isEmpty {
+                quietFrom = .now
+            } else if !(status.hasSilentPeer && .now < grace),
+                !status.mayBeNew || .now >= quietFrom + .milliseconds(500)
+            {
+                break
+            }
             Poll.pause(for: .milliseconds(20))
             status = try client.membersStatus(within: round)
         }
@@ -48,11 +56,16 @@ extension Command {
 
 extension ClusterClient {
     /// Asks the peers of the file, and the members that they name.
-    fileprivate func membersStatus(within span: Duration) throws -> MembersStatus {
+    func membersStatus(within span: Duration) throws -> MembersStatus {
         var status = MembersStatus(configuration, try membersReports(until: .now + span))
         if let record = status.record, follow(record) {
             status = MembersStatus(configuration, try membersReports(until: .now + span))
         }
+        guard status.needsStates else { return status }
+        var query = query(.state)
+        query.limit(to: status.answering.compactMap(index))
+        try run(&query, until: .now + span)
+        status.states = query.view(of: configuration, at: .now).reports
         return status
     }
 }

@@ -1,5 +1,6 @@
 internal import RaftCommandLine
 internal import RaftPOSIX
+internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
 internal import RaftWire
@@ -38,7 +39,14 @@ extension Command {
         }
         let targets = try client.replies(
             to: .metrics(after: 0), ofPeersAt: asked, until: context.deadline)
-        try context.console.write(client.configuration.exposition(of: targets, at: asked))
+        let configuration = client.configuration
+        // A silent peer decides the verdict, and has used up the time.
+        let deadline =
+            Instant.now + (targets.allSatisfy { $0.metrics != nil } ? context.timeout : .zero)
+        let view =
+            context.arguments.has(.metricsHere)
+            ? nil : try client.examine(until: deadline, isGood: \.isSettled).view
+        try context.console.write(configuration.exposition(of: targets, at: asked, judging: view))
         guard targets.haveMetrics else {
             throw client.configuration.nobodyAnswers(of: asked, within: context.timeout)
         }
@@ -47,11 +55,14 @@ extension Command {
 }
 
 extension ClusterConfiguration {
-    /// The metrics of these peers, merged, and whether each of them answered.
-    func exposition(of targets: [PeerQuery.Target], at indices: [Int]) -> String {
+    /// The metrics of these peers, merged, whether each of them answered, and the verdict on a view.
+    func exposition(
+        of targets: [PeerQuery.Target], at indices: [Int], judging view: ClusterView? = nil
+    ) -> String {
         let texts = indices.map { (peers[$0].id, targets[$0].metrics) }
         var exposition = Exposition()
         exposition.add(reachable: texts.map { ($0, $1 != nil) }, of: cluster)
+        if let view { exposition.add(isHealthy: view.passesCheck, of: cluster) }
         for (_, text) in texts { exposition.add(text ?? "") }
         return exposition.text
     }

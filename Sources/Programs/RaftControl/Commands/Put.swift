@@ -1,3 +1,4 @@
+internal import RaftClient
 internal import RaftCommandLine
 internal import RaftJSON
 internal import RaftPOSIX

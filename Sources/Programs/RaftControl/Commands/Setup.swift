@@ -12,11 +12,10 @@ extension Command {
                 names. Anybody who can read that file can speak for every peer, so only the user that runs
                 raftd may read it.
                 """,
-            excluding: [.configuration, .keyFile, .timeout, .json],
+            excluding: [.configuration, .cluster, .keyFile, .timeout, .json],
             examples: ["(umask 077; raftctl keygen > cluster.key)"])
     ) { context in
-        let bytes = (0..<Key.byteCount).map { _ in UInt8.random(in: .min ... .max) }
-        try context.console.write(KeyFile.line(of: bytes) + "\n")
+        try context.console.write(KeyFile.randomLine())
         return .done
     }
 
@@ -27,7 +26,7 @@ extension Command {
                 Prints a script that completes command lines of raftctl with the Tab key.
                 """,
             operands: [.init("a shell", choices: Shell.allCases.map(\.rawValue))],
-            excluding: [.configuration, .keyFile, .timeout, .json],
+            excluding: [.configuration, .cluster, .keyFile, .timeout, .json],
             examples: [
                 "raftctl completions bash > ~/.local/share/bash-completion/completions/raftctl",
                 "raftctl completions zsh > ~/.zfunc/_raftctl",
@@ -38,5 +37,12 @@ extension Command {
         guard let shell else { preconditionFailure("the syntax takes only shells") }
         try context.console.write(Raftctl.syntax.completions(shell))
         return .done
+    }
+}
+
+extension KeyFile {
+    /// A line with a new key.
+    static func randomLine() -> String {
+        line(of: (0..<Key.byteCount).map { _ in UInt8.random(in: .min ... .max) }) + "\n"
     }
 }

@@ -36,7 +36,10 @@ extension CommandContext {
         // A lease query delays a successor, so send it only for programs, which may rely on the
         // lease.
         let client = try connect()
-        var view = try client.view(asking: isJSON ? .lease : .state, until: deadline)
+        var view =
+            isJSON
+            ? try client.view(asking: .lease, until: deadline)
+            : try client.examine(until: deadline) { $0.pathFindings.isEmpty }.view
         try client.addWait(to: &view, until: .now + timeout)
         view.patience = timeout
         return view

@@ -10,6 +10,8 @@ extension Flag {
     fileprivate static let not = Flag("--not", .required("ID"), "only a leader other than ID")
     fileprivate static let here = Flag(
         "--here", .optional("ID"), "only this machine's peer, once it holds the lease")
+    fileprivate static let ready = Flag(
+        "--ready", "wait until the cluster can lose any one peer (default --timeout 60s)")
 }
 
 extension Command {
@@ -22,13 +24,22 @@ extension Command {
 
                 With --here it returns when this machine's peer leads and holds the lease. This machine's peer
                 has one of its addresses, or the given ID.
+
+                With --ready it returns when the service runs and the cluster can lose any one peer:
+                every member answers, votes and has the log, the members are not changing, and every
+                standby is ready. Otherwise it prints what is missing. Use it between two steps of a
+                rolling restart.
                 """,
-            flags: [.termAfter, .not, .here],
+            flags: [.termAfter, .not, .here, .ready],
             examples: [
                 "raftctl wait --term-after 4 --not 2 --timeout 5000",
                 "raftctl wait --here --timeout 86400000 && ./only-on-the-leader",
+                "systemctl restart raftd@cluster && raftctl wait --ready",
             ])
     ) { context in
+        guard !context.arguments.has(.ready) else {
+            return try context.waitingByDefault(.seconds(60)).waitUntilReady()
+        }
         let client = try context.connect()
         let term = try context.arguments.number(.termAfter, in: 0...Term.last.number)
         let other = try context.id(.not, client)
@@ -43,6 +54,7 @@ extension Command {
                 guard let local else { return true }
                 return local.contains(found.leader)
                     && view.report(of: found.leader)?.holdsLease == true
+                    && client.isHere(found.leader)
             }
             guard let leadership else {
                 let wanted =
@@ -55,5 +67,29 @@ extension Command {
             try context.write(leadership, client)
             return .done
         }
+    }
+}
+
+extension CommandContext {
+    fileprivate func waitUntilReady() throws -> ExitStatus {
+        if let other = [Flag.termAfter, .not, .here].first(where: arguments.has) {
+            throw arguments.mistake(
+                "--ready is about the whole cluster, so it excludes \(other.name)")
+        }
+        let client = try connect()
+        var view: ClusterView
+        // A good view can age in the moment between the end of an examination and its result.
+        repeat {
+            (view, _) = try client.examine(until: deadline, patience: timeout) {
+                $0.obstaclesToRollout.isEmpty
+            }
+        } while !view.obstaclesToRollout.isEmpty && Instant.now < deadline
+        guard view.obstaclesToRollout.isEmpty, let leadership = view.agreement.leadership else {
+            try client.addWait(to: &view, until: .now + .milliseconds(500))
+            let missing = view.obstaclesToRollout.map(\.text).joined(separator: "; ")
+            throw CommandError("not ready after \(timeout.inWords): \(missing)")
+        }
+        try write(leadership, client)
+        return .done
     }
 }

@@ -42,7 +42,7 @@ struct LeaderTimeline: Equatable {
     private(set) var tenures: [Tenure] = []
 
     /// Merges the histories of the peers; each begins at the peer's start, with the oldest change.
-    init(_ histories: [PeerHistory]) {
+    init(_ histories: [RememberedChanges]) {
         for history in histories {
             for change in history.changes { note(change, in: history) }
         }
@@ -51,7 +51,7 @@ struct LeaderTimeline: Equatable {
         noteGaps()
     }
 
-    private mutating func note(_ change: PeerHistory.Change, in history: PeerHistory) {
+    private mutating func note(_ change: RememberedChanges.Change, in history: RememberedChanges) {
         guard let leader = change.leader else { return }
         let leadership = Leadership(leader: leader, term: change.term)
         guard let index = tenures.firstIndex(where: { $0.leadership == leadership }) else {
@@ -74,9 +74,9 @@ struct LeaderTimeline: Equatable {
     ///
     /// A change to no leader ends the tenure before it. But if the same leader comes back next, its
     /// tenure has not ended.
-    private mutating func noteEnds(in history: PeerHistory) {
+    private mutating func noteEnds(in history: RememberedChanges) {
         var last: Leadership?
-        var end: PeerHistory.Change?
+        var end: RememberedChanges.Change?
         for change in history.changes {
             if let leader = change.leader {
                 let leadership = Leadership(leader: leader, term: change.term)
@@ -93,7 +93,7 @@ struct LeaderTimeline: Equatable {
     ///
     /// If that is the leader's own and a follower's comes later, the leader did not hang.
     private mutating func noteEnd(
-        of leadership: Leadership?, _ end: PeerHistory.Change?, by peer: NodeID
+        of leadership: Leadership?, _ end: RememberedChanges.Change?, by peer: NodeID
     ) {
         guard let end, let index = tenures.firstIndex(where: { $0.leadership == leadership }) else {
             return
@@ -173,7 +173,7 @@ extension LeaderTimeline.Tenure {
 
 extension LeaderTimeline.Bound {
     /// How exact a gap is that begins with this change to no leader.
-    fileprivate init?(after change: PeerHistory.Change, isOwn: Bool) {
+    fileprivate init?(after change: RememberedChanges.Change, isOwn: Bool) {
         if isOwn {
             // A leader that hangs learns of its end only when it runs again.
             let reason = change.cause.flatMap(StepDownReason.Kind.init)

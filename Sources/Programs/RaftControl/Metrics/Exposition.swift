@@ -60,6 +60,14 @@ struct Exposition {
                 + samples.joined())
     }
 
+    /// Adds the verdict on a cluster.
+    mutating func add(isHealthy: Bool, of cluster: String) {
+        let name = "raft_healthy"
+        add(
+            "# HELP \(name) Whether the service runs once and can move, as raftctl check says.\n"
+                + "# TYPE \(name) gauge\n\(name){cluster=\"\(cluster)\"} \(isHealthy ? 1 : 0)\n")
+    }
+
     /// The merged text; the metrics are in the order in which they were added.
     var text: String {
         families.flatMap { family in family.comments + family.samples.map(\.line) }

@@ -22,7 +22,7 @@ struct CommandContext {
     init(_ arguments: ParsedArguments, _ console: Console) throws(UsageError) {
         self.arguments = arguments
         self.console = console
-        configurationPath = ClusterConfiguration.path(given: arguments.value(.configuration))
+        configurationPath = try arguments.configurationPath()
         timeout =
             try arguments.duration(
                 .timeout, in: .milliseconds(1) ... .seconds(86_400), unit: .milliseconds)
@@ -34,6 +34,13 @@ struct CommandContext {
     func waitingByDefault(_ span: Duration) -> CommandContext {
         var context = self
         if !arguments.has(.timeout) { (context.timeout, context.deadline) = (span, .now + span) }
+        return context
+    }
+
+    /// The same context with the whole timeout ahead of it.
+    var restarted: CommandContext {
+        var context = self
+        context.deadline = .now + timeout
         return context
     }
 
@@ -66,6 +73,7 @@ struct CommandContext {
         guard let number = UInt64(word), number <= Term.last.number else {
             throw arguments.mistake("the id of a peer is a whole number, not \(word.printable)")
         }
+        if client.index(of: NodeID(number)) == nil { try client.followSignposts() }
         // Asking the peers adds the members that the file omits.
         if client.index(of: NodeID(number)) == nil {
             _ = try? client.view(until: min(deadline, .now + .milliseconds(500)))
@@ -92,6 +100,7 @@ struct CommandContext {
         // If the name server is silent, keep half of the time to ask a peer that needs no name
         // server.
         try client.resolveNames(until: deadline - timeout / 2)
+        try searchHere(client)
         if try client.peersHere().isEmpty { try client.resolveNames(until: deadline) }
         let ids = try client.peersHere().map { client.configuration.peers[$0].id }
         guard !ids.isEmpty else {
@@ -100,6 +109,14 @@ struct CommandContext {
                     + "peer with \(spelling)")
         }
         return ids
+    }
+
+    /// Looks for this machine's members that the file omits or moves, if no peer of the file is here.
+    ///
+    /// A drain always looks, because its caller is about to stop all peers of this machine.
+    func searchHere(_ client: ClusterClient) throws {
+        let isDrain = arguments.command == "drain" || arguments.command == "undrain"
+        if try isDrain || client.peersHere().isEmpty { try client.searchHere(until: deadline) }
     }
 
     /// The verdict on a view, which says how long the peers had to answer.

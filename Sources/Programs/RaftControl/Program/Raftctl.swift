@@ -1,6 +1,7 @@
 internal import RaftCommandLine
 internal import RaftPOSIX
 internal import RaftConfiguration
+internal import RaftResources
 internal import RaftStore
 
 /// The program `raftctl`, except for the call to `exit`.
@@ -9,7 +10,8 @@ package enum Raftctl {
     ///
     /// To add one, add a file in `Commands` and its name here.
     static let commands: [Command] =
-        [.state, .leader, .wait, .transfer, .drain, .undrain, .members, .recover, .vouch]
+        [.initialize, .invite, .join, .leave]
+        + [.state, .leader, .wait, .transfer, .drain, .undrain, .members, .recover, .vouch]
         + [.watch, .history, .metrics] + storeCommands
         + [.lead, .check, .serve, .keygen, .completions]
 
@@ -63,24 +65,28 @@ package enum Raftctl {
         // With --json, programs read the standard error of these commands.
         let isQuiet =
             arguments.has(.json) && storeCommands.contains { $0.syntax.name == arguments.command }
-        for conflict in arguments.conflicts(except: [.host]) where !isQuiet {
+        let repeatable = [Flag.host, .witness] + ServiceOptions.repeatable
+        for conflict in arguments.conflicts(except: repeatable) where !isQuiet {
             guard !arguments.has(.all) else { throw arguments.mistake(conflict) }
             StandardStream.error.write("raftctl: warning: \(conflict); the last one counts\n")
         }
     }
 
     static let syntax = ProgramSyntax(
-        "raftctl", "ask the peers of a Raft cluster who leads",
+        "raftctl", "set up a Raft cluster, ask who leads, and steer it",
         explanation:
-            "Asks the peers of a Raft cluster who leads. Flags may stand anywhere on the line.",
-        flags: [.configuration, .keyFile, .timeout, .json], commands: commands.map(\.syntax),
+            "Sets up a Raft cluster, asks its peers who leads, and steers them. Flags may stand "
+            + "anywhere on the line.",
+        flags: [.configuration, .cluster, .keyFile, .timeout, .json],
+        commands: commands.map(\.syntax),
         needsCommand: true,
         sections: [
             .init(
                 "Configuration",
                 """
-                Without --config, this is the file that RAFT_CONFIG names, else cluster.json
-                in the working directory, else /etc/raft/cluster.json.
+                Without --config and --cluster, this is the file that RAFT_CONFIG names, else
+                cluster.json in the working directory, else /etc/raft/cluster.json, else the
+                only *.json in /etc/raft.
 
                 If the cluster has keys and raftctl can read the key file, it signs its
                 requests and accepts only signed replies. If this user may not read the
@@ -91,20 +97,23 @@ package enum Raftctl {
                 """
                 0   yes, or done
                 1   there is no agreed leader, or no peer answers; the key is not in the
-                    store, or the condition of a change is not met
+                    store, or the condition of a change is not met; init or join refuses
                 64  usage error
                 71  a system call failed, for example because the disk is full
                 73  the store is full
                 75  no peer answered in time, or the outcome of a change is unknown
                 77  the leadership of a change is over or has not begun, or the store
-                    needs a key file
-                78  bad configuration, or a key file that is missing or bad
+                    needs a key file; the command needs root
+                78  bad configuration, or a key file that is missing or bad; this machine
+                    cannot run the service
                 """),
-        ], examples: ["raftctl state", "raftctl help wait"])
+        ], examples: ["raftctl state", "raftctl help wait"], reference: reference)
 }
 
 extension Flag {
     static let configuration = Flag("--config", .file, "the file that names the peers")
+    static let cluster = Flag(
+        "--cluster", .required("NAME"), "short for --config /etc/raft/NAME.json")
     static let keyFile = Flag(
         "--key-file", .file,
         "the file with the cluster's keys (default: the one that the configuration names)")
@@ -128,7 +137,7 @@ extension ExitStatus {
         case let error as CommandError: self = error.status
         case is UsageError: self = .usage
         case let problem as StoreProblem: self.init(problem)
-        case is ConfigurationError: self = .badConfiguration
+        case is ConfigurationError, is ResourceProblem: self = .badConfiguration
         case _: self = .systemCallFailed
         }
     }

@@ -13,7 +13,7 @@ final class ClusterSite {
         var metrics: String?
     }
 
-    /// The shortest time between two searches for the peers of this machine.
+    /// The shortest time between two searches for peers, and between two readings of the file.
     private static let pause = Duration.seconds(1)
 
     let client: ClusterClient
@@ -21,9 +21,14 @@ final class ClusterSite {
     private var questions: Questions
     private var foundPeersHereAt: Instant?
     private var nextFollowing = Instant.zero
+    private var nextSurvey = Instant.zero
+    private var nextReading = Instant.zero
 
-    /// The path of `cluster.json`, which is read again when the peers have another one.
+    /// The path of `cluster.json`, which is read again while clients ask.
     var path: String?
+
+    /// The last result of a query of the state, and when it came.
+    private var lastView: (view: ClusterView, at: Instant)?
 
     /// Whether something has happened since the last query of the history.
     private var isHistoryOld = false
@@ -54,10 +59,19 @@ final class ClusterSite {
     func beginQuestions(for server: inout HTTPServer, and others: [Questions.Kind], at now: Instant)
     {
         using(&server) {
-            for kind in service.needs + others where questions.isNeeded(kind, at: now) {
-                begin(kind, at: now)
+            var needs = service.needs + others
+            if !needs.isEmpty { readFile(at: now) }
+            let isAboutHere =
+                needs.contains(.here) || service.waiting.contains { $0.path == "/ready" }
+            if isAboutHere { findPeersHere(at: now) }
+            // Only the other peers can name a member of this machine that the file omits.
+            if isAboutHere, service.peersHere.isEmpty, now >= nextSurvey {
+                nextSurvey = now + Self.pause
+                needs.append(.state)
             }
-            if service.waiting.contains(where: { $0.path == "/ready" }) { findPeersHere(at: now) }
+            // The verdict is one of the metrics.
+            if needs.contains(.metrics) { needs.append(.state) }
+            for kind in needs where questions.isNeeded(kind, at: now) { begin(kind, at: now) }
             if service.watchers.isEmpty { questions.endWatching() }
         }
     }
@@ -73,7 +87,6 @@ final class ClusterSite {
     private func begin(_ kind: Questions.Kind, at now: Instant) {
         switch kind {
         case .here:
-            findPeersHere(at: now)
             // The answer of one peer may become too old while the server waits for another.
             let policy = RetryPolicy(
                 retries: RetryPolicy.once.retries, repetition: questions.freshness)
@@ -83,7 +96,7 @@ final class ClusterSite {
         case .state:
             let isWatched = !service.watchers.isEmpty
             questions.begin(
-                kind, client.query(.state, isWatched ? .calm : .once), isRepeated: isWatched,
+                kind, client.query(.paths, isWatched ? .calm : .once), isRepeated: isWatched,
                 at: now)
         case .metrics: questions.begin(kind, client.query(.metrics(after: 0)), at: now)
         case .history: questions.begin(kind, client.query(.history(after: 0)), at: now)
@@ -95,6 +108,10 @@ final class ClusterSite {
     /// This is repeated, because names may resolve late, and a machine may get other addresses.
     private func findPeersHere(at now: Instant) {
         guard foundPeersHereAt.map({ now - $0 >= Self.pause }) ?? true else { return }
+        if (try? client.peersHere())?.isEmpty == true {
+            try? client.followSignposts()
+            if client.configuration != service.configuration { beginAnew() }
+        }
         foundPeersHereAt = now
         // This fails if no file descriptor is available; the last result then stays in use.
         if let found = try? client.peersHere() { service.peersHere = found }
@@ -114,7 +131,9 @@ final class ClusterSite {
             isHistoryOld = true
         }
         answerHere(at: now)
-        let findings = Findings(view: answerState(at: now), metrics: answerMetrics(at: now))
+        let view = answerState(at: now)
+        if let view { lastView = (view, now) }
+        let findings = Findings(view: view, metrics: answerMetrics(at: now))
         answerHistory(at: now)
         if let view = findings.view ?? hereView(at: now) { followMembers(in: view, at: now) }
         return findings
@@ -124,23 +143,27 @@ final class ClusterSite {
         questions.rounds[.here]?.query.view(of: client.configuration, at: now)
     }
 
-    /// Follows a change of the members: reads the file again, and asks the members that it omits.
-    private func followMembers(in view: ClusterView, at now: Instant) {
-        guard now >= nextFollowing else { return }
-        let digest = client.configuration.digest
-        guard
-            view.hasUnknownMembers
-                || view.reports.contains(where: { $0.configuration?.layout != digest.layout })
+    /// Follows a changed file; one that cannot be read, or is another cluster's, changes nothing.
+    private func readFile(at now: Instant) {
+        guard let path, now >= nextReading else { return }
+        nextReading = now + Self.pause
+        guard let file = try? ClusterConfiguration.load(path),
+            file.cluster == client.configuration.cluster, file != client.configuration.asListed,
+            (try? client.follow(file: file)) != nil
         else { return }
+        beginAnew()
+    }
+
+    /// Asks the members that the file omits, for as long as they are members.
+    private func followMembers(in view: ClusterView, at now: Instant) {
+        guard !client.dropFormerMembers(in: view) else { return beginAnew() }
+        guard view.hasUnknownMembers, now >= nextFollowing else { return }
         nextFollowing = now + Self.pause
-        let file = path.flatMap { try? ClusterConfiguration.load($0) }
-        if let file, file.cluster == client.configuration.cluster,
-            file != client.configuration.asListed
-        {
-            guard (try? client.use(file)) != nil else { return }
-        } else if !client.followMembers(in: view, until: now + questions.timeout) {
-            return
-        }
+        if client.followMembers(in: view, until: now + questions.timeout) { beginAnew() }
+    }
+
+    /// Ends all queries, because the client has other peers.
+    private func beginAnew() {
         (service.configuration, service.peersHere, foundPeersHereAt) = (
             client.configuration, [], nil
         )
@@ -177,8 +200,13 @@ final class ClusterSite {
     }
 
     private func answerMetrics(at now: Instant) -> String? {
-        guard let targets = questions.outcome(of: .metrics, at: now)?.targets else { return nil }
-        let text = client.configuration.exposition(of: targets, at: Array(targets.indices))
+        guard let round = questions.rounds[.metrics] else { return nil }
+        let view = lastView.flatMap { $0.at + questions.freshness >= round.began ? $0.view : nil }
+        guard view != nil || now >= round.deadline,
+            let targets = questions.outcome(of: .metrics, at: now)?.targets
+        else { return nil }
+        let text = client.configuration.exposition(
+            of: targets, at: Array(targets.indices), judging: view)
         service.answer(metrics: targets.haveMetrics ? text : nil, at: now)
         return text
     }

@@ -48,7 +48,7 @@ extension ClusterView {
         changingReports {
             $0.command?.since = .zero
             $0.command?.nextTry = nil
-            $0.electionTimer = nil
+            ($0.electionTimer, $0.untried) = (nil, [])
         }
     }
 

@@ -25,8 +25,8 @@ extension Command {
 
                   /         a page that shows the cluster live
                   /leader   200 if this machine's peer leads and holds the lease, else 503
-                  /health   200 if this machine's peer answers and knows a leader, else 503
-                  /ready    200 if this machine's peer also votes and has the log, else 503
+                  /health   200 if this machine's peer answers and hears a leader, else 503
+                  /ready    200 if this machine's peer also votes, has the log and is warm, else 503
                   /metrics  the metrics of all peers, for Prometheus
                   /state    what raftctl state --json prints
                   /events   the same whenever it changes, as Server-Sent Events
@@ -95,6 +95,7 @@ extension Command {
             client.expectHere(id)
         } else {
             try client.resolveNames(until: context.deadline)
+            if try client.peersHere().isEmpty { try client.searchHere(until: context.deadline) }
         }
     }
 

@@ -30,13 +30,27 @@ struct ServiceWatch {
     mutating func headline(for view: ClusterView, at now: Instant) -> Headline {
         firstLook = firstLook ?? now
         hasCommand = hasCommand || view.reports.contains { $0.command != nil }
+        var headline = withLeader(view, at: now) ?? withoutLeader(view, at: now)
+        headline.findings = view.remarks(machines) + headline.findings
+        headline.places = view.peers.map { peer in
+            let cell = peer.summary
+            let address = peer.report?.command?.heldAddresses.map { " at \($0)" } ?? ""
+            return .init(
+                machine: machines.name(of: peer.id), text: cell.text + address,
+                tone: cell.colour.tone)
+        }
+        return headline
+    }
+
+    private mutating func withLeader(_ view: ClusterView, at now: Instant) -> Headline? {
         guard let leader = view.agreement.leadership?.leader, let report = view.report(of: leader)
-        else { return withoutLeader(view, at: now) }
+        else { return nil }
         var headline =
             report.command.map { self.headline(for: $0, of: leader, in: view, at: now) }
             ?? Headline(text: "\(machines.subject(leader)) leads", tone: view.headlineTone)
         if headline.tone == .good || headline.tone == .warning { lastSeen = now }
-        headline.advice += view.advice(machines)
+        let address = report.command?.heldAddresses.map { "clients reach it at \($0)" }
+        headline.facts += [address].compactMap(\.self) + view.facts
         return headline
     }
 
@@ -62,7 +76,7 @@ struct ServiceWatch {
                 text: "\(service) \(isWell ? "runs on" : "fails its check on") "
                     + "\(machines.place(of: leader)) since {since}",
                 tone: isWell ? view.headlineTone : .warning, since: now - command.since,
-                advice: [command.reason?.printable].compactMap(\.self))
+                facts: [command.reason?.printable].compactMap(\.self))
         case .backingOff:
             let status = command.statusInWords
             let headline = Headline(
@@ -80,7 +94,7 @@ struct ServiceWatch {
             return Headline(
                 text: "\(service) has been warming up on \(machine) for {for}",
                 tone: command.reason == nil ? .unknown : .bad, since: now - command.since,
-                advice: [command.reason?.printable].compactMap(\.self))
+                facts: [command.reason?.printable].compactMap(\.self))
         case .idle, .starting, .stopping:
             guard isOverdue(at: now) else {
                 let verb = command.state == .starting ? "starts on" : "moves to"
@@ -91,28 +105,51 @@ struct ServiceWatch {
     }
 
     private func withoutLeader(_ view: ClusterView, at now: Instant) -> Headline {
-        let refusing = view.ids(.refused)
-        let answering = view.reports.map(\.id)
-        let missing = view.quorum - answering.count
-        if view.peers.count - refusing.count < view.quorum {
-            let isOneEnough = missing == 1
-            let machines = machines.list(refusing, isOneEnough ? "or" : "and")
-            return down(view.cluster, "start raftd on \(machines)", .bad)
-        }
-        if missing > 0 {
-            let who = answering.isEmpty ? "no peer" : "only \(machines.list(answering, "and"))"
-            return Headline(
-                text: "Cannot tell: \(who) \(answering.count > 1 ? "answer" : "answers")",
-                tone: .unknown)
-        }
-        if case .doubled = view.agreement {
-            return Headline(text: "Two leaders at once", tone: .bad, advice: [view.verdict])
+        let outcome = [Headline.Remark(cause: view.outcome, tone: .bad)]
+        switch view.agreement {
+        case .tooFewAnswer: return withoutMajority(view)
+        case .doubled: return Headline(text: "Two leaders at once", tone: .bad, findings: outcome)
+        case .leader, .nobodyNamed, .leaderSilent, .leaderDenies, .divided: break
         }
         guard isOverdue(at: now) else {
             return Headline(text: "The peers of \(view.cluster) elect a leader", tone: .unknown)
         }
         var headline = down(view.cluster, "no peer wins an election", .warning)
-        headline.advice = [view.verdict]
+        headline.findings = outcome
+        return headline
+    }
+
+    /// The service is certainly down only if so many members refuse that no majority is left.
+    private func withoutMajority(_ view: ClusterView) -> Headline {
+        let members = view.members
+        let absent = members.filter { view.report(of: $0) == nil }
+        let refusing = view.ids(.refused).filter(members.contains)
+        let missing = view.quorum - (members.count - absent.count)
+        var headline: Headline
+        if members.count - refusing.count < view.quorum {
+            let machines = machines.list(refusing, missing == 1 ? "or" : "and")
+            headline = down(view.cluster, "start raftd on \(machines)", .bad)
+        } else if absent.count == members.count {
+            return Headline(
+                text: "No peer of \(view.cluster) answers: check the network of this machine",
+                tone: .warning, facts: ["the service may run, if the peers reach each other"])
+        } else {
+            let some = missing == 1 ? "" : "\(missing) of "
+            headline = Headline(
+                text: "No majority of \(view.cluster) answers: bring back \(some)"
+                    + machines.list(absent, missing == 1 ? "or" : "and"), tone: .warning,
+                facts: [
+                    "the service is down, unless a majority is only out of this machine's reach"
+                ]
+            )
+        }
+        guard view.newestMembers != nil else { return headline }
+        headline.findings = [
+            .init(
+                cause: "a leader needs \(view.quorum) of the \(members.count) members",
+                remedy: "if the missing machines are gone for good, see raftctl help recover",
+                tone: .unknown)
+        ]
         return headline
     }
 
@@ -134,6 +171,9 @@ struct ServiceWatch {
 }
 
 extension CommandReport {
+    /// The floating addresses, if this peer's machine has them.
+    fileprivate var heldAddresses: String? { holdsAddresses ? addresses?.printable : nil }
+
     fileprivate var statusInWords: String { lastStatus.map { ": status \($0)" } ?? "" }
 
     /// Whether to keep showing the last failure, because a crash-looping command also runs briefly.
@@ -150,21 +190,10 @@ extension ClusterView {
     fileprivate var headlineTone: Tone { tone == .good ? .good : .warning }
 
     /// Facts for the operator about a cluster that has a leader.
-    fileprivate func advice(_ machines: Machines) -> [String] {
-        let refusing = ids(.refused)
-        let silent = peers.filter { $0.report == nil && !refusing.contains($0.id) }.map(\.id)
-        var advice = [outlook]
-        if !refusing.isEmpty {
-            advice.append("raftd does not run on \(machines.list(refusing, "and"))")
-        }
-        if !silent.isEmpty {
-            let verb = silent.count == 1 ? "does" : "do"
-            advice.append("\(machines.list(silent, "and")) \(verb) not answer")
-        }
-        advice += warnings
-        if !holdsLease { advice.append(noLease) }
+    fileprivate var facts: [String] {
+        var facts = [outlook] + (holdsLease ? [] : [noLease])
         let store = reports.compactMap(\.store).max { $0.revision < $1.revision }
-        if let store, store.revision > .zero { advice.append("the store has \(store.text)") }
-        return advice
+        if let store, store.revision > .zero { facts.append("the store has \(store.text)") }
+        return facts
     }
 }

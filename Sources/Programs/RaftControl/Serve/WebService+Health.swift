@@ -25,10 +25,10 @@ extension WebService {
         respond(Response(.serviceUnavailable, .json, text), to: "/health", at: now)
     }
 
-    /// Answers `/health` if a peer of this machine knows a leader, without waiting for the others.
+    /// Answers `/health` if a peer of this machine hears a leader, without waiting for the others.
     mutating func answerIfHealthy(_ query: PeerQuery, at now: Instant) {
         let leader = leaderHere(query, at: now)
-        guard let report = leader ?? reportsHere(query, at: now).first(where: { $0.leader != nil })
+        guard let report = leader ?? reportsHere(query, at: now).first(where: \.hearsLeader)
         else { return }
         let text = text(of: report, leadsHere: leader != nil)
         respond(Response(.ok, .json, text), to: "/health", at: now)
@@ -87,17 +87,6 @@ extension WebService {
     }
 }
 
-extension ClusterView {
-    /// Why a peer cannot stand in for another one yet; `nil` if it votes and has the log.
-    func obstacleToReadiness(of peer: PeerView) -> String? {
-        guard let own = peer.report else { return "it does not answer" }
-        guard own.mayVote != false else { return "it may not vote yet" }
-        guard let leadership = agreement.leadership, own.leadership == leadership,
-            let leader = report(of: leadership.leader)
-        else { return "it does not follow an agreed leader" }
-        // A follower learns of a commit later than it gets the entry. If its last entry is from
-        // this leader, the entries before it are the leader's too (§5.3).
-        let matching = own.lastLog.term == leader.term ? own.lastLog.index : own.commitIndex
-        return matching >= leader.commitIndex ? nil : "it lacks entries of the log"
-    }
+extension StateReport {
+    fileprivate var hearsLeader: Bool { leader.map { !unheard.contains($0) } ?? false }
 }

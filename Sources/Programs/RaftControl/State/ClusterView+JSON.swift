@@ -51,8 +51,19 @@ extension StateReport {
         if let key { json.write(key, "key") }
         if let mayVote { json.write(mayVote, "mayVote") }
         if !awaitedPeers.isEmpty { json.write(awaitedPeers.map(\.number), "awaitedPeers") }
+        if !unheard.isEmpty { json.write(unheard.map(\.number), "unheard") }
+        if let refusal { json.write(refusal, "reloadRefused") }
+        if let restartKeys { json.write(restartKeys, "restartKeys") }
         if !members.isEmpty { json.write(members.map(\.number), "members") }
         if !otherHistory.isEmpty { json.write(otherHistory.map(\.number), "otherHistory") }
+        if let stranger {
+            json.writeObject("stranger") {
+                $0.write(stranger.kind.rawValue, "kind")
+                $0.write(stranger.id.number, "id")
+                $0.write(stranger.address, "address")
+            }
+        }
+        if !mayBootstrap { json.write(false, "bootstrap") }
         if isDrained { json.write(true, "drained") }
         if isDiskFull { json.write(true, "diskFull") }
         if isDiskHung { json.write(true, "diskHung") }
@@ -97,6 +108,12 @@ extension CommandReport {
         if let failures { json.write(failures, "failures") }
         if let waiting { json.write(waiting.rawValue, "standby") }
         if let cleanup { json.write(cleanup, "cleanup") }
+        if mayEscape { json.write(true, "mayEscape") }
+        if let addresses {
+            json.write(addresses, "floatingIPs")
+            json.write(holdsAddresses, "holdsFloatingIPs")
+        }
+        if isUnfit { json.write(true, "unfit") }
     }
 }
 

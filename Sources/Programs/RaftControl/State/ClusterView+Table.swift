@@ -18,7 +18,8 @@ extension ClusterView {
             columns: [("ID", true), ("ADDRESS", false)] + columns.map { ($0.title, $0.isNumber) },
             rows: peers.map { $0.row(columns) })
         let reason = sharedCause.map { ["elected because \($0)"] } ?? []
-        return table.lines(paint) + [""] + reason + [paint(verdict, isHealthy ? .good : .bad)]
+        let colour: Colour = isSound ? .good : isHealthy ? .doubtful : .bad
+        return table.lines(paint) + [""] + reason + [paint(verdict, colour)]
     }
 
     /// The reason for the last change of leader, if all peers that give one give the same.
@@ -57,6 +58,9 @@ private struct StateColumn: Sendable {
         },
         Self(title: "STORE", isTold: { $0.store != nil }) { "\($0.store?.text ?? "-")" },
         Self(title: "KEY", isTold: { $0.key != nil }) { "\($0.key?.printable ?? "-")" },
+        Self(title: "FLOATING IP", isTold: { $0.command?.addresses != nil }) {
+            "\($0.command.flatMap { $0.holdsAddresses ? $0.addresses?.printable : nil } ?? "-")"
+        },
         Self(title: "COMMAND", isTold: { $0.command != nil }) { $0.command?.cell ?? "-" },
         Self(title: "WHY", isTold: { $0.cause != nil }) { "\($0.cause?.causeInWords ?? "")" },
     ]
@@ -98,23 +102,6 @@ extension StoreReport {
 }
 
 extension CommandReport {
-    /// The reason why the command does not do its work, or does not end; `nil` if there is none.
-    var trouble: String? {
-        switch state {
-        case .idle, .starting, .running, .stopping: reason?.printable ?? keepsFailing
-        case .backingOff: "\(ends)\(reason.map { ", \($0.printable)" } ?? "")\(next)"
-        case .cannotStart: "cannot start: \((reason ?? "unknown reason").printable)\(next)"
-        case .failingCheck: "fails its check" + (reason.map { ": \($0.printable)" } ?? "")
-        }
-    }
-
-    /// The words for a command that runs again, but has not yet outlived its last runs.
-    var keepsFailing: String? {
-        guard let failures, state == .starting || state == .running else { return nil }
-        return
-            "keeps failing: \(lastStatus.map { "status \($0), " } ?? "")\(failures) times in a row"
-    }
-
     private var text: String {
         reason.map { "\(state.rawValue): \($0.printable)" } ?? state.rawValue
     }
@@ -126,7 +113,8 @@ extension CommandReport {
 
     private var cellOfRun: Table.Cell {
         if let word = standbyCell {
-            let detail = reason.map { ": \($0.printable)\(next)" } ?? " for \(since.inWords)"
+            let detail =
+                reason.map { ": \($0.printable)\(nextTryInWords)" } ?? " for \(since.inWords)"
             return .init(word.text + detail, word.colour)
         }
         if reason == nil, let keepsFailing { return .init(keepsFailing, .bad) }
@@ -138,14 +126,6 @@ extension CommandReport {
         case .backingOff, .cannotStart, .failingCheck: .init(trouble ?? state.rawValue, .bad)
         }
     }
-
-    private var ends: String {
-        guard let lastStatus else { return "exited" }
-        return exits > 1
-            ? "exited \(exits) times (status \(lastStatus))" : "exited with status \(lastStatus)"
-    }
-
-    private var next: String { nextTry.map { ", next try in \($0.inWords)" } ?? "" }
 }
 
 extension StateReport.Role {
@@ -155,5 +135,26 @@ extension StateReport.Role {
         case .candidate: .doubtful
         case .leader: .good
         }
+    }
+}
+
+extension DiskFault {
+    /// The words in a peer's row.
+    var label: String {
+        switch self {
+        case .readOnly: "disk read-only"
+        case .unwritable: "cannot write"
+        case .rewritten: "files rewritten"
+        case .damaged: "log damaged"
+        }
+    }
+}
+
+extension CommandReport {
+    /// The state of a standby before its answer, in a word; `nil` if `state` says more.
+    var standbyCell: Table.Cell? {
+        guard let waiting, state == .idle else { return nil }
+        let colour: Colour = reason != nil ? .bad : waiting == .ready ? .plain : .doubtful
+        return .init(waiting.rawValue, colour)
     }
 }

@@ -13,6 +13,9 @@ struct MembersStatus {
     /// The newest record; `nil` if the cluster is fixed, or if no peer answers.
     let record: MembershipRecord?
 
+    /// The states of the peers, which show who leads, and where the members are heard.
+    var states: [StateReport] = []
+
     init(_ file: ClusterConfiguration, _ reports: [MembersReport]) {
         (self.file, self.reports) = (file, reports)
         record = reports.compactMap(\.record).max { $0.version < $1.version }
@@ -25,7 +28,12 @@ struct MembersStatus {
 
     private var isFixed: Bool { record == nil && !reports.isEmpty }
 
+    var answering: [NodeID] { reports.map(\.id) }
+
     var hasSilentPeer: Bool { wanted.contains { report(of: $0) == nil } }
+
+    /// Whether all peers of the file answer and have its ids, so that a change needs no operator.
+    var isUnanimous: Bool { wanted.allSatisfy { report(of: $0).map(hasSameIDs) == true } }
 
     private func report(of id: NodeID) -> MembersReport? { reports.first { $0.id == id } }
 
@@ -33,8 +41,20 @@ struct MembersStatus {
         report.file.hasSameIDs(as: file.digest)
     }
 
-    /// What is missing until the committed members are the wanted ones, each with its present disk.
+    /// Whether the members have never changed, so that the cluster may just have been founded.
+    var mayBeNew: Bool { record?.version.number == 1 }
+
+    /// What is missing until the committed members are the wanted ones, each with its present disk,
+    /// and no other cluster of this name is heard.
     var waitingFor: [String] {
+        // To a new disk, the old one is a stranger; beside a leader, that holds up no recovery.
+        let hearing = reports.filter { report in
+            report.stranger?.kind != .member || !isLeaderHeard || !hasNewDisk(report)
+        }
+        return Stranger.findings(hearing.map { ($0.id, $0.stranger) }).map(\.text) + unfinished
+    }
+
+    private var unfinished: [String] {
         guard !reports.isEmpty else { return ["no peer answers, or all run an earlier version"] }
         guard let record else {
             let silent = wanted.filter { report(of: $0) == nil }
@@ -44,10 +64,7 @@ struct MembersStatus {
                     "the cluster is fixed: peer \($0) does not answer, or runs an earlier version"
                 }
         }
-        let newDisks = reports.filter { report in
-            record[report.id]?.votes == true
-                && record[report.id]?.disk != report.file.standing?.disk
-        }
+        let newDisks = reports.filter(hasNewDisk)
         let isCommitted = record.membership().isQuorum { id in
             guard let standing = report(of: id)?.file.standing else { return false }
             return standing.history == record.history && !standing.isUnsaved
@@ -59,15 +76,44 @@ struct MembersStatus {
         var reasons = absent.map { "peer \($0) does not answer" }
         if record.ids != wanted { reasons += otherFiles }
         reasons += reports.compactMap(\.waitingFor).filter { !reasons.contains($0) }
-        if !record.membership().isQuorum(where: {
-            record.counts($0, disk: report(of: $0)?.file.standing?.disk)
-        }) {
+        reasons += newDisks.compactMap { oldDisk(of: $0.id) }
+        if !hasMajority, !isLeaderHeard {
             reasons.append(
                 "a majority of the members does not answer; start them, or see raftctl recover")
+        } else if !hasMajority, reasons.isEmpty, newDisks.isEmpty {
+            reasons.append("there is a leader, but too few members answer this machine")
         }
         guard reasons.isEmpty else { return reasons }
         return newDisks.map { "the new disk of peer \($0.id) has no vote yet" }
             + (newDisks.isEmpty ? ["the leader has not finished the change"] : [])
+    }
+
+    /// Whether ``states`` can change what the members wait for.
+    var needsStates: Bool { record != nil && (!hasMajority || reports.contains(where: hasNewDisk)) }
+
+    /// Whether a majority of the members answers this machine, each with its own disk.
+    private var hasMajority: Bool {
+        guard let record else { return false }
+        return record.membership().isQuorum {
+            record.counts($0, disk: report(of: $0)?.file.standing?.disk)
+        }
+    }
+
+    private func hasNewDisk(_ report: MembersReport) -> Bool {
+        record?[report.id].map { $0.votes && $0.disk != report.file.standing?.disk } ?? false
+    }
+
+    /// Only a leader says what a change waits for.
+    private var isLeaderHeard: Bool {
+        reports.contains { $0.waitingFor != nil } || states.contains { $0.leader != nil }
+    }
+
+    /// Where the member still runs under whose id a new disk answers; `nil` if no peer hears it.
+    private func oldDisk(of id: NodeID) -> String? {
+        states.flatMap(\.moved).first { $0.id == id }.map {
+            "the old disk of peer \(id) still runs at \($0.address); stop it, and the new one gets "
+                + "its vote"
+        }
     }
 
     private var otherFiles: [String] {

@@ -32,7 +32,7 @@ extension ClusterView {
         let able = reports.filter { $0.diskFault == nil || $0.diskFault == .rewritten }
         let working = able.count { !$0.isDiskFull && !$0.isDiskHung }
         let faults = able.count < reports.count ? diskFaults : []
-        let causes = faults + [withoutRoom, hung].compactMap(\.self)
+        let causes = (faults + [withoutRoom, hung].compactMap(\.self)).map(\.text)
         guard working < quorum, !causes.isEmpty else { return nil }
         return "the store waits until a majority can save entries, and "
             + causes.joined(separator: "; ")

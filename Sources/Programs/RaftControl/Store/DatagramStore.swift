@@ -50,7 +50,9 @@ final class DatagramStore: StoreAccess {
                     + "give the cluster a key file")
         } catch StoreExchange.Failure.refused {
             throw StoreProblem(
-                .busy, "the peers cannot read their store; install the same version everywhere")
+                .busy,
+                "the peers have no store: they run the library RaftPeer, or the log of their raftd says "
+                    + "why it cannot read its store")
         } catch StoreExchange.Failure.noAnswer(let isUndecided) {
             guard isUndecided else {
                 throw try silence(key == nil ? "no answer" : "nothing was changed")

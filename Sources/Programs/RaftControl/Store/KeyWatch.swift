@@ -1,3 +1,4 @@
+internal import RaftClient
 internal import Raft
 internal import RaftJSON
 internal import RaftStore

@@ -10,6 +10,9 @@ extension ReceivedResponse {
     var revision: LogIndex { LogIndex(tag.flatMap { UInt64($0) } ?? 0) }
 
     var problem: StoreProblem {
+        guard status != 0 else {
+            return StoreProblem(.unknown, "the answer on RAFT_SOCKET is too long, or is not HTTP")
+        }
         let object = try? JSONParser.value(of: body)
         guard let word = object?["error"]?.text, let kind = StoreProblem.Kind(rawValue: word) else {
             return StoreProblem(.unknown, "raftd answered with status \(status)")

@@ -90,7 +90,7 @@ struct SocketStore: StoreAccess {
             if let response = ReceivedResponse(received) { return response }
             let isReady = try Poll.wait(
                 for: [connection.rawValue], until: deadline)[0]
-            guard !isReady.isEmpty,
+            guard !isReady.isEmpty, deadline.map({ .now < $0 }) ?? true,
                 case .bytes(let bytes) = try connection.read(maximumBytes: 1 << 16)
             else { throw (method == .get ? Self.silent : Self.undecided).adding(causeOfSilence()) }
             received += bytes

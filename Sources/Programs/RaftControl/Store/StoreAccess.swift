@@ -35,7 +35,7 @@ extension CommandContext {
             throw arguments.mistake("--term and --unfenced exclude each other")
         }
         let isElsewhere =
-            [Flag.configuration, .term, .unfenced].contains { arguments.has($0) }
+            [Flag.configuration, .cluster, .term, .unfenced].contains { arguments.has($0) }
             || environment.namesOtherConfiguration
         if let path = environment["RAFT_SOCKET"], !path.isEmpty, !isElsewhere {
             var store = SocketStore(path: path, patience: patience)
@@ -138,7 +138,9 @@ extension StoreProblem: CustomStringConvertible {
 
     /// The error for an answer that only another version would send.
     static let notUnderstood = StoreProblem(
-        .busy, "the leader does not understand the question; install the same version everywhere")
+        .busy,
+        "the leader does not understand the question, or its answer makes no sense; install the same version everywhere"
+    )
 
     /// The error with its cause, if that is known.
     func adding(_ cause: String?) -> StoreProblem {

@@ -72,37 +72,10 @@ extension Table.Cell {
     }
 }
 
-extension Duration {
-    /// The duration in its one or two greatest units: `61 ms`, `3.2 s`, `4 min 5 s`.
-    var inWords: String {
-        let total = Swift.max(0, milliseconds)
-        let seconds = total / 1_000
-        switch seconds {
-        case 0: return "\(total) ms"
-        case ..<60: return "\(seconds).\(total % 1_000 / 100) s"
-        case ..<3_600: return "\(seconds / 60) min \(seconds % 60) s"
-        case ..<86_400: return "\(seconds / 3_600) h \(seconds % 3_600 / 60) min"
-        case _: return "\(seconds / 86_400) d \(seconds % 86_400 / 3_600) h"
-        }
-    }
-}
-
 extension String {
     /// The sentence for the word that a peer gives as a reason; an unknown word stays as it is.
     var causeInWords: String {
         ElectionCause(rawValue: self)?.description ?? StepDownReason.Kind(rawValue: self)?
             .description ?? printable
-    }
-}
-
-/// A number and its noun, such as `1 key` or `2 keys`.
-func counted(_ count: some BinaryInteger, _ noun: String) -> String {
-    "\(count) \(noun)\(count == 1 ? "" : "s")"
-}
-
-extension [NodeID] {
-    /// A sentence about these peers, with the verb for one or for several; `nil` if there are none.
-    func sentence(_ one: String, _ several: String, _ rest: String) -> String? {
-        isEmpty ? nil : "\(asPeers) \(count == 1 ? one : several) \(rest)"
     }
 }

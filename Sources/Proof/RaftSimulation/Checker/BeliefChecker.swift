@@ -3,22 +3,26 @@ internal import RaftServer
 
 /// Checks that a peer accepts only messages sent to it by a peer with the same configuration.
 ///
-/// With keys, a message must also be meant for the receiver's current life. It is accepted at most
-/// once, and never after a message from a later life of the sender.
+/// With keys, a message must also be meant for the receiver's current incarnation. It is accepted
+/// at most once, and never after a message from a later incarnation of the sender.
 struct BeliefChecker: Sendable {
-    let hasKeys: Bool
+    private let hasKeys: Bool
+
+    /// The id of each machine, and whether it accepts only signed datagrams; by default, as the first.
+    private var machines: [Int: (id: NodeID, hasKeys: Bool)] = [:]
+
     private var believed: Set<Int> = []
 
-    /// By receiver and sender, the sender's latest life from which a message was accepted.
-    private var lives: [Int: [Int: Int]] = [:]
+    /// By receiver and sender, the sender's latest incarnation from which a message was accepted.
+    private var incarnations: [Int: [Int: Int]] = [:]
 
-    /// The lives in which each peer had a stale configuration.
-    private var staleLives: [Int: Set<Int>] = [:]
+    /// The incarnations in which each peer had a stale configuration.
+    private var staleIncarnations: [Int: Set<Int>] = [:]
 
     init(hasKeys: Bool) { self.hasKeys = hasKeys }
 
     /// Checks the events that a datagram caused against the message that was sent.
-    mutating func note(_ events: [Event], of index: Int, in life: Int, from flight: Flight)
+    mutating func note(_ events: [Event], of index: Int, in incarnation: Int, from flight: Flight)
         -> [String]
     {
         guard case .datagram = flight.input else { return [] }
@@ -28,45 +32,56 @@ struct BeliefChecker: Sendable {
         }
         for case .received(let message, let sender, let sequence) in events {
             let said = Envelope(
-                to: NodeID(at: index), sequence: sequence,
+                to: machines[index]?.id ?? NodeID(at: index), sequence: sequence,
                 message: message.unjoined(to: flight.envelope?.message))
-            guard sender.index == flight.sender, said == flight.envelope else {
+            guard sender == flight.senderID ?? NodeID(at: flight.sender), said == flight.envelope
+            else {
                 broken.append("it accepts a message that peer \(sender) did not send to it")
                 continue
             }
-            if isStale(index, in: life) != isStale(flight.sender, in: flight.senderLife) {
+            if isStale(index, in: incarnation)
+                != isStale(flight.sender, in: flight.senderIncarnation)
+            {
                 broken.append(
                     "it accepts a message from peer \(sender), whose configuration differs")
             }
-            if hasKeys { broken += noteSigned(flight, of: index, in: life) }
+            if machines[index]?.hasKeys ?? hasKeys {
+                broken += noteSigned(flight, of: index, in: incarnation)
+            }
         }
         return broken
     }
 
-    private func isStale(_ index: Int, in life: Int) -> Bool {
-        staleLives[index]?.contains(life) == true
+    private func isStale(_ index: Int, in incarnation: Int) -> Bool {
+        staleIncarnations[index]?.contains(incarnation) == true
     }
 
-    private mutating func noteSigned(_ flight: Flight, of index: Int, in life: Int) -> [String] {
-        let (sender, latest) = (flight.sender, lives[index]?[flight.sender] ?? 0)
+    private mutating func noteSigned(_ flight: Flight, of index: Int, in incarnation: Int)
+        -> [String]
+    {
+        let (sender, latest) = (flight.sender, incarnations[index]?[flight.sender] ?? 0)
         var broken: [String] = []
         if !believed.insert(flight.serial).inserted { broken.append("it accepts a datagram twice") }
-        if flight.receiverLife != life {
+        if flight.receiverIncarnation != incarnation {
             broken.append("it accepts a datagram that was sent before it restarted")
         }
-        if flight.senderLife < latest {
+        if flight.senderIncarnation < latest {
             broken.append(
-                "it accepts a datagram from an earlier life of peer \(NodeID(at: sender)) after a later one"
+                "it accepts a datagram from an earlier incarnation of peer \(NodeID(at: sender)) after a later one"
             )
         }
-        lives[index, default: [:]][sender] = max(latest, flight.senderLife)
+        incarnations[index, default: [:]][sender] = max(latest, flight.senderIncarnation)
         return broken
     }
 
-    /// Records the start of a peer, which has forgotten the other peers' lives.
-    mutating func noteStart(of index: Int, in life: Int, isStale: Bool) {
-        if isStale { staleLives[index, default: []].insert(life) }
-        lives[index] = nil
+    mutating func note(_ id: NodeID, _ keys: SimulatedFile.Keys, of index: Int) {
+        machines[index] = (id, keys == .required || keys == .foreign)
+    }
+
+    /// Records the start of a peer, which has forgotten the other peers' incarnations.
+    mutating func noteStart(of index: Int, in incarnation: Int, isStale: Bool) {
+        if isStale { staleIncarnations[index, default: []].insert(incarnation) }
+        incarnations[index] = nil
     }
 }
 

@@ -21,6 +21,9 @@ struct ClientChecker: Sendable {
 
     var appliedCommands: Int { states.count }
 
+    /// How many commands were confirmed to a client.
+    private(set) var confirmed = 0
+
     /// A client asks to read.
     mutating func noteQuestion(_ ticket: UInt64) { questions[ticket] = known }
 
@@ -45,7 +48,9 @@ struct ClientChecker: Sendable {
     private mutating func note(_ answer: ClientAnswer, _ machine: Ledger) -> [String] {
         let question = questions.removeValue(forKey: answer.ticket) ?? 0
         switch answer.outcome {
-        case .applied(let position, _): known = max(known, position.index.number)
+        case .applied(let position, _):
+            known = max(known, position.index.number)
+            confirmed += 1
         case .readable:
             guard machine.last >= question else {
                 return [

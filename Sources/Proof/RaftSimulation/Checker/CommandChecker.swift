@@ -8,11 +8,20 @@ struct CommandChecker: Sendable {
     /// The end of the lease of each command that may be running, by its peer.
     private var leaseEnds: [Int: Instant] = [:]
 
+    /// The peers that have the floating address, and those whose unit has processes.
+    private var addresses: Set<Int> = [], units: Set<Int> = []
+
+    /// The peers whose guard and process are both dead or frozen, or were so during this lease.
+    private var excused: Set<Int> = []
+
     /// The lease expiry that each peer has promised its command.
     private var promised: [Int: Instant] = [:]
 
-    /// The latest fencing token given to a command, and the peer that gave it.
-    private var token: Leadership?
+    /// The service that each peer has led last; by default, the first.
+    var services: [Int: Int] = [:]
+
+    /// The latest fencing token that each service has given to a command, and the peer that gave it.
+    private var tokens: [Int: Leadership] = [:]
 
     /// Since when each peer has known that its command ended by itself.
     private var ownEnds: [Int: Instant] = [:]
@@ -49,6 +58,7 @@ struct CommandChecker: Sendable {
         case .start(_, let leaseUntil), .lead(_, let leaseUntil):
             until = leaseUntil
             promised[index] = until
+            if until > now { excused.remove(index) }
             if case let broken = noteOrderToStart(of: index, at: now), !broken.isEmpty {
                 return broken
             }
@@ -89,7 +99,7 @@ struct CommandChecker: Sendable {
     mutating func noteCleanup(of index: Int) { uncleaned.remove(index) }
 
     /// A peer's process starts: it remembers no command, and cleans up before it listens.
-    mutating func noteLife(of index: Int) {
+    mutating func noteIncarnation(of index: Int) {
         uncleaned.remove(index)
         ownEnds[index] = nil
         stopped.insert(index)
@@ -105,19 +115,28 @@ struct CommandChecker: Sendable {
             dirty.insert(index)
         }
         lateCleanups.remove(index)
-        if let token, term < token.term || term == token.term && index != token.peer {
+        let service = services[index] ?? 0
+        if let token = tokens[service],
+            term < token.term || term == token.term && index != token.peer
+        {
             let other = NodeID(at: token.peer)
             broken.append("its command gets term \(term) after peer \(other)'s got \(token.term)")
         }
-        token = Leadership(peer: index, term: term)
+        tokens[service] = Leadership(peer: index, term: term)
         let end = promised[index] ?? .zero
         leaseEnds[index] = end
-        if let other = leaseEnds.keys.filter({ $0 != index }).min() {
+        if let other = leaseEnds.keys.filter({ $0 != index && services[$0] ?? 0 == service }).min()
+        {
             broken.append("its command starts while peer \(NodeID(at: other))'s still runs")
         } else if now >= end {
             broken.append("its command starts when its lease has ended")
         }
         return broken
+    }
+
+    /// Expects the tokens of a recovered service to lie above those of the service before it.
+    mutating func inheritToken(of earlier: Int, in service: Int) {
+        tokens[service] = tokens[earlier]
     }
 
     mutating func noteEnd(of index: Int, at now: Instant) -> [String] {
@@ -127,6 +146,49 @@ struct CommandChecker: Sendable {
 
     /// Checks that a leader's command has ended when the leader orders another peer to take over.
     func noteTransfer(_ index: Int) -> [String] {
-        leaseEnds[index] != nil ? ["it hands over while its command runs"] : []
+        if addresses.contains(index) { return ["it hands over while it has the floating address"] }
+        return leaseEnds[index] != nil || units.contains(index)
+            ? ["it hands over while its command runs"] : []
+    }
+}
+
+// At most one machine has the floating address or a running unit, and only under its lease.
+extension CommandChecker {
+    mutating func noteAddress(of index: Int, at now: Instant) -> [String] {
+        if !excused.contains(index) { addresses.insert(index) }
+        return violations(of: "the floating address", among: addresses, by: index, at: now)
+    }
+
+    mutating func noteUnit(of index: Int, at now: Instant) -> [String] {
+        if !excused.contains(index) { units.insert(index) }
+        return violations(of: "a running unit", among: units, by: index, at: now)
+    }
+
+    mutating func noteRelease(of index: Int, at now: Instant) -> [String] {
+        addresses.remove(index) == nil ? [] : lateness(of: "the floating address", index, at: now)
+    }
+
+    mutating func noteUnitEnd(of index: Int, at now: Instant) -> [String] {
+        units.remove(index) == nil ? [] : lateness(of: "a running unit", index, at: now)
+    }
+
+    /// Notes that neither the peer nor its guard can end the address or the unit.
+    mutating func excuseResources(of index: Int, at now: Instant) -> [String] {
+        excused.insert(index)
+        return noteRelease(of: index, at: now) + noteUnitEnd(of: index, at: now)
+    }
+
+    private func violations(
+        of thing: String, among holders: Set<Int>, by index: Int, at now: Instant
+    ) -> [String] {
+        guard holders.contains(index) else { return [] }
+        let rivals = holders.filter { $0 != index && services[$0] ?? 0 == services[index] ?? 0 }
+        guard let other = rivals.min() else { return lateness(of: thing, index, at: now) }
+        return ["it has \(thing) while peer \(NodeID(at: other)) has that too"]
+    }
+
+    private func lateness(of thing: String, _ index: Int, at now: Instant) -> [String] {
+        guard let end = promised[index], now > end else { return [] }
+        return ["it has \(thing) \((now - end).microseconds) µs after its lease"]
     }
 }

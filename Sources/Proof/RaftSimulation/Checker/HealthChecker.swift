@@ -16,6 +16,9 @@ struct HealthChecker: Sendable {
     /// Whether the command has reached the failure limit.
     private var hasFailed = false
 
+    /// Whether the service is a unit, whose checks begin before it is active.
+    private var isUnit = false
+
     /// How late a running guard is allowed to be.
     private static let patience = Duration.milliseconds(100)
 
@@ -47,7 +50,7 @@ struct HealthChecker: Sendable {
             if end == .status(0) { run?.failures = 0 } else { fail(at: now, plan) }
             return lateness(at: now, plan)
         case .begun, .clockAdvanced, .order, .daemonDied, .spawned, .spawnFailed, .taskEnded,
-            .descendantsGone, .killRefused, .looked:
+            .descendantsGone, .killRefused, .looked, .addressHeld, .addressRefused, .unit:
             break
         }
         return []
@@ -61,16 +64,21 @@ struct HealthChecker: Sendable {
             defer { check?.isKilled = true }
             fail(at: now, plan)
             return lateness(at: now, plan)
-        case .terminateMain, .terminateAll, .killAll:
+        case .terminateMain, .terminateAll, .killAll, .unit(.shutGate):
             defer { (run, check) = (nil, nil) }
             return lateness(at: now, plan)
         case .report(.ended(_, let end)) where end.reason == .check && !hasFailed:
             return ["its command is stopped before enough checks in a row have failed"]
-        case .report(.started(let term, _)):
+        case .unit(.openGate):
+            (run, check, hasFailed, isUnit) = ((now, 0), nil, false, true)
+            return []
+        case .report(.started(let term, _)) where !isUnit:
             // The checks of a standby begin with its lease.
             run = term == .zero ? nil : (now, 0)
             return []
-        case .spawn, .spawnStandby, .kill, .look, .report, .send, .closeSocket, .exit: return []
+        case .spawn, .spawnStandby, .kill, .look, .report, .send, .closeSocket, .exit, .unit,
+            .holdAddress, .announceAddress, .releaseAddress:
+            return []
         }
     }
 

@@ -7,22 +7,33 @@ internal import Raft
 /// gives a lease up.
 struct LeaseChecker: Sendable {
     /// The latest lease end that each peer has reported.
-    private(set) var ends: [TrueTime]
+    private(set) var ends: [TrueTime] = []
+
+    /// The service that each peer has led last; leases of different services may overlap.
+    private var services: [Int] = []
 
     /// When each peer was last seen without a lease; `nil` while it has one.
-    private var lastWithout: [TrueTime?]
+    private var lastWithout: [TrueTime?] = []
 
     /// The term of the latest lease of each peer.
-    private var terms: [Term]
+    private var terms: [Term] = []
 
     /// Until when a client may rely on a lease that each peer has reported to it.
-    private var toldUntil: [TrueTime]
+    private var toldUntil: [TrueTime] = []
 
-    init(peers: Int) {
-        ends = Array(repeating: .zero, count: peers)
-        lastWithout = Array(repeating: .zero, count: peers)
-        terms = Array(repeating: .zero, count: peers)
-        toldUntil = Array(repeating: .zero, count: peers)
+    init(peers: Int) { for _ in 0..<peers { add() } }
+
+    /// Makes room for one more peer.
+    mutating func add() {
+        ends.append(.zero)
+        services.append(0)
+        lastWithout.append(.zero)
+        terms.append(.zero)
+        toldUntil.append(.zero)
+    }
+
+    mutating func assign(_ index: Int, to service: Int) {
+        if services[index] != service { (services[index], ends[index]) = (service, .zero) }
     }
 
     /// Checks one peer's lease, and returns any violations.
@@ -43,7 +54,9 @@ struct LeaseChecker: Sendable {
     /// Checks a lease that began or was first seen at `start`, and ends at `end` at the latest.
     mutating func note(_ holder: Int, from start: TrueTime, until end: TrueTime) -> [String] {
         ends[holder] = max(ends[holder], end)
-        return ends.indices.filter { $0 != holder && ends[$0] > start }.prefix(1).map { other in
+        return ends.indices.filter {
+            $0 != holder && ends[$0] > start && services[$0] == services[holder]
+        }.prefix(1).map { other in
             "its lease begins at \(start), but peer \(NodeID(at: other))'s ends at \(ends[other])"
         }
     }

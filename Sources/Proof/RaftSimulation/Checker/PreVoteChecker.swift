@@ -41,10 +41,13 @@ struct PreVoteChecker: Sendable {
 
     /// Checks an election that no leader asked for, and returns any violations.
     func noteElection(of candidate: NodeID, in term: Term, _ membership: Membership) -> [String] {
-        let voters = membership.members.count { voter in
+        func grants(_ voter: NodeID) -> Bool {
             voter == candidate || (granted[candidate]?[voter]).map { $0 >= term } ?? false
         }
-        guard voters < (hasNewcomers ? membership.quorum : quorum) else { return [] }
+        let voters = membership.members.count(where: grants)
+        guard hasNewcomers ? !membership.isQuorum(where: grants) : voters < quorum else {
+            return []
+        }
         return ["its election in term \(term) begins with \(voters) pre-votes, its own included"]
     }
 }

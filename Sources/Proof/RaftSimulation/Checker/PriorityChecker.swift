@@ -9,6 +9,9 @@ internal import RaftServer
 struct PriorityChecker: Sendable {
     private let priorities: [Int]
 
+    /// The members of the peer under test, whose priorities count if the files differ.
+    var membership: Membership?
+
     /// The latest leadership of each peer, and since when it has lasted by that peer's clock.
     private var leaderships: [Int: (term: Term, since: Instant, isReluctant: Bool)] = [:]
 
@@ -24,14 +27,18 @@ struct PriorityChecker: Sendable {
     }
 
     /// Whether a log record says that the leader yields to a peer of higher priority.
-    static func isGivingWay(_ record: LogRecord) -> Bool {
+    static func isGivingWay(_ record: LogLine) -> Bool {
         record.event == "givesWay"
             && record.fields.contains { $0.name == "reason" && $0.value == .text("priority") }
     }
 
+    private func priority(of id: NodeID, at index: Int) -> Int {
+        membership?.priority(of: id) ?? priorities[index]
+    }
+
     /// Notes who leads.
     mutating func note(_ node: RaftNode, _ index: Int, at now: Instant) -> [String] {
-        let isReluctant = isDrained[index] || priorities[index] == 0
+        let isReluctant = isDrained[index] || priority(of: node.id, at: index) == 0
         if case .candidate = node.role, isReluctant, node.log.last == .zero {
             return ["it stands for election although it is drained or a witness"]
         }
@@ -48,15 +55,16 @@ struct PriorityChecker: Sendable {
     }
 
     /// Checks a server's log record against the priorities.
-    func note(_ record: LogRecord, of index: Int, at now: Instant) -> [String] {
+    func note(_ record: LogLine, of id: NodeID, _ index: Int, at now: Instant) -> [String] {
         guard Self.isGivingWay(record) else { return [] }
+        let own = priority(of: id, at: index)
         let isHigher = record.fields.contains { field in
             guard field.name == "other", case .number(let other) = field.value else { return false }
-            return priorities[NodeID(other).index] > priorities[index]
+            return priority(of: NodeID(other), at: NodeID(other).index) > own
         }
         guard isHigher else { return ["it yields to a peer whose priority is not higher"] }
         guard let since = leaderships[index]?.since,
-            now >= since + Self.patience || priorities[index] == 0
+            now >= since + Self.patience || own == 0
         else { return ["it yields to a peer before it has led for long enough"] }
         return []
     }

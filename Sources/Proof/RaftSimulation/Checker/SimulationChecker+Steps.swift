@@ -3,15 +3,17 @@ internal import RaftService
 internal import RaftGuard
 internal import RaftServer
 internal import RaftSafetyChecker
+internal import RaftWire
 
 // The checks of each step.
 extension SimulationChecker {
     /// Checks a step of a node at this instant of its clock, with its messages and its commits.
     ///
     /// That includes the replies that still wait for the disk.
-    mutating func note(_ step: NodeStep, of index: Int, at instant: Instant, _ now: TrueTime)
-        -> [String]
-    {
+    mutating func note(
+        _ step: NodeStep, of index: Int, _ peers: [SimulatedPeer], at instant: Instant,
+        _ now: TrueTime
+    ) -> [String] {
         let (node, promises) = (step.new, step.output.release { _ in })
         var invariants = Invariants()
         invariants.check(node)
@@ -35,11 +37,11 @@ extension SimulationChecker {
             hooks[index].noteChange(to: node.leader, in: node.durable.term)
         }
         if node.isLeader, !step.old.isLeader {
-            broken += elections.note(leader: node.id, in: node.durable.term)
-            broken += entries.missing(in: node)
+            broken += noteLeader(node, index, peers[index].file)
         }
+        if settings.changesMachines { priorities.membership = node.membership }
         broken += priorities.note(node, index, at: instant) + step.falseProposal
-        broken += entries.noteApplied(
+        broken += lineages[lineage(of: index)].entries.noteApplied(
             promises.committed, by: index, node, after: promises.snapshot?.last)
         return invariants.broken + broken
     }
@@ -60,16 +62,25 @@ extension SimulationChecker {
             broken.append("it changes though nobody told it anything")
         }
         broken += hooks[index].note(inputs, output.actions)
-        broken += output.log.flatMap { priorities.note($0, of: index, at: instant) }
+        if settings.changesMachines { priorities.membership = node.membership }
+        broken += output.log.flatMap { priorities.note($0, of: node.id, index, at: instant) }
+        for record in output.log where record.level == .warning && record.event == "recovered" {
+            if record.message.contains("nothing is lost") {
+                lineages[lineage(of: index)].claimsNoLoss = true
+            }
+        }
         for record in output.log where record.level == .error {
             if record.event == "unencodable" { broken.append(record.message) }
+            if settings.changesMachines, ["contradicted", "termLedTwice"].contains(record.event) {
+                broken.append("it logs: \(record.message)")
+            }
             if record.event == "guardFailed" { commands.lateCleanups.insert(index) }
         }
         return broken
     }
 
     /// Checks that a reload changes neither the term nor the leader, and does not stop the peer.
-    func noteReload(_ steps: [NodeStep], _ log: [LogRecord]) -> [String] {
+    func noteReload(_ steps: [NodeStep], _ log: [LogLine]) -> [String] {
         let isSame = steps.allSatisfy {
             $0.old.durable == $0.new.durable && $0.old.leader == $0.new.leader
         }
@@ -80,17 +91,33 @@ extension SimulationChecker {
     /// Records a candidate's own vote once it is on the disk, and checks a leader's knowledge.
     mutating func noteSaved(_ index: Int, _ peers: [SimulatedPeer], at now: TrueTime) -> [String] {
         let (state, node) = (peers[index].disk.state, peers[index].node)
+        let (own, voter) = (lineage(of: index), NodeID(at: index))
         var broken =
-            state.vote == node.id ? elections.note(vote: node.id, of: node.id, in: state.term) : []
+            state.vote == node.id && state.term == node.durable.term
+            ? lineages[own].elections.note(vote: voter, of: voter, in: state.term) : []
         guard node.isLeader else {
             leases.noteFollower(index, at: now)
             return broken
         }
         for (other, match) in zip(node.others, node.matchIndices) where match > .zero {
-            let disk = peers[other.index].disk
-            broken += entries.check(match, of: other, by: node, disk.state, disk.log)
+            guard let follower = machine(of: other, for: index, node, peers) else { continue }
+            broken += lineages[own].entries.check(
+                match, of: other, by: node, peers[follower].disk.state, peers[follower].disk.log)
         }
         return broken + noteLease(of: index, peers, at: now)
+    }
+
+    /// The machine whose answers a leader counts under an id, if its disk is in a machine.
+    private func machine(
+        of id: NodeID, for index: Int, _ leader: RaftNode, _ peers: [SimulatedPeer]
+    ) -> Int? {
+        guard settings.changesMachines else { return id.index }
+        guard let record = peers[index].disk.record, record.stamp == machines[index].version,
+            !leader.membership.vacancies.contains(id), let disk = record[id]?.disk
+        else { return nil }
+        return peers.indices.first {
+            peers[$0].disk.id == disk && lineage(of: $0) == lineage(of: index)
+        }
     }
 
     /// Checks a peer's current lease, unless the peers have different timings.
@@ -106,7 +133,8 @@ extension SimulationChecker {
         var broken = isSaved ? [] : ["it sends what its disk has not: \(envelope.message)"]
         switch envelope.message {
         case .requestVoteReply(let reply) where envelope.message.grantsVote:
-            broken += elections.note(vote: envelope.to, of: NodeID(at: index), in: reply.term)
+            broken += lineages[lineage(of: index)].elections.note(
+                vote: envelope.to, of: NodeID(at: index), in: reply.term)
         case .appendEntries(let request) where request.entries.isEmpty && request.snapshot == nil:
             broken += heartbeats.note(from: index, to: envelope.to.index, at: now)
         case .timeoutNow:
@@ -123,48 +151,67 @@ extension SimulationChecker {
     }
 
     /// A process has died, perhaps before it had saved its last step.
-    mutating func noteDeath(of peer: SimulatedPeer) {
+    mutating func noteDeath(of index: Int, _ peer: SimulatedPeer) {
         let node = peer.node
         guard node.durable.vote == node.id, peer.disk.state.term < node.durable.term else { return }
-        elections.noteUnsavedCandidacy(of: node.id, in: node.durable.term)
+        lineages[lineage(of: index)].elections.noteUnsavedCandidacy(
+            of: NodeID(at: index), in: node.durable.term)
     }
 
     /// A process starts with what its disk has.
-    mutating func noteStart(of peer: SimulatedPeer, at now: TrueTime) -> [String] {
-        let index = peer.node.id.index
-        entries.noteStart(of: index, after: peer.disk.readable.log.base.index)
+    mutating func noteStart(of index: Int, _ peer: SimulatedPeer, at now: TrueTime) -> [String] {
+        let known = lineage(ofDiskAt: index, peer.disk)
+        let own = known ?? 0
+        machines[index] = Acquaintance(
+            lineage: own, history: peer.disk.record?.history, version: peer.disk.record?.stamp,
+            founded: peer.disk.record == nil ? known : nil, started: now, steadySince: now)
+        lineages[own].entries.noteStart(of: index, after: peer.disk.readable.log.base.index)
         // Peers with a record accept a file with other ids.
-        var isStale = peer.staleConfiguration != nil
-        if case .peers = peer.staleConfiguration, settings.recordsMembers { isStale = false }
-        beliefs.noteStart(of: index, in: peer.life, isStale: isStale)
+        let usual = settings.file(of: index)
+        let isStale =
+            peer.file.timing != usual.timing
+            || !settings.recordsMembers && peer.file.hosts != usual.hosts
+        beliefs.noteStart(of: index, in: peer.incarnation, isStale: isStale)
+        beliefs.note(peer.id, peer.file.keys, of: index)
         nodes[index] = peer.node
         leases.noteFollower(index, at: now)
-        commands.noteLife(of: index)
+        commands.noteIncarnation(of: index)
         hooks[index] = HookChecker(isOn: hooks[index].isOn)
         priorities.isDrained[index] = peer.disk.isDrained
-        return elections.note(term: peer.node.durable.term, of: peer.node.id)
+        return lineages[own].elections.note(term: peer.node.durable.term, of: NodeID(at: index))
     }
 
     /// Checks that a dead leader's will tells the truth about its lease.
-    mutating func noteWill(_ order: TimeoutNow, of peer: SimulatedPeer, at now: TrueTime)
+    mutating func noteWill(
+        _ order: TimeoutNow, of index: Int, _ peer: SimulatedPeer, at now: TrueTime
+    )
         -> [String]
     {
         guard order.lease != nil else { return [] }
-        leases.noteWill(of: peer.node.id.index, in: order.term, at: now)
+        leases.noteWill(of: index, in: order.term, at: now)
+        if peer.guardian?.subject.isBusy == true,
+            peer.guardian?.subject.isRepeating == false,
+            peer.unit.hasProcesses || peer.address != nil,
+            peer.command?.isStandingBy != true
+        {
+            return ["its will says when its lease ends, but it has the address or its unit runs"]
+        }
         // A guard does not know of a command that an earlier guard could not kill.
-        guard let command = peer.command, command.guardian == peer.guardian?.life,
+        guard let command = peer.command, command.guardian == peer.guardian?.incarnation,
             !command.isStandingBy
         else { return [] }
         return ["its will says when its lease ends, but its command runs"]
     }
 
     /// Checks the start of a command, before it replaces the previous one in its peer.
-    mutating func noteCommandStart(of peer: SimulatedPeer, in term: Term, at now: Instant)
+    mutating func noteCommandStart(
+        of index: Int, _ peer: SimulatedPeer, in term: Term, at now: Instant
+    )
         -> [String]
     {
         var broken: [String] = []
         // A process does not know of a command that an earlier process could not kill.
-        if peer.command?.peerLife == peer.life {
+        if peer.command?.peerIncarnation == peer.incarnation {
             broken.append("its command starts beside its last one, which is not gone")
         }
         if peer.isCleaningUp {
@@ -172,7 +219,7 @@ extension SimulationChecker {
         }
         // A standby counts when its guard confirms a lease.
         guard term != .zero else { return broken }
-        return broken + commands.noteStart(of: peer.node.id.index, in: term, at: now)
+        return broken + commands.noteStart(of: index, in: term, at: now)
     }
 }
 

@@ -9,18 +9,25 @@ internal import RaftSafetyChecker
 ///
 /// Each check returns its violations, as the checks of its parts do.
 struct SimulationChecker: Sendable {
-    var elections = ElectionChecker()
+    /// The histories in the order of their beginnings, and which of them each record belongs to.
+    var lineages = [Lineage(service: 0)]
+    var histories: [UInt64: Int] = [:]
+    var machines: [Acquaintance] = []
+
+    /// The service that has elected a leader last.
+    var latestService = 0
+
+    /// Whether an operator is asking for a recovery in this instant.
+    var isAskedToRecover = false
+
     var preVotes: PreVoteChecker
-    var entries = EntryChecker()
-    var clients = ClientChecker()
-    var store = StoreChecker()
     var heartbeats = HeartbeatChecker()
     var leases: LeaseChecker
     var commands: CommandChecker
     var beliefs: BeliefChecker
     var priorities: PriorityChecker
-    var health: [HealthChecker]
-    var hooks: [HookChecker]
+    var health: [HealthChecker] = []
+    var hooks: [HookChecker] = []
 
     /// Each peer's node after the last step of its server.
     var nodes: [Int: RaftNode] = [:]
@@ -29,23 +36,55 @@ struct SimulationChecker: Sendable {
 
     init(_ settings: Settings) {
         self.settings = settings
-        let peers = settings.peers
-        preVotes = PreVoteChecker(peers: peers)
-        preVotes.hasNewcomers = settings.newcomers > 0
-        leases = LeaseChecker(peers: peers)
+        preVotes = PreVoteChecker(peers: settings.peers)
+        preVotes.hasNewcomers = settings.newcomers > 0 || settings.changesMachines
+        leases = LeaseChecker(peers: 0)
         commands = CommandChecker(hasCleanup: settings.command?.plan.hasCleanup == true)
         beliefs = BeliefChecker(hasKeys: settings.hasKeys)
-        health = Array(repeating: HealthChecker(settings.command?.plan.check), count: peers)
-        priorities = PriorityChecker((0..<peers).map { settings.priority(of: $0) })
-        hooks = Array(repeating: HookChecker(isOn: settings.mix[.hook] > 0), count: peers)
+        priorities = PriorityChecker((0..<settings.peers).map { settings.priority(of: $0) })
+    }
+
+    /// Makes room for one more machine.
+    mutating func add(_ peer: SimulatedPeer) {
+        beliefs.note(peer.id, peer.file.keys, of: machines.count)
+        machines.append(Acquaintance())
+        leases.add()
+        health.append(HealthChecker(settings.command?.plan.check))
+        hooks.append(HookChecker(isOn: settings.mix[.hook] > 0))
+        if priorities.isDrained.count < machines.count { priorities.isDrained.append(false) }
+    }
+
+    /// Notes that a machine has an empty or an earlier disk.
+    mutating func noteOtherDisk(of index: Int, _ id: NodeID, upTo term: Term) {
+        for lineage in lineages.indices {
+            if lineages[lineage].isRecorded {
+                lineages[lineage].elections.noteNewVoter(NodeID(at: index))
+            } else {
+                lineages[lineage].elections.noteWipe(of: NodeID(at: index))
+            }
+        }
+        machines[index].founded = nil
+        noteLostLog(of: id, upTo: term)
+    }
+
+    mutating func noteLostLog(of id: NodeID, upTo term: Term) {
+        for lineage in lineages.indices { lineages[lineage].entries.noteWipe(of: id, upTo: term) }
     }
 
     /// Compares a peer's answers with the clients' history.
-    mutating func noteClients(_ actions: ServiceActions, _ machine: SimulatedMachine?) -> [String] {
+    mutating func noteClients(
+        _ actions: ServiceActions, _ machine: SimulatedMachine?, of index: Int
+    )
+        -> [String]
+    {
+        let service = service(of: index)
         switch machine {
-        case .ledger(let ledger): clients.note(actions, by: ledger)
-        case .store(let store): self.store.note(actions.peer.applied, by: store)
-        case nil: ["it has lost its state machine"]
+        case .ledger(let ledger): return lineages[service].clients.note(actions, by: ledger)
+        case .store(let store):
+            // A peer that has come from another history keeps its store until it gets a snapshot.
+            guard lineages.count == 1 || !actions.peer.applied.isEmpty else { return [] }
+            return lineages[service].store.note(actions.peer.applied, by: store)
+        case nil: return ["it has lost its state machine"]
         }
     }
 }
@@ -56,13 +95,13 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
     let time: TrueTime
 
     /// The peer that broke it; `nil` for the whole cluster.
-    let peer: Int?
+    let subject: String?
 
     /// The promise, and what happened instead.
     let text: String
 
     package var description: String {
-        "\(time)".leftPadded(to: 12) + "  \(peer.map { "peer \(NodeID(at: $0)): " } ?? "")\(text)"
+        "\(time)".leftPadded(to: 12) + "  \(subject.map { "\($0): " } ?? "")\(text)"
     }
 }
 

@@ -15,6 +15,9 @@ struct SimulatedClient: Sendable {
         /// The state that the key must have for the change to take effect; `nil` if unconditional.
         var expected: Known?
 
+        /// The service whose key it is.
+        var service = 0
+
         /// When the client asked.
         var start = TrueTime.zero
     }
@@ -44,6 +47,9 @@ struct SimulatedClient: Sendable {
     var requests: SignedRequests?
     var wakeTime = TrueTime.never
 
+    /// The machines of its file, by their places in the exchange.
+    var machines: [Int] = []
+
     /// The peer that answered last, as far as it knows.
     var leader: Int?
 
@@ -51,11 +57,15 @@ struct SimulatedClient: Sendable {
     var known: [StoreKey: Known] = [:]
 
     /// The keys that clients use: only a few, to cause contention.
-    static let keys = ["a", "b/1", "cursor"].compactMap { StoreKey($0) }
+    ///
+    /// Each service has its own, because nobody knows which values a recovery has kept.
+    static func keys(of service: Int) -> [StoreKey] {
+        ["a", "b/1", "cursor"].compactMap { StoreKey(service == 0 ? $0 : "\($0)-\(service)") }
+    }
 
     /// Picks the next operation at random; `number` makes the written value unique.
-    func next(_ number: Int, using chance: inout SeededGenerator) -> Operation {
-        let key = chance.pick(Self.keys)
+    func next(_ number: Int, in service: Int, using chance: inout SeededGenerator) -> Operation {
+        let key = chance.pick(Self.keys(of: service))
         let known = known[key]
         return switch chance.below(16) {
         case 0..<6: Operation(key: key)

@@ -21,8 +21,10 @@ extension SimulatedCluster {
 
     /// Starts the next operation, unless the cluster is healed.
     private mutating func beginOperation(of client: Int) {
-        guard isFaulty else { return }
-        let operation = clients[client].next(statistics[.operations], using: &chance.clients)
+        guard isFaulty || keepsClients else { return }
+        guard !areClientsIdle else { return planOperation(of: client) }
+        let operation = clients[client].next(
+            statistics[.operations], in: checker.latestService, using: &chance.clients)
         if clients[client].isService, clients[client].home == nil {
             clients[client].home = randomLeadership()
             guard clients[client].home != nil else { return planOperation(of: client) }
@@ -37,6 +39,7 @@ extension SimulatedCluster {
         statistics[.operations] += 1
         clients[client].operation = operation
         clients[client].operation?.start = now
+        clients[client].operation?.service = checker.latestService
         guard let home = clients[client].home else { return converse(client, in: nil) }
         guard !connect(client, to: home) else { return }
         clients[client].home = nil
@@ -51,9 +54,19 @@ extension SimulatedCluster {
         return homes.isEmpty ? nil : chance.clients.pick(homes)
     }
 
+    /// Ends all operations, and checks that each key is linearizable.
+    mutating func checkOperations() {
+        for client in clients.indices { end(.unknown, of: client) }
+        if violations.isEmpty { report(checker.lineages.flatMap { $0.store.contradictions() }) }
+    }
+
     /// Completes a client's operation with this outcome, which can be `unknown`.
-    mutating func end(_ outcome: StoreChecker.Outcome, of client: Int) {
+    ///
+    /// The answer of another service says nothing about the key.
+    mutating func end(_ outcome: StoreChecker.Outcome, of client: Int, by index: Int? = nil) {
         guard let operation = clients[client].operation else { return }
+        let service = index.map { checker.commands.services[$0] ?? 0 } ?? operation.service
+        let outcome = service == operation.service ? outcome : .unknown
         (clients[client].operation, clients[client].connection) = (nil, nil)
         clients[client].exchange = nil
         switch (outcome, operation.effect) {
@@ -63,7 +76,7 @@ extension SimulatedCluster {
         case (.unknown, _): statistics[.unansweredOperations] += 1
         default: break
         }
-        report(checker.store.note(outcome, of: operation, at: now))
+        report(checker.lineages[operation.service].store.note(outcome, of: operation, at: now))
         planOperation(of: client)
     }
 }

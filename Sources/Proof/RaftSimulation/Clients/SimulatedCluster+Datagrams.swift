@@ -9,7 +9,9 @@ internal import RaftSafetyChecker
 // Store access through `raftctl`, which tries peers until it finds the leader.
 extension SimulatedCluster {
     /// How long `raftctl` waits for an answer.
-    private static let patience = Duration.seconds(2)
+    ///
+    /// Among changes of the members, its retries would otherwise take a third of the processor time.
+    private var patience: Duration { .milliseconds(settings.changesMachines ? 100 : 2_000) }
 
     /// The first client port; each client has its own.
     private static let firstPort = 50_000
@@ -17,30 +19,34 @@ extension SimulatedCluster {
     /// Begins to ask the peers, perhaps the wrong one first.
     mutating func converse(_ client: Int, in term: Term?) {
         guard let operation = clients[client].operation else { return }
-        let believed = chance.clients.oneIn(4) ? chance.clients.below(peers.count) : nil
+        let machines = machines(of: file)
+        if machines != clients[client].machines { clients[client].leader = nil }
+        clients[client].machines = machines
+        let believed = chance.clients.oneIn(4) ? chance.clients.below(machines.count) : nil
         clients[client].requests = SignedRequests(
-            to: peers.map(\.node.id), of: Wire.cluster,
-            settings.hasKeys ? keyFiles.ring(of: 0) : nil, using: &chance.clients)
+            to: machines.map { peers[$0].id }, of: Wire.cluster, ring(of: 0, for: file),
+            using: &chance.clients)
         clients[client].exchange = StoreExchange(
-            operation.goal(in: term), of: peers.count, leader: believed ?? clients[client].leader,
-            patience: Self.patience, at: Instant(now), using: &chance.clients)
+            operation.goal(in: term), of: machines.count,
+            leader: believed ?? clients[client].leader,
+            patience: patience, at: Instant(now), using: &chance.clients)
         clients[client].wakeTime = .never
         advanceExchange(of: client)
     }
 
     /// Sends what is due.
-    private mutating func advanceExchange(of client: Int) {
+    private mutating func advanceExchange(of client: Int, after replier: Int? = nil) {
         let requests = clients[client].exchange?.requests(at: Instant(now)) ?? []
         for request in requests {
             let plain = Wire.bytes(
                 of: .query(request.query, sequence: request.sequence), maximumBytes: request.bytes)
             let signed = clients[client].requests?.sign(plain, to: request.peerIndex) ?? plain
-            send(signed, from: client, to: request.peerIndex)
+            send(signed, from: client, to: clients[client].machines[request.peerIndex])
         }
         guard let exchange = clients[client].exchange else { return }
         if let end = exchange.end {
             clients[client].leader = exchange.leader
-            return self.end(outcome(of: end), of: client)
+            return self.end(outcome(of: end), of: client, by: replier)
         }
         let time = max(now + 1, TrueTime(microseconds: Int64(exchange.deadline.microseconds)))
         guard time < clients[client].wakeTime else { return }
@@ -103,8 +109,10 @@ extension SimulatedCluster {
         case .paused, .leaving:
             plan(inLifeOf: index, after: 5_000) { $0.deliver(bytes, from: client, to: index) }
         case .down(let isHostUp):
-            guard isHostUp else { return }
-            clients[client].exchange?.handle(.unreachable(.refused, index), at: Instant(now))
+            guard isHostUp, let place = clients[client].machines.firstIndex(of: index) else {
+                return
+            }
+            clients[client].exchange?.handle(.unreachable(.refused, place), at: Instant(now))
             advanceExchange(of: client)
         }
     }
@@ -121,12 +129,13 @@ extension SimulatedCluster {
     }
 
     private mutating func receive(_ bytes: [UInt8], at client: Int, from index: Int) {
-        switch clients[client].requests?.receive(bytes, from: index) {
+        guard let place = clients[client].machines.firstIndex(of: index) else { return }
+        switch clients[client].requests?.receive(bytes, from: place) {
         case .taken:
             guard let (reply, sequence) = Wire.reply(in: bytes) else { return }
             clients[client].exchange?.handle(
-                .reply(reply, from: index, sequence: sequence), at: Instant(now))
-            advanceExchange(of: client)
+                .reply(reply, from: place, sequence: sequence), at: Instant(now))
+            advanceExchange(of: client, after: index)
         case .challenged(let answer): send(answer, from: client, to: index)
         case .unsigned, .dropped, nil: break
         }

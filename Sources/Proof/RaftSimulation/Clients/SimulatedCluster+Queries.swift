@@ -4,6 +4,7 @@ internal import RaftGuard
 internal import RaftServer
 internal import RaftWire
 internal import RaftService
+internal import RaftStore
 
 // Requests that clients and operators send to a peer.
 extension SimulatedCluster {
@@ -11,14 +12,23 @@ extension SimulatedCluster {
     mutating func ask(
         _ query: Query, at index: Int, from client: SocketAddress = SimulatedAddresses.local
     ) {
-        let plain = Wire.bytes(of: .query(query, sequence: 1))
-        guard settings.hasKeys, client == SimulatedAddresses.local else {
+        // A peer takes a second request for a recovery with the same number for a repetition.
+        questions += 1
+        let plain = Wire.bytes(of: .query(query, sequence: questions))
+        switch query {
+        case .recover, .vouchForFile: checker.isAskedToRecover = true
+        default: break
+        }
+        defer { checker.isAskedToRecover = false }
+        guard let ring = ring(of: index, for: peers[index].firstFile),
+            client == SimulatedAddresses.local
+        else {
             return take(.datagram(ArrivedDatagram(plain, from: client)), at: index)
         }
         let room = min(Authenticator.signatureBytes, Limits.datagramBytes - plain.count)
         let roomy = plain + repeatElement(UInt8(ascii: " "), count: room)
         var session = ClientSession(
-            with: NodeID(at: index).number, cluster: Wire.cluster, ring: keyFiles.ring(of: index),
+            with: peers[index].id.number, cluster: Wire.cluster, ring: ring,
             using: &chance.processes)
         lastReply = []
         take(.datagram(ArrivedDatagram(session.sign(roomy), from: client)), at: index)
@@ -45,6 +55,14 @@ extension SimulatedCluster {
             peers[index].loop.add([.command(command, ticket: ticket)])
         }
         takeTurn(at: index)
+    }
+
+    /// Adds an entry to a leader's log, whichever state machine it has.
+    mutating func write(at index: Int) {
+        guard !clients.isEmpty, let key = StoreKey("unread") else { return propose(at: index) }
+        let value = newProposal()
+        let request = StoreTransaction(term: nil, changes: [.put(key, value: value)])
+        take(.command(request.encoded, ticket: ticket), at: index)
     }
 
     /// Numbers a proposal, and returns the prefix by which the checker identifies its command.

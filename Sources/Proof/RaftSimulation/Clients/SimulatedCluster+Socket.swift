@@ -93,7 +93,7 @@ extension SimulatedCluster {
                 report("a client of the socket gets a reply that it does not understand", by: index)
                 continue
             }
-            end(outcome, of: client)
+            end(outcome, of: client, by: index)
         }
     }
 

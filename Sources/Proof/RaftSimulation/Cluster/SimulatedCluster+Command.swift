@@ -17,7 +17,12 @@ extension SimulatedCluster {
         statistics[.commands] += 1
         record(
             term == .zero ? .told(.command, "'s standby starts") : .commandStarted(term), at: index)
-        report(checker.noteCommandStart(of: peers[index], in: term, at: clock(index)), by: index)
+        report(
+            checker.noteCommandStart(of: index, peers[index], in: term, at: clock(index)), by: index
+        )
+        if guardPlan.holdsAddress, term != .zero, peers[index].address == nil {
+            report("its command starts without the floating address", by: index)
+        }
         peers[index].command = newCommand(of: index)
         if suffers(.commandEnd), chance.processes.oneIn(4) {
             planCommandEnd(
@@ -28,8 +33,9 @@ extension SimulatedCluster {
 
     private mutating func newCommand(of index: Int) -> SimulatedCommand {
         var command = SimulatedCommand(
-            run: children, guardian: peers[index].guardian?.life ?? 0,
-            peerLife: peers[index].guardian?.peerLife ?? 0, terminationDelay: 1_000, death: 200)
+            run: children, guardian: peers[index].guardian?.incarnation ?? 0,
+            peerIncarnation: peers[index].guardian?.peerIncarnation ?? 0, terminationDelay: 1_000,
+            death: 200)
         if suffers(.check), guardPlan.check != nil {
             command.failingChecks = chance.processes.below(2) * chance.processes.below(9)
         }
@@ -131,11 +137,20 @@ extension SimulatedCluster {
 
     /// Excuses a command that cannot be stopped because neither its guard nor its peer is running.
     mutating func excuseCommand(of index: Int) {
+        excuseResources(of: index)
         let peer = peers[index]
         guard peer.command != nil, !peer.isRunning, peer.process != .leaving,
             peer.guardian?.isStopped != false
         else { return }
         noteCommandEnd(of: index)
+    }
+
+    /// Excuses an address and a unit, in the same way.
+    mutating func excuseResources(of index: Int) {
+        guard !peers[index].isRunning, peers[index].process != .leaving,
+            peers[index].guardian?.isStopped != false
+        else { return }
+        report(checker.commands.excuseResources(of: index, at: clock(index)), by: index)
     }
 
     private mutating func noteCommandEnd(of index: Int) {

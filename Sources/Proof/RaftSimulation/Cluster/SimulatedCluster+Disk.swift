@@ -67,7 +67,8 @@ extension SimulatedCluster {
     /// Snapshots and repeated writes are rare, so they get faults of their own. Otherwise, hardly
     /// any would find the disk full, or still be under way when the next change comes.
     private mutating func flushTime(of change: DurableChange, at index: Int) -> Int64? {
-        let flush = settings.flush + (change.changesStateRecord ? settings.voteFlush : 0)
+        let flush =
+            settings.flush + (change.changesStateRecord ? settings.voteFlush : 0) + stall(of: index)
         if happensToDisk(.failingDisk, inTenThousand: 8) { return nil }
         if happensToDisk(.fullDisk, inTenThousand: 2) {
             peers[index].fullUntil = now + chance.disks.longTailed(from: 1_000, doublings: 14)
@@ -86,6 +87,9 @@ extension SimulatedCluster {
         return flush + chance.disks.longTailed(from: 500, doublings: 12)
     }
 
+    /// For how many more microseconds a script holds up the writes of a disk.
+    func stall(of index: Int) -> Int64 { max(0, peers[index].stalledUntil - now) }
+
     private mutating func happensToDisk(_ kind: FaultKind, inTenThousand share: Int) -> Bool {
         guard isFaulty, chance.disks.happens(inTenThousand: settings.mix[kind] * share)
         else { return false }
@@ -103,8 +107,14 @@ extension SimulatedCluster {
                 state: nil, snapshot: change.snapshot,
                 log: change.snapshot.map { _ in LogChange(start: log.start, entries: []) })
             let before = peers[index].disk.log.saving(cut)
-            report(checker.entries.note(log, to: before), by: index)
+            let lineage = checker.lineage(of: index)
+            report(checker.lineages[lineage].entries.note(log, to: before), by: index)
         }
+        let end = peers[index].disk.log.last
+        let mayErase =
+            !peers[index].disk.isLogDamaged
+            && (change.snapshot != nil || change.log.map { $0.start <= end.index } == true)
         peers[index].disk.write(change)
+        if mayErase { report(checker.checkCopies(afterEnd: end, peers, shelf), by: index) }
     }
 }

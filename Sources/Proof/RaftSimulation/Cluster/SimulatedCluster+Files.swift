@@ -8,7 +8,7 @@ extension SimulatedCluster {
     ///
     /// All peers must have started before, and no other disk may be empty or still recovering.
     func mayReplaceDisk(of victim: Int) -> Bool {
-        guard checker.elections.leaderCount > 0, peers.count > 1, hasSettledMembers else {
+        guard checker.lineages[0].beginning != nil, peers.count > 1, hasSettledMembers else {
             return false
         }
         return peers.indices.allSatisfy { $0 == victim || peers[$0].disk.hasRecovered }
@@ -19,23 +19,38 @@ extension SimulatedCluster {
     mutating func replaceDisk(of index: Int) {
         peers[index].disk = SimulatedDisk()
         peers[index].disk.id = newDiskID(at: index)
-        checker.elections.noteWipe(of: peers[index].node.id)
-        checker.entries.noteWipe(of: peers[index].node.id, upTo: highestTerm)
+        checker.noteOtherDisk(of: index, peers[index].id, upTo: highestTerm)
         record(.wiped, at: index)
+    }
+
+    /// Gives a machine whose process is down a disk that it had before.
+    mutating func mount(_ disk: SimulatedDisk, at index: Int) {
+        peers[index].disk = disk
+        checker.noteOtherDisk(of: index, peers[index].id, upTo: highestTerm)
+        record(.told(.wiped, "gets an earlier disk back"), at: index)
     }
 
     /// Flips a bit in the log of a machine whose process is down, however the other disks are.
     mutating func damageLog(of index: Int) {
         peers[index].disk.isLogDamaged = true
-        checker.entries.noteWipe(of: peers[index].node.id, upTo: highestTerm)
+        checker.noteLostLog(of: peers[index].id, upTo: highestTerm)
         record(.told(.wiped, "has a flipped bit in its log"), at: index)
     }
 
     /// Reloads a peer's files at the operator's request, with a random result.
     mutating func readFiles(_ index: Int) {
         take(configurationAsRead(), at: index)
-        guard settings.hasKeys, peers[index].isRunning else { return }
+        guard peers[index].hasKeys, peers[index].isRunning else { return }
         if chance.processes.oneIn(8) { return take(.keysRefused("no keys"), at: index) }
+        keyFiles.read(by: index)
+        take(.keysRead(keyFiles.ring(of: index)), at: index)
+    }
+
+    /// Reloads a peer's files, which have no mistake now.
+    mutating func correctFiles(of index: Int) {
+        guard peers[index].isRunning else { return }
+        take(.configurationRead(ConfigurationChange()), at: index)
+        guard peers[index].hasKeys else { return }
         keyFiles.read(by: index)
         take(.keysRead(keyFiles.ring(of: index)), at: index)
     }
@@ -46,23 +61,6 @@ extension SimulatedCluster {
         case 1: .configurationRead(ConfigurationChange(restartKeys: ["peers", "preempt"]))
         case 2: .configurationRead(.init(logLevel: chance.processes.pick(LogLevel.allCases)))
         case _: .configurationRead(ConfigurationChange())
-        }
-    }
-}
-
-/// A `cluster.json` that differs from the other machines' in a way that affects safety.
-enum StaleConfiguration: Hashable, Sendable {
-    /// It names only these peers, by their indices, as before the cluster grew.
-    case peers([Int])
-    /// It has another heartbeat, or another election timeout.
-    case timing(Timing)
-
-    var summary: String {
-        switch self {
-        case .peers(let indices): "a cluster.json of \(indices.count) peers"
-        case .timing(let timing):
-            "a cluster.json with an election timeout from "
-                + "\(timing.electionTimeout.lowerBound.milliseconds) ms on"
         }
     }
 }

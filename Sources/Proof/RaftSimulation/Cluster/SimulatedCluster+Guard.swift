@@ -16,50 +16,54 @@ extension SimulatedCluster {
         guard settings.hasGuards else { return }
         serial += 1
         peers[index].guardian = SimulatedGuard(
-            subject: Guard(guardPlan), life: serial, peerLife: peers[index].life)
+            subject: Guard(guardPlan), incarnation: serial,
+            peerIncarnation: peers[index].incarnation)
         write(.begun(cleaningUpAfter: term), toGuardOf: index, after: 1_000)
     }
 
     mutating func write(_ input: GuardInput, toGuardOf index: Int, after span: Int64 = 0) {
         let delay = span + channelDelay()
-        guard let life = peers[index].guardian?.life,
+        guard let incarnation = peers[index].guardian?.incarnation,
             let time = peers[index].guardian?.inbox.append(input, at: now + delay)
         else { return }
-        plan(at: time) { $0.wakeGuard(index, life) }
+        plan(at: time) { $0.wakeGuard(index, incarnation) }
     }
 
     /// Puts something into the inbox of a guard's peer, if that is up.
-    private mutating func say(_ event: GuardSupervisor.Input, to index: Int) {
+    mutating func say(_ event: GuardSupervisor.Input, to index: Int) {
         guard peers[index].isUp else { return }
         let time = peers[index].guardEvents.append(event, at: now + channelDelay())
         plan(inLifeOf: index, after: time - now) { $0.readGuardEvents(index) }
     }
 
     /// A guard reads what has come in, and looks at the clock.
-    private mutating func wakeGuard(_ index: Int, _ life: Int) {
-        while isAwake(index, life), let (_, input) = peers[index].guardian?.inbox.next(by: now) {
+    private mutating func wakeGuard(_ index: Int, _ incarnation: Int) {
+        while isAwake(index, incarnation),
+            let (_, input) = peers[index].guardian?.inbox.next(by: now)
+        {
             // A process started in the meantime is also a descendant.
             if input == .descendantsGone, hasDescendants(index) { continue }
             handle(input, byGuardOf: index)
         }
-        guard isAwake(index, life) else { return }
+        guard isAwake(index, incarnation) else { return }
         handle(.clockAdvanced, byGuardOf: index)
-        planWake(ofGuardOf: index, life)
+        planWake(ofGuardOf: index, incarnation)
     }
 
     /// Schedules the guard's next wake-up, unless it is already scheduled.
-    private mutating func planWake(ofGuardOf index: Int, _ life: Int) {
-        guard isAwake(index, life), let guardian = peers[index].guardian,
+    private mutating func planWake(ofGuardOf index: Int, _ incarnation: Int) {
+        guard isAwake(index, incarnation), let guardian = peers[index].guardian,
             let deadline = guardian.subject.deadline
         else { return }
         let time = max(now + 1, peers[index].clock.time(of: deadline))
         guard time != guardian.wakeTime else { return }
         peers[index].guardian?.wakeTime = time
-        plan(at: time) { $0.wakeGuard(index, life) }
+        plan(at: time) { $0.wakeGuard(index, incarnation) }
     }
 
-    private func isAwake(_ index: Int, _ life: Int) -> Bool {
-        peers[index].guardian?.life == life && peers[index].guardian?.isStopped == false
+    private func isAwake(_ index: Int, _ incarnation: Int) -> Bool {
+        peers[index].guardian?.incarnation == incarnation
+            && peers[index].guardian?.isStopped == false
     }
 
     /// Passes an input to a guard, executes its actions, and feeds their results back at once.
@@ -91,6 +95,10 @@ extension SimulatedCluster {
         case .killAll: killWhatIsFound(of: index)
         case .kill(let task):
             if peers[index].guardian?.shell?.task == task { killShell(of: index) }
+        case .holdAddress: return [holdAddress(at: index)]
+        case .announceAddress: break
+        case .releaseAddress: removeAddress(at: index)
+        case .unit(let action): return perform(action, at: index, byGuard: true).map { .unit($0) }
         case .report(let report):
             if case .started(let term, _) = report { noteLease(ofStandbyOf: index, in: term) }
             say(.report(report), to: index)
@@ -109,14 +117,15 @@ extension SimulatedCluster {
         if case .timeoutNow(let order)? = envelope?.message {
             statistics[.wills] += 1
             record(.willSent(to: peers[receiver].node.id), at: index)
-            report(checker.noteWill(order, of: peers[index], at: now), by: index)
+            report(checker.noteWill(order, of: index, peers[index], at: now), by: index)
         }
-        launch(bytes, envelope, from: index, to: receiver, inLife: guardian.peerLife)
+        launch(bytes, envelope, from: index, to: receiver, inIncarnation: guardian.peerIncarnation)
     }
 
     /// Handles a guard's exit: notifies its peer, or starts a peer that was waiting for the exit.
     private mutating func noteGuardEnd(of index: Int) {
         peers[index].guardian = nil
+        excuseResources(of: index)
         say(.guardLost, to: index)
         if peers[index].awaitsGuard { start(index) }
     }
@@ -129,19 +138,20 @@ extension SimulatedCluster {
     }
 
     mutating func stopGuard(of index: Int, for span: Int64) -> Bool {
-        guard let life = peers[index].guardian?.life, peers[index].guardian?.isStopped == false
+        guard let incarnation = peers[index].guardian?.incarnation,
+            peers[index].guardian?.isStopped == false
         else { return false }
         peers[index].guardian?.isStopped = true
         record(.told(.guardFault, "'s guard is stopped"), at: index)
         checker.health[index].excuse()
         excuseCommand(of: index)
-        plan(after: span) { $0.resumeGuard(index, life) }
+        plan(after: span) { $0.resumeGuard(index, incarnation) }
         return true
     }
 
-    mutating func resumeGuard(_ index: Int, _ life: Int) {
-        guard peers[index].guardian?.life == life else { return }
+    mutating func resumeGuard(_ index: Int, _ incarnation: Int) {
+        guard peers[index].guardian?.incarnation == incarnation else { return }
         peers[index].guardian?.isStopped = false
-        wakeGuard(index, life)
+        wakeGuard(index, incarnation)
     }
 }

@@ -45,6 +45,9 @@ extension SimulatedCluster {
                 case .killCommand: tryToKillCommand(of: index)
                 case .killGuard: endGuard(of: index)
                 case .clear: if peers[index].command == nil { inputs.append(.cleared) }
+                case .releaseAddress: removeAddress(at: index)
+                case .unit(let action):
+                    inputs += perform(action, at: index, byGuard: false).map { .unit($0) }
                 case .reportGone: news.append(.guardGone)
                 case .reportProblem(let reason): news.append(.guardFailed(reason))
                 }

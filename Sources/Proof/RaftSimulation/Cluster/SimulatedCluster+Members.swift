@@ -1,6 +1,17 @@
 internal import Raft
 internal import RaftServer
+internal import RaftService
 internal import RaftWire
+
+/// A moment at which a fault does the most harm.
+enum Opening: Hashable, Sendable {
+    /// A machine has written or taken a record, and not saved it yet.
+    case record(of: Int)
+    /// An empty machine has saved a record, and no term yet.
+    case firstRecord(of: Int)
+    /// A machine stands for election.
+    case candidacy(of: Int)
+}
 
 // Disk ids and membership records, if the peers keep them.
 extension SimulatedCluster {
@@ -12,17 +23,26 @@ extension SimulatedCluster {
     }
 
     /// Saves a record beside the loop, unless the disk is full or the process dies first.
-    mutating func write(record bytes: [UInt8], at index: Int) {
+    mutating func write(record bytes: [UInt8], settingLogAside: Bool, at index: Int) {
         let isSlow = suffers(.slowDisk) && chance.disks.oneIn(8)
         let delay = isSlow ? chance.disks.longTailed(from: 500, doublings: 12) : 0
-        plan(inLifeOf: index, after: settings.flush + delay) { cluster in
+        plan(inLifeOf: index, after: settings.flush + delay + stall(of: index)) { cluster in
             guard cluster.now >= cluster.peers[index].fullUntil,
-                let record = MembershipRecord(bytes: bytes)
+                !cluster.peers[index].refusesRecords, let record = MembershipRecord(bytes: bytes)
             else { return cluster.take(.recordSaved(failure: "the disk is full"), at: index) }
+            if settingLogAside { cluster.peers[index].disk.setLogAside() }
             cluster.peers[index].disk.record = record
+            if cluster.settings.changesMachines, cluster.peers[index].disk.state.isEmpty {
+                cluster.openings.append(.firstRecord(of: index))
+            }
             cluster.record(.told(.members, "saves the members: \(record.summary)"), at: index)
             cluster.take(.recordSaved(failure: nil), at: index)
         }
+    }
+
+    /// The record that a process uses, saved or not.
+    mutating func recordInUse(at index: Int) -> MembershipRecord? {
+        look(at: index) { $0.loop.server.peer.node.record }
     }
 
     /// Whether no change of the members is due or under way: every record counts the present disks.
@@ -30,25 +50,36 @@ extension SimulatedCluster {
         peers.allSatisfy { peer in
             guard let record = peer.disk.record else { return true }
             return record.phase == .settled
-                && peers.indices.allSatisfy {
-                    record.counts(NodeID(at: $0), disk: peers[$0].disk.id)
-                }
+                && peers.allSatisfy { record.counts($0.id, disk: $0.disk.id) }
         }
+    }
+
+    /// Whether the peers of a file have saved the same settled record of exactly themselves, may vote,
+    /// and have a leader whose command works.
+    func hasSettled(on file: SimulatedFile) -> Bool {
+        let members = machines(of: file)
+        guard members.count == file.hosts.count, let record = peers[members[0]].disk.record,
+            record.phase == .settled,
+            members.allSatisfy({ peers[$0].isRunning && peers[$0].disk.record == record }),
+            record.ids == members.map({ peers[$0].id }), members.contains(where: isServing)
+        else { return false }
+        return zip(members, file.peers).allSatisfy { index, listed in
+            record.counts(listed.id, disk: peers[index].disk.id)
+                && record[listed.id]?.address == listed.address
+                && peers[index].server.peer.state(at: clock(index)).mayVote == true
+        }
+    }
+
+    /// Whether a peer leads, and its command works under the lease.
+    func isServing(_ index: Int) -> Bool {
+        hasWorkingService(index) && peers[index].isLeading
+            && peers[index].lease(at: now) != nil
     }
 
     /// Gives every machine the file of all peers: reloads those that run, and starts the others.
     mutating func addNewcomers() {
-        let file = ClusterFile(
-            peers: network.addresses.configured(settings), isProbing: settings.timing.isProbing,
-            isPreempting: false)
         for index in peers.indices {
-            peers[index].staleConfiguration = nil
-            guard peers[index].isUp else {
-                start(index)
-                continue
-            }
-            record(.told(.members, "reloads a cluster.json of \(peers.count) peers"), at: index)
-            take(.configurationRead(ConfigurationChange(file: file)), at: index)
+            if peers[index].isUp { install(file, at: index) } else { start(index) }
         }
     }
 }

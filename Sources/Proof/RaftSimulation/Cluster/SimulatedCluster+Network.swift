@@ -13,9 +13,9 @@ extension SimulatedCluster {
             return
         }
         guard var envelope = datagram.envelope else {
-            // With keys, a message is resent if the receiver did not recognize the sender.
-            let resent = settings.hasKeys ? Wire.envelope(in: datagram.bytes) : nil
-            return launch(datagram.bytes, resent, from: index, to: receiver)
+            // A greeting has a message too, and so has a datagram that is resent after a challenge.
+            return launch(
+                datagram.bytes, Wire.envelope(in: datagram.bytes), from: index, to: receiver)
         }
         var bytes = datagram.bytes
         if min(index, receiver) < settings.oldPeers {
@@ -29,12 +29,12 @@ extension SimulatedCluster {
                 to: envelope.to, sequence: envelope.sequence,
                 message: envelope.message.ofEarlierVersion)
             bytes = Wire.bytes(
-                of: envelope, from: NodeID(at: index),
+                of: envelope, from: peers[index].id,
                 configuration: peers[index].server.peer.digest)
         } else if !settings.timings.isEmpty {
             // Peers with different timings reject each other. Scripts need such peers, so their
             // messages are encoded in the old format, which omits the timing.
-            bytes = Wire.bytes(of: envelope, from: NodeID(at: index))
+            bytes = Wire.bytes(of: envelope, from: peers[index].id)
         }
         launch(bytes, envelope, from: index, to: receiver)
     }
@@ -46,26 +46,47 @@ extension SimulatedCluster {
         checker.leases.noteTold(lease, of: index, at: now)
     }
 
-    /// Sends a datagram from the sender's current life or from an earlier one.
+    /// Sends a datagram from the sender's current incarnation or from an earlier one.
     mutating func launch(
         _ bytes: [UInt8], _ envelope: Envelope?, from sender: Int, to receiver: Int,
-        inLife life: Int? = nil
+        inIncarnation incarnation: Int? = nil
     ) {
         serial += 1
         var flight = Flight(
             sender: sender, receiver: receiver,
             input: .datagram(ArrivedDatagram(bytes, from: network.addresses[sender])),
-            envelope: envelope, serial: serial, senderLife: life ?? peers[sender].life)
-        flight.receiverLife = peers[flight.addressee].life
+            envelope: envelope, serial: serial,
+            senderIncarnation: incarnation ?? peers[sender].incarnation)
+        flight.senderID = peers[sender].id
+        if let id = envelope?.to {
+            flight.twin =
+                id == peers[receiver].id ? receiver : peers.lastIndex { $0.id == id } ?? receiver
+        }
+        flight.receiverIncarnation = peers[flight.addressee].incarnation
+        guard settings.changesMachines else { return dispatch(flight) }
+        if envelope != nil, peers[sender].disk.record != nil {
+            flight.recordedDisk = peers[sender].disk.id
+        }
+        departures.append(flight)
+    }
+
+    /// Puts a datagram on the network, which may take this many microseconds longer than usual.
+    mutating func dispatch(_ flight: Flight, delay: Int64 = 0) {
+        var flight = flight
+        let (sender, receiver, bytes) = (flight.sender, flight.receiver, flight.bytes)
         if suffers(.adversary), settings.hasKeys { network.adversary.heard.keep(flight) }
-        let isReply = envelope?.message.isReplyAboutVotes == true
+        let isReply = flight.envelope?.message.isReplyAboutVotes == true
         if suffers(.staleReply), isReply { network.replies[receiver].keep(flight) }
         var times: [TrueTime] = []
         if let departure = network.departure(of: bytes.count, from: sender, at: now) {
             times = network.arrivals(
-                from: sender, to: receiver, isReply: isReply, at: departure, &statistics.faults)
+                from: sender, to: receiver, isReply: isReply, at: departure + delay,
+                &statistics.faults)
         }
         times = network.applyRules(to: flight, times)
+        if settings.changesMachines, times.first ?? .never > now + settings.latency.upperBound {
+            noteMiss(between: sender, and: receiver)
+        }
         if times.isEmpty {
             statistics[.lost] += 1
             let isCut = !network[sender, receiver].isOpen(at: now)
@@ -79,7 +100,16 @@ extension SimulatedCluster {
         }
     }
 
-    mutating func plan(_ flight: Flight, at time: TrueTime) { plan(at: time) { $0.reach(flight) } }
+    /// Notes that two machines are not in reach of each other, which excuses a founding.
+    mutating func noteMiss(between one: Int, and other: Int) {
+        checker.machines[one].missed.insert(other)
+        checker.machines[other].missed.insert(one)
+    }
+
+    mutating func plan(_ flight: Flight, at time: TrueTime) {
+        if isFaulty { network.lastFaultyArrival = max(network.lastFaultyArrival, time) }
+        plan(at: time) { $0.reach(flight) }
+    }
 
     /// Queues a datagram at its host, which processes datagrams one at a time.
     private mutating func reach(_ flight: Flight) {
@@ -93,7 +123,7 @@ extension SimulatedCluster {
         peers[index].busyUntil = max(now, peers[index].busyUntil) + settings.datagramCost
     }
 
-    /// Sometimes delivers replies meant for an earlier life of a peer that has just started.
+    /// Sometimes delivers replies meant for an earlier incarnation of a peer that has just started.
     mutating func deliverStaleReplies(to receiver: Int) {
         guard suffers(.staleReply), chance.faults.oneIn(2) else { return }
         let archive = network.replies[receiver]
@@ -132,23 +162,27 @@ extension SimulatedCluster {
     }
 
     /// Starts resolving a peer's name.
-    mutating func startLookup(of other: Int, at index: Int) {
+    mutating func startLookup(of id: NodeID, _ name: String, at index: Int) {
         let span = chance.processes.longTailed(from: 100, doublings: isFaulty ? 12 : 1)
-        plan(inLifeOf: index, after: span) { $0.finishLookup(of: other, at: index) }
+        if isFaulty, let other = network.addresses.names[name] {
+            noteMiss(between: index, and: other)
+        }
+        plan(inLifeOf: index, after: span) { $0.finishLookup(of: id, name, at: index) }
     }
 
     /// Whether a peer's host is down, in which case its name does not resolve.
     func isHostGone(_ index: Int) -> Bool { peers[index].process == .down(isHostUp: false) }
 
     /// Completes or fails a name lookup; a paused process has to retry.
-    private mutating func finishLookup(of other: Int, at index: Int) {
-        guard peers[index].isRunning else { return startLookup(of: other, at: index) }
-        let id = peers[other].node.id
-        if isHostGone(other) || isFaulty && chance.processes.oneIn(8) {
-            take(.lookupFailed(id, "no such host"), at: index)
-        } else {
-            take(.resolved(id, [network.addresses[other]]), at: index)
+    private mutating func finishLookup(of id: NodeID, _ name: String, at index: Int) {
+        guard peers[index].isRunning else { return startLookup(of: id, name, at: index) }
+        if let endpoint = SimulatedAddresses.endpoint(spelled: name) {
+            return take(.resolved(id, [endpoint]), at: index)
         }
+        guard let other = network.addresses.names[name], !isHostGone(other),
+            !(isFaulty && chance.processes.oneIn(8))
+        else { return take(.lookupFailed(id, "no such host"), at: index) }
+        take(.resolved(id, [network.addresses[other]]), at: index)
     }
 }
 

@@ -63,6 +63,7 @@ extension SimulatedCluster {
         guard peers[index].process == .paused else { return }
         peers[index].process = .running
         record(.resumed, at: index)
+        checker.machines[index].steadySince = now
         readGuardEvents(index)
         if peers[index].isRunning { lookAtClock(index) }
     }
@@ -72,14 +73,14 @@ extension SimulatedCluster {
         guard peers[index].isUp else { return }
         if peers[index].node.isLeader { statistics.noteVacancy(at: now) }
         if let change = peers[index].written { peers[index].disk.write(change, randomExtent()) }
-        checker.noteDeath(of: peers[index])
+        checker.noteDeath(of: index, peers[index])
         (peers[index].inbox, peers[index].reading, peers[index].isInTurn) = ([], [], false)
         (peers[index].written, peers[index].writeOutcome) = (nil, nil)
         (peers[index].unwrittenMemory, peers[index].isRepeatingWrite) = (nil, false)
         peers[index].hook = nil
         peers[index].crashPoint = nil
         closeSocket(of: index)
-        peers[index].life += 1
+        peers[index].incarnation += 1
         peers[index].process = .down(isHostUp: end == .process)
         record(end == .process ? .killed : .lostPower, at: index)
         switch end {
@@ -89,6 +90,7 @@ extension SimulatedCluster {
         case .host:
             peers[index].guardian = nil
             removeCommand(of: index)
+            clearResources(at: index)
         }
     }
 
@@ -135,21 +137,22 @@ extension SimulatedCluster {
     mutating func start(_ index: Int) {
         boot(index)
         let peer = peers[index]
-        guard !peer.isUp else { return }
+        guard !peer.isUp, peer.file.lists(peer.id) || peer.disk.record != nil else { return }
         peers[index].awaitsGuard = peer.guardian != nil
         guard peer.guardian == nil else { return }
         peers[index].hasStarted = true
         keyFiles.read(by: index)
         let earlierTiming = peer.node.timing
         peers[index].loop = EventLoop(
-            newServer(at: index, peer.clock, peer.disk, peer.staleConfiguration))
+            newServer(peer.id, at: index, peer.clock, peer.disk, peer.file))
+        peers[index].firstFile = peer.file
         peers[index].process = .running
         peers[index].wakeTime = .never
         // Without a saved span, nobody can know of a longer lease that the dead process had.
         if peer.disk.promiseSpan == nil, peers[index].node.timing != earlierTiming {
             checker.leases.noteEnd(of: index, at: now)
         }
-        report(checker.noteStart(of: peers[index], at: now), by: index)
+        report(checker.noteStart(of: index, peers[index], at: now), by: index)
         record(.started(isEmpty: peer.disk.state.isEmpty), at: index)
         begin(index)
         if !peer.hasStarted { vouch(for: index) }
@@ -160,9 +163,14 @@ extension SimulatedCluster {
     mutating func begin(_ index: Int) {
         peers[index].supervisor = GuardSupervisor(guardPlan, at: clock(index))
         peers[index].guardEvents = EventQueue()
+        clearResources(at: index)
         startGuard(of: index)
         let problem = cleanUpAtStart(of: index)
         peers[index].loop.add(.started(Startup(at: network.addresses[index])))
+        if peers[index].disk.id != nil {
+            let seconds = UInt64(now.microseconds / 1_000_000)
+            peers[index].loop.add(.wallClock(secondsSince2026: seconds))
+        }
         if let problem {
             peers[index].loop.add([.prepared(commandProblem: nil, cleanupProblem: problem)])
         }
@@ -187,7 +195,7 @@ extension SimulatedCluster {
         plan(inLifeOf: index, after: span + patience) { cluster in
             guard cluster.peers[index].hindrances == hindrances, cluster.peers[index].isRunning
             else { return }
-            cluster.report("peer \(NodeID(at: index)) does not stop when asked to")
+            cluster.report("\(cluster.trace.subject(index)) does not stop when asked to")
         }
     }
 }

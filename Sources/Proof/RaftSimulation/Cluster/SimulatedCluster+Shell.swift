@@ -14,7 +14,8 @@ extension SimulatedCluster {
 
     mutating func startCleanup(at index: Int) -> GuardInput {
         checker.commands.noteCleanup(of: index)
-        if let command = peers[index].command, command.peerLife == peers[index].guardian?.peerLife,
+        if let command = peers[index].command,
+            command.peerIncarnation == peers[index].guardian?.peerIncarnation,
             !command.isStandingBy
         {
             report(["its clean-up starts beside its command"], by: index)

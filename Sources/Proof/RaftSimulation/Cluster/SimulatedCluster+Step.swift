@@ -2,6 +2,7 @@ internal import Raft
 internal import RaftService
 internal import RaftServer
 internal import RaftSafetyChecker
+internal import RaftWire
 
 extension SimulatedCluster {
     /// Gives a process an input, which it handles at once with everything else that has come.
@@ -14,14 +15,15 @@ extension SimulatedCluster {
 
     /// Runs the daemon's loop until a process has nothing left to do, or fails.
     mutating func takeTurn(at index: Int) {
-        let life = peers[index].life
-        guard !peers[index].isInTurn, isGoing(index, in: life), now >= peers[index].computingUntil
+        let incarnation = peers[index].incarnation
+        guard !peers[index].isInTurn, isGoing(index, in: incarnation),
+            now >= peers[index].computingUntil
         else { return }
         peers[index].isInTurn = true
         var cost: Int64 = 0
         repeat {
             gather(at: index)
-            while isGoing(index, in: life), let effect = nextEffect(at: index) {
+            while isGoing(index, in: incarnation), let effect = nextEffect(at: index) {
                 switch effect {
                 case .step(let inputs, let output):
                     cost += settings.stepCost?.time(forInputs: inputs.count, output) ?? 0
@@ -30,9 +32,9 @@ extension SimulatedCluster {
                 case .save(let change): beginWrite(of: change, at: index)
                 }
             }
-        } while isGoing(index, in: life) && peers[index].hasNews && cost == 0
+        } while isGoing(index, in: incarnation) && look(at: index, { $0.hasNews }) && cost == 0
         peers[index].isInTurn = false
-        guard isGoing(index, in: life) else { return }
+        guard isGoing(index, in: incarnation) else { return }
         guard cost > 0 else { return planWake(of: index) }
         peers[index].computingUntil = now + cost
         plan(at: now + cost) { $0.takeTurn(at: index) }
@@ -49,7 +51,7 @@ extension SimulatedCluster {
     }
 
     private mutating func nextEffect(at index: Int) -> EventLoop<SimulatedServer>.Effect? {
-        if look(at: index, { $0.node.isLeader }), !checker.leases.isRunning(for: index, at: now) {
+        if !checker.leases.isRunning(for: index, at: now), look(at: index, { $0.node.isLeader }) {
             report(checker.noteLease(of: index, peers, at: now), by: index)
         }
         var stepChance = chance.steps
@@ -66,6 +68,7 @@ extension SimulatedCluster {
     /// Checks a step, input by input, and sends its requests unless the process dies first.
     private mutating func carryOut(_ inputs: [ServiceInput], _ output: ServiceOutput, at index: Int)
     {
+        let record = recordInUse(at: index)
         for (place, input) in inputs.enumerated() {
             let isFlight = peers[index].reading.first.map { .peer($0.input) } == input
             let flight = isFlight ? peers[index].reading.removeFirst() : nil
@@ -77,28 +80,69 @@ extension SimulatedCluster {
                 to: steps.last?.new ?? output.steps.first { $0.input > place }?.old
                     ?? peers[index].node, peers[index].clock, at: now)
             for step in steps {
+                followHistory(through: step, at: index)
                 for observation in step.output.observations {
                     statistics.note(observation, at: now)
                     trace.add(observation, by: index, at: now)
                 }
-                report(checker.note(step, of: index, at: clock(index), now), by: index)
-                report(peers[index].disk.contradictions(of: step.new), by: index)
+                report(checker.note(step, of: index, peers, at: clock(index), now), by: index)
+                report(look(at: index) { $0.disk.contradictions(of: step.new) }, by: index)
             }
             if input.isAboutFiles, inputs.count == 1 {
                 report(checker.noteReload(steps, output.log), by: index)
             }
             guard let flight else { continue }
+            if let disk = flight.recordedDisk {
+                checker.machines[index].heard[flight.sender] = (disk, now)
+            }
             let events = steps.filter { inputs.count == 1 || $0.input == place }.compactMap(\.event)
-            let life = peers[index].life
-            report(checker.beliefs.note(events, of: index, in: life, from: flight), by: index)
+            let incarnation = peers[index].incarnation
+            report(
+                checker.beliefs.note(events, of: index, in: incarnation, from: flight), by: index)
         }
+        if let record { follow(record, at: index) }
+        if settings.changesMachines { keep(output.log, of: index) }
         report(checker.note(inputs, output, of: index, peers, at: clock(index)), by: index)
         statistics.faults[.priority] += output.log.count(where: PriorityChecker.isGivingWay)
         if !sendAll(output.requests, from: index) { tearStep(of: index) }
     }
 
-    private func isGoing(_ index: Int, in life: Int) -> Bool {
-        peers[index].life == life && peers[index].isRunning
+    /// Tells the checker to which history a step belongs.
+    private mutating func followHistory(
+        through step: NodeStep, at index: Int
+    ) {
+        if step.event == nil, let record = step.new.record {
+            let applied = step.old.commitIndex
+            report(checker.follow(record, of: index, applied: applied, peers, at: now), by: index)
+        }
+        guard step.new.durable.term > step.old.durable.term else { return }
+        if step.old.durable.term == .zero, checker.machines[index].history == nil {
+            checker.noteFirstTerm(of: index, step.new, peers, network.addresses, at: now)
+        }
+        if settings.changesMachines, step.new.durable.vote == step.new.id {
+            openings.append(.candidacy(of: index))
+        }
+    }
+
+    private mutating func follow(_ record: MembershipRecord, at index: Int) {
+        guard record.stamp != checker.machines[index].version else { return }
+        checker.machines[index].version = record.stamp
+        let applied = peers[index].node.commitIndex
+        report(checker.follow(record, of: index, applied: applied, peers, at: now), by: index)
+        if settings.changesMachines { openings.append(.record(of: index)) }
+    }
+
+    /// Keeps the log for a story, and puts the server's warnings into the trace.
+    private mutating func keep(_ log: [LogLine], of index: Int) {
+        for line in log where line.level <= .info {
+            peers[index].log.append(line)
+            guard line.level <= .warning else { continue }
+            record(.told(.members, "logs: \(line.message)"), at: index)
+        }
+    }
+
+    private func isGoing(_ index: Int, in incarnation: Int) -> Bool {
+        peers[index].incarnation == incarnation && peers[index].process == .running
     }
 
     /// The process dies between two effects of a step.
@@ -110,11 +154,13 @@ extension SimulatedCluster {
     /// Executes the actions of a persisted step; the process can die partway through.
     private mutating func perform(_ actions: ServiceActions, at index: Int) {
         if let memory = actions.peer.memory { write(memory, at: index) }
-        if let record = actions.peer.record { write(record: record, at: index) }
+        if let record = actions.peer.record {
+            write(record: record, settingLogAside: actions.peer.setsLogAside, at: index)
+        }
         report(checker.noteSaved(index, peers, at: now), by: index)
         if settings.hasStateMachine || !clients.isEmpty {
             let machine = look(at: index) { $0.server.peer.machine }
-            report(checker.noteClients(actions, machine), by: index)
+            report(checker.noteClients(actions, machine, of: index), by: index)
         }
         give(actions.guardOrders, at: index)
         sendAll(actions.peer.datagrams, from: index)
@@ -145,7 +191,9 @@ extension SimulatedCluster {
     private mutating func finish(_ actions: ServiceActions, at index: Int) {
         serve(actions.answers, at: index)
         serveStandby(at: index)
-        for other in actions.peer.lookups { startLookup(of: other.index, at: index) }
+        for id in actions.peer.lookups {
+            startLookup(of: id, actions.peer.names[id] ?? "", at: index)
+        }
         if actions.exitStatus != nil { leave(index) }
         for action in actions.hook { perform(action, at: index) }
         if actions.readsFiles, peers[index].isRunning { readFiles(index) }
@@ -180,7 +228,8 @@ extension ServiceInput {
     /// Whether it is part of reloading the configuration and the keys.
     fileprivate var isAboutFiles: Bool {
         switch self {
-        case .signal(.hangUp), .peer(.configurationRead), .peer(.configurationRefused),
+        case .peer(.configurationRead(let change)): change.file == nil
+        case .signal(.hangUp), .peer(.configurationRefused),
             .peer(.keysRead), .peer(.keysRefused):
             true
         case _: false

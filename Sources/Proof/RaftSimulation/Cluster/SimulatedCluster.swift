@@ -2,7 +2,6 @@ internal import Raft
 internal import RaftService
 internal import RaftGuard
 internal import RaftServer
-internal import RaftStore
 
 /// A cluster in one thread, under one seed, on simulated time.
 ///
@@ -16,15 +15,23 @@ package struct SimulatedCluster: Sendable {
 
     private var queue = EventQueue<Action>()
 
-    /// The machines, in the order of their peers' ids.
+    /// The machines, in the order in which they came; the first ones have the ids from 1 on.
     var peers: [SimulatedPeer] = []
 
     var network: SimulatedNetwork
 
     var keyFiles: SimulatedKeyFiles
 
-    /// The `cluster.json` that the operator is putting on all machines; `nil` for the first one.
-    var wantedConfiguration: StaleConfiguration?
+    /// The `cluster.json` that the operator is putting on all machines, and that clients use.
+    var file: SimulatedFile
+
+    /// The disks that are in no machine, but may come back.
+    var shelf: [SimulatedDisk] = []
+
+    /// The datagrams and the moments that wait for a driver, if ``Settings/changesMachines``.
+    ///
+    /// So a fault can strike between a step and the departure of its datagrams.
+    var departures: [Flight] = [], openings: [Opening] = []
 
     /// The programs that use the store.
     var clients: [SimulatedClient] = []
@@ -37,11 +44,14 @@ package struct SimulatedCluster: Sendable {
     /// The last number of a guard, a connection or a datagram.
     var serial = 0
 
-    /// The last number of a command, check, clean-up or hook, and that of a proposal.
-    var children = 0, proposals: UInt64 = 0
+    /// The last number of a command, check, clean-up or hook, and those of a proposal and a query.
+    var children = 0, proposals: UInt64 = 0, questions: UInt64 = 0
 
     /// Whether disks, processes and the network still fail by themselves.
     var isFaulty = true
+
+    /// Whether the clients go on while nothing fails, and whether they pause for now.
+    var keepsClients = false, areClientsIdle = false
 
     var checker: SimulationChecker
 
@@ -67,6 +77,7 @@ package struct SimulatedCluster: Sendable {
     /// A cluster whose peers all start now, with empty disks.
     package init(_ settings: Settings) {
         self.settings = settings
+        file = settings.file(of: nil)
         var seeds = SeededGenerator(seed: settings.seed)
         network = SimulatedNetwork(settings, chance: SeededGenerator(seed: seeds.next()))
         let nodeSeed = seeds.next()
@@ -80,65 +91,9 @@ package struct SimulatedCluster: Sendable {
         keyFiles = SimulatedKeyFiles(peers: settings.peers)
         checker = SimulationChecker(settings)
         trace = Trace(settings)
-        for index in 0..<settings.peers { addPeer(at: index) }
+        for _ in 0..<settings.peers { addFirstMachine() }
         for index in peers.indices where peers[index].isUp { begin(index) }
         startClients()
-    }
-
-    private mutating func addPeer(at index: Int) {
-        let clock = newClock()
-        var disk = SimulatedDisk()
-        disk.id = newDiskID(at: index)
-        let first = Array(0..<settings.peers - settings.newcomers)
-        let file: StaleConfiguration? =
-            settings.newcomers > 0 && first.contains(index) ? .peers(first) : nil
-        peers.append(
-            SimulatedPeer(loop: EventLoop(newServer(at: index, clock, disk, file)), clock: clock))
-        (peers[index].disk, peers[index].staleConfiguration) = (disk, file)
-        guard settings.startsLate || !first.contains(index) else { return }
-        peers[index].process = .down(isHostUp: true)
-        peers[index].hasStarted = false
-        guard settings.startsLate else { return }
-        guard chance.faults.oneIn(4) else { return planRestart(of: index) }
-        planRestart(of: index, after: chance.faults.longTailed(from: 1_000_000, doublings: 5))
-    }
-
-    /// Creates a server from this disk, optionally with a stale configuration.
-    mutating func newServer(
-        at index: Int, _ clock: SimulatedClock, _ disk: SimulatedDisk, _ stale: StaleConfiguration?
-    ) -> SimulatedServer {
-        var (members, timing) = (network.addresses.configured(settings), settings.timing(of: index))
-        switch stale {
-        case .peers(let indices): members = indices.map { members[$0] }
-        case .timing(let other): timing = other
-        case nil: break
-        }
-        var server = ServerSettings(
-            cluster: Wire.cluster, id: NodeID(at: index), peers: members, timing: timing,
-            isPreempting: settings.mix[.priority] > 0 && settings.isPreempting,
-            isDrained: disk.isDrained,
-            keys: settings.hasKeys ? KeySettings(keyFiles.ring(of: index)) : nil)
-        (server.disk, server.record) = (disk.id, disk.record)
-        server.memory = disk.memory
-        server.promiseSpan = disk.promiseSpan
-        server.logDamage = disk.isLogDamaged ? "a bit has flipped" : nil
-        server.keepsSteps = true
-        server.leastLogBytes = settings.leastLogBytes
-        server.appliedBytesPerTurn = settings.appliedBytesPerTurn
-        return ServiceServer(
-            server, command: settings.command(of: index), hasHook: settings.mix[.hook] > 0,
-            restoring: disk.state, log: disk.readable.log, snapshot: disk.readable.snapshot,
-            machine: newMachine, at: clock.instant(at: now), using: &chance.starts)
-    }
-
-    private var newMachine: SimulatedMachine? {
-        guard settings.storeClients == 0 else { return .store(Store()) }
-        return settings.hasStateMachine ? .ledger(Ledger()) : nil
-    }
-
-    private mutating func newClock() -> SimulatedClock {
-        guard settings.hasSkewedClocks else { return SimulatedClock(reading: 0) }
-        return SimulatedClock(reading: randomReading(), partsPerMillion: randomDrift())
     }
 
     /// An arbitrary clock reading for a boot.
@@ -169,7 +124,9 @@ package struct SimulatedCluster: Sendable {
 
     /// Records violations by a peer, or by the whole cluster.
     mutating func report(_ broken: [String], by peer: Int? = nil) {
-        for text in broken { violations.append(Violation(time: now, peer: peer, text: text)) }
+        for text in broken {
+            violations.append(Violation(time: now, subject: peer.map(trace.subject), text: text))
+        }
     }
 
     mutating func report(_ broken: String, by peer: Int? = nil) { report([broken], by: peer) }
@@ -188,8 +145,8 @@ extension SimulatedCluster {
 
     /// Schedules an action that is dropped if the peer's process dies first.
     mutating func plan(inLifeOf index: Int, after span: Int64, _ action: @escaping Action) {
-        let life = peers[index].life
-        plan(after: span) { if $0.peers[index].life == life { action(&$0) } }
+        let incarnation = peers[index].incarnation
+        plan(after: span) { if $0.peers[index].incarnation == incarnation { action(&$0) } }
     }
 
     /// Runs the next scheduled action, and returns whether one was due by this time.
@@ -199,6 +156,11 @@ extension SimulatedCluster {
         now = max(now, time)
         action(&self)
         return true
+    }
+
+    /// Runs the next scheduled action if it is due by this time, or else lets that time come.
+    mutating func advance(orReach end: TrueTime) {
+        if !advance(by: end) { now = max(now, end) }
     }
 
     /// Runs for this span of true time, or until a violation.

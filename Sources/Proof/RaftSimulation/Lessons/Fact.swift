@@ -27,9 +27,9 @@ struct Fact: Sendable {
     // MARK: Elections
 
     /// A peer is in this term, and leads, follows or stands for election.
-    static func `is`(_ peer: Int, _ standing: Inspection.Standing, in term: UInt64) -> Fact {
-        state(of: peer, "is a \(standing) in term \(term)") {
-            $0.standing == standing && $0.term.number == term
+    static func `is`(_ peer: Int, _ role: Inspection.RoleName, in term: UInt64) -> Fact {
+        state(of: peer, "is a \(role) in term \(term)") {
+            $0.role == role && $0.term.number == term
         }
     }
 
@@ -47,7 +47,7 @@ struct Fact: Sendable {
 
     static func follows(_ peer: Int, _ leader: Int) -> Fact {
         state(of: peer, "follows peer \(leader)") {
-            $0.standing == .follower && $0.leader == NodeID(UInt64(leader))
+            $0.role == .follower && $0.leader == NodeID(UInt64(leader))
         }
     }
 
@@ -168,7 +168,7 @@ struct Fact: Sendable {
 
     static func token(_ token: UInt64, isOlderThanTermOf peer: Int) -> Fact {
         state(of: peer, "leads a later term than token \(token)") {
-            $0.standing == .leader && $0.term.number > token
+            $0.role == .leader && $0.term.number > token
         }
     }
 

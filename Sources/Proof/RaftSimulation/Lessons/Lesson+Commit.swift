@@ -11,6 +11,8 @@ extension Lesson {
             $0 = $0.plain(from: TrueTime(microseconds: 60_000), hasTimers: false)
             $0.commands = cluster.commands(of: 1)
         }
+        // The whole lesson plays in one term.
+        lesson.untaught = [.terms]
         lesson.tellChange()
         lesson.tellCatchingUp()
         lesson.tellMinority()
@@ -56,7 +58,8 @@ extension Lesson {
             [.log(of: 1, [1], committed: 0), .store(of: 1, nil)],
             """
             A change in a log is called an entry. The entry is pale, because it does not count \
-            yet. Only the leader accepts changes, so it alone decides their order.
+            yet. Only the leader accepts changes, so it alone decides their order. The client, in \
+            the top row, waits for its answer.
             """, view: .close, notes: [1: "appends x=1"])
         say(
             .once(.log(of: 3, [1], committed: 0)),

@@ -9,6 +9,7 @@ extension Lesson {
         lesson.play(run.cluster, as: "Two elections") {
             $0 = $0.plain(from: TwoElections.start, hasTimers: true)
         }
+        lesson.untaught = [.roles, .timers, .terms]
         lesson.tellFollowers()
         lesson.tellElection()
         lesson.tellFailure(successor: run.successor)
@@ -25,12 +26,14 @@ extension Lesson {
             For that, the peers elect one leader, which decides for all. Each row is a peer, and \
             time runs from left to right. The picture shows a real run, without the messages that \
             raftd adds to the basic algorithm.
-            """)
+            """, notes: [1: "one computer", 2: "a second one", 3: "a third one"])
+        teach(.roles)
         say(
             .after(.milliseconds(8)),
             "Every peer starts as a follower: it waits to hear from a leader.", followers,
             "A peer is always a follower, a candidate or the leader. A follower only answers.",
             notes: [1: "follower", 2: "follower", 3: "follower"])
+        teach(.timers)
         say(
             .after(.milliseconds(12)),
             "No follower waits forever: each has a timer of random length, the grey slope.",
@@ -53,6 +56,7 @@ extension Lesson {
         say(
             .says(2, .electionStarted), "Peer 2 becomes a candidate: it wants to be the leader.",
             [.is(2, .candidate, in: 1)], view: .close, notes: [2: "candidate"])
+        teach(.terms)
         say(
             .after(.microseconds(700)),
             "Its election begins term 1: each election has a higher number, called its term.",

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftGuard
 internal import RaftService
 internal import RaftServer
 
@@ -25,6 +26,12 @@ package struct Lesson: Sendable, CustomStringConvertible {
 
     /// The scene of the last step in the current run.
     private var last: Scene?
+
+    /// The parts of the picture that the following steps leave out, because none has explained them.
+    var untaught: [Topic] = []
+
+    /// A part of the picture; the words are those of the JSON.
+    enum Topic: String, Sendable { case roles, timers, terms }
 
     /// How much of the time before it a step shows.
     enum View: Sendable {
@@ -57,6 +64,8 @@ package struct Lesson: Sendable, CustomStringConvertible {
 
         /// Words beside the lanes of the peers with these ids.
         let notes: [(peer: Int, words: String)]
+
+        let untaught: [Topic]
 
         /// The verified facts, in their fixed wording.
         let facts: [String]
@@ -112,9 +121,12 @@ package struct Lesson: Sendable, CustomStringConvertible {
                 recording: run, event: scene.place, time: scene.time, text: text, details: details,
                 view: view, sights: sights(of: facts, in: scene, view),
                 notes: notes.map { ($0.key, $0.value.words(about: $0.key, in: scene)) },
-                facts: facts.map(\.words)))
+                untaught: untaught, facts: facts.map(\.words)))
         last = scene
     }
+
+    /// Shows a part of the picture from the next step on.
+    mutating func teach(_ topic: Topic) { untaught.removeAll { $0 == topic } }
 
     private func sights(of facts: [Fact], in scene: Scene, _ view: View) -> [TrueTime] {
         let sights = facts.compactMap { $0.check(scene) } + [scene.time]

@@ -97,8 +97,10 @@ struct Note: ExpressibleByStringInterpolation, Sendable {
     func words(about peer: Int, in scene: Scene) -> String {
         let state = scene.state(of: peer)
         if text == nil, state?.inspection.votes != nil { return "timer has run out" }
-        let end = state?.electionDeadline
-        return text ?? end.map { "timer ends at \($0.microseconds / 1_000) ms" } ?? "no timer"
+        // The clock of a plain run starts where its picture does.
+        let origin = scene.recording.isPlain ? scene.recording.begin : .zero
+        let end = state?.electionDeadline.map { ($0 - origin) / 1_000 }
+        return text ?? end.map { "timer ends at \($0) ms" } ?? "no timer"
     }
 }
 

@@ -3,7 +3,7 @@ internal import RaftServer
 
 /// The links between all peers, and what they do to a datagram.
 struct SimulatedNetwork: Sendable {
-    private let size: Int
+    private var size: Int
     private let mix: FaultMix
     private var links: [Link]
     private var chance: SeededGenerator
@@ -32,12 +32,22 @@ struct SimulatedNetwork: Sendable {
         mix = settings.mix
         self.chance = chance
         uplinks = settings.uplink.map { Array(repeating: $0, count: settings.peers) } ?? []
-        addresses = SimulatedAddresses(peers: settings.peers, areNames: settings.usesNames)
+        addresses = SimulatedAddresses(peers: settings.peers)
         replies = Array(repeating: Archive(capacity: 8), count: size)
         core = Array(0..<settings.peers)
         links = Array(repeating: Link(latency: settings.latency), count: size * size)
         if settings.hasNeighbours { bringNearer(settings.latency) }
         if settings.severedShare > 0 { sever(settings.severedShare) }
+    }
+
+    /// Connects one more machine.
+    mutating func addHost(_ host: Int, latency: ClosedRange<Int64>) {
+        let link = Link(latency: latency)
+        for sender in (0..<size).reversed() { links.insert(link, at: (sender + 1) * size) }
+        size += 1
+        links += repeatElement(link, count: size)
+        addresses.add(host: host)
+        replies.append(Archive(capacity: 8))
     }
 
     /// Gives every pair of peers a distance of its own.
@@ -51,6 +61,9 @@ struct SimulatedNetwork: Sendable {
             }
         }
     }
+
+    /// When the last datagram arrives that a fault has delayed.
+    var lastFaultyArrival = TrueTime.zero
 
     /// Severs links, but none within a majority.
     private mutating func sever(_ share: Int) {
@@ -77,6 +90,9 @@ struct SimulatedNetwork: Sendable {
         isFaulty = false
         links = links.map { Link(latency: $0.latency, isSevered: $0.isSevered) }
     }
+
+    /// Ends all cuts; datagrams can still be lost.
+    mutating func mendAll() { for link in links.indices { links[link].cutUntil = .zero } }
 
     /// When a datagram of this size has left its host; `nil` if the host's queue is full.
     mutating func departure(of bytes: Int, from sender: Int, at now: TrueTime) -> TrueTime? {
@@ -162,14 +178,23 @@ struct Flight: Sendable {
     /// The datagram's serial number, shared by all its copies.
     var serial = 0
 
-    /// The lives of the sender and the addressee when it was sent.
-    var senderLife = 0, receiverLife = 0
+    /// The incarnations of the sender and the addressee when it was sent.
+    var senderIncarnation = 0, receiverIncarnation = 0
 
     /// Its number in the recording, if there is one.
     var datagram: Int?
 
-    /// The index of the peer that it is meant for, whose address another peer may have taken.
-    var addressee: Int { envelope?.to.index ?? receiver }
+    /// The id of the sender, if that is not the one of its index.
+    var senderID: NodeID?
+
+    /// The sender's disk, if that has a record and the datagram has a message.
+    var recordedDisk: UInt64?
+
+    /// The machine that it is meant for, whose address another one may have taken.
+    var addressee: Int { twin ?? envelope?.to.index ?? receiver }
+
+    /// That machine, if it is not the first one with its id.
+    var twin: Int?
 
     /// Empty for a refusal.
     var bytes: [UInt8] { if case .datagram(let datagram) = input { datagram.bytes } else { [] } }

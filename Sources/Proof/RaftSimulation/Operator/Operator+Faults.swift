@@ -18,7 +18,7 @@ extension Operator {
     }
 
     /// Injects a fault, and returns whether it hit anything.
-    private mutating func cause(_ kind: FaultKind, _ victim: Int) -> Bool {
+    mutating func cause(_ kind: FaultKind, _ victim: Int) -> Bool {
         let (isUp, isRunning) = (peers[victim].isUp, peers[victim].isRunning)
         switch kind {
         case .cut, .oneWayCut, .clog, .flapping: return strikeLink(kind, victim)
@@ -129,7 +129,8 @@ extension Operator {
     private mutating func read(at index: Int) {
         cluster.proposals += 1
         cluster.statistics[.reads] += 1
-        cluster.checker.clients.noteQuestion(cluster.ticket)
+        let service = cluster.checker.service(of: index)
+        cluster.checker.lineages[service].clients.noteQuestion(cluster.ticket)
         cluster.take(.read(ticket: cluster.ticket), at: index)
     }
 }

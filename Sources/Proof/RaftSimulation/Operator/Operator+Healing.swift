@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftGuard
 internal import RaftService
 internal import RaftServer
 
@@ -30,7 +31,8 @@ extension Operator {
         let elections = max(5_000_000, settings.longestTimeout * 10)
         let names: Int64 = settings.usesNames ? 6_000_000 : 0
         let policy = settings.command?.exitPolicy
-        let isWaiting = policy == .resign || policy == .exit && settings.mix[.hook] > 0
+        let mayResign = policy == .resign || settings.command?.plan.holdsAddress == true
+        let isWaiting = mayResign || policy == .exit && settings.mix[.hook] > 0
         let isRetimed = settings.mix[.staleConfiguration] + settings.mix[.timingChange] > 0
         let promises = isRetimed ? Timing.longestPromise.microseconds : 0
         return elections + names + promises + (isWaiting ? 11_000_000 : 0) + 4 * settings.voteFlush
@@ -135,24 +137,30 @@ extension Operator {
     /// Returns a peer to normal, restarting it if it is stopping, drained or misconfigured.
     private mutating func heal(_ index: Int) {
         cluster.peers[index].crashPoint = nil
-        let hasOwnFile = peers[index].staleConfiguration != nil
+        let hasOwnFile = peers[index].file != settings.file(of: index)
         if hasOwnFile || peers[index].server.peer.isLeaving || peers[index].node.isDrained {
             cluster.crash(index, .process)
         }
         // Two peers in trouble wait for each other. Their files must be untouched then, so that
         // flipping the bit back loses nothing.
+        // A fixed peer also waits if the others have crashed before they saved their memory of it.
+        let isForgotten =
+            peers[index].disk.record == nil
+            && peers.allSatisfy { $0.disk.memory.latestTerm(of: peers[index].id) == nil }
         if peers[index].disk.isLogDamaged,
             peers.indices.contains(where: { $0 != index && !peers[$0].disk.hasRecovered })
-                || !cluster.hasSettledMembers
+                || !cluster.hasSettledMembers || isForgotten
         {
             cluster.crash(index, .process)
             cluster.peers[index].disk.isLogDamaged = false
         }
-        cluster.peers[index].staleConfiguration = nil
+        cluster.peers[index].file = settings.file(of: index)
         cluster.peers[index].disk.isDrained = false
         cluster.checker.priorities.isDrained[index] = false
         calmCommand(of: index)
-        if let life = peers[index].guardian?.life { cluster.resumeGuard(index, life) }
+        if let incarnation = peers[index].guardian?.incarnation {
+            cluster.resumeGuard(index, incarnation)
+        }
         switch peers[index].process {
         case .running: break
         case .paused: cluster.resume(index)
@@ -164,7 +172,7 @@ extension Operator {
     }
 
     /// Makes a command respond to signals from now on.
-    private mutating func calmCommand(of index: Int) {
+    mutating func calmCommand(of index: Int) {
         cluster.releaseShell(of: index)
         guard let command = peers[index].command else { return }
         if command.cannotBeKilled { cluster.endCommand(index, command.run, isKilled: true) }
@@ -177,7 +185,7 @@ extension Operator {
         switch outside {
         case .dead:
             cluster.crash(index, .process)
-            cluster.peers[index].life += 1
+            cluster.peers[index].incarnation += 1
             cluster.peers[index].awaitsGuard = false
         case .deaf, .mute:
             for other in peers.indices where other != index {

@@ -30,12 +30,13 @@ extension Operator {
         let length = min(max(4, settings.longestCommand), 4_000)
         let command = cluster.newProposal() + Array(repeating: 0, count: length - 4)
         let before = peers[leader].node.log.last.index
-        let life = peers[leader].life
+        let incarnation = peers[leader].incarnation
         cluster.take(.command(command, ticket: cluster.ticket), at: leader)
         cluster.run(for: settings.timing.electionTimeout.upperBound * 2)
         // A restarted process does not know the commit index yet, and a leader that is handing off
         // accepts no commands.
-        guard isSound, peers[leader].life == life, peers[leader].node.log.last.index > before,
+        guard isSound, peers[leader].incarnation == incarnation,
+            peers[leader].node.log.last.index > before,
             peers[leader].node.commitIndex <= before
         else { return }
         cluster.report(
@@ -47,10 +48,11 @@ extension Operator {
     mutating func proveStore() {
         guard isSound, !cluster.clients.isEmpty else { return }
         if settings.isTimingFit, cluster.agreedLeader != nil {
-            for key in SimulatedClient.keys where isSound { readInPeace(key) }
+            for key in SimulatedClient.keys(of: cluster.checker.latestService) where isSound {
+                readInPeace(key)
+            }
         }
-        for client in cluster.clients.indices { cluster.end(.unknown, of: client) }
-        if isSound { cluster.report(cluster.checker.store.contradictions()) }
+        cluster.checkOperations()
     }
 
     private mutating func readInPeace(_ key: StoreKey) {

@@ -29,7 +29,7 @@ extension Operator {
         let old = Array(peers.indices.shuffled(using: &chance).dropLast(2))
         let returning = old.prefix(old.count / 2 + 1)
         for index in returning {
-            replaceConfiguration(of: index, by: .peers(old.sorted()), called: "an old file")
+            replaceFile(of: index, by: settings.file(of: index).keeping(old.map { $0 + 1 }))
         }
         let end = now + Self.patience
         while isSound, now < end {

@@ -101,7 +101,7 @@ extension Operator {
         // The other cases: a peer impersonates another, a peer of another cluster, a truncated
         // datagram. If hosts move, the impersonator can have the other peer's old address, and only
         // keys would expose it.
-        case 1 where !cluster.network.addresses.areNames || settings.hasKeys:
+        case 1 where !settings.usesNames || settings.hasKeys:
             let speaker = (other + 1) % peers.count
             return ArrivedDatagram(bytes, from: cluster.network.addresses[speaker])
         case 2:
@@ -119,12 +119,12 @@ extension Operator {
     ///
     /// Only one machine at a time, because several could form a majority under the same old file.
     mutating func bringStaleConfiguration(to victim: Int) -> Bool {
-        if let index = peers.firstIndex(where: { $0.staleConfiguration != nil }) {
-            replaceConfiguration(of: index, by: nil)
+        if let index = peers.indices.first(where: { peers[$0].file != settings.file(of: $0) }) {
+            replaceFile(of: index, by: settings.file(of: index))
             return false
         }
         guard peers.count > 1, peers[victim].isUp else { return false }
-        replaceConfiguration(of: victim, by: randomConfiguration(of: victim))
+        replaceFile(of: victim, by: randomFile(of: victim))
         return true
     }
 
@@ -136,39 +136,41 @@ extension Operator {
         guard settings.timing.electionTimeout.lowerBound <= Timing.longestPromise else {
             return false
         }
-        let (wanted, leader) = (cluster.wantedConfiguration, cluster.leader)
-        var rest = peers.indices.filter { peers[$0].staleConfiguration != wanted }.shuffled(
+        let (wanted, leader) = (cluster.file, cluster.leader)
+        var rest = peers.indices.filter { peers[$0].file != wanted }.shuffled(
             using: &chance)
-        if rest.isEmpty, chance.oneIn(wanted == nil ? 4 * settings.pace : 2) {
-            cluster.wantedConfiguration = wanted == nil ? .timing(randomOtherTiming()) : nil
+        let isUsual = wanted.timing == settings.timing
+        if rest.isEmpty, chance.oneIn(isUsual ? 4 * settings.pace : 2) {
+            cluster.file.timing = isUsual ? randomOtherTiming() : settings.timing
         }
         guard !rest.isEmpty else { return false }
         if !chance.oneIn(4) { rest = rest.filter { $0 != leader } + rest.filter { $0 == leader } }
         for index in rest.prefix(1 + chance.below(rest.count)) {
-            replaceConfiguration(of: index, by: wanted)
+            replaceFile(of: index, by: wanted)
             if chance.oneIn(4) { cluster.peers[index].disk.promiseSpan = nil }
         }
         return true
     }
 
-    mutating func replaceConfiguration(
-        of index: Int, by stale: StaleConfiguration?, called words: String? = nil
-    ) {
+    mutating func replaceFile(of index: Int, by file: SimulatedFile) {
         cluster.crash(index, .process)
-        cluster.peers[index].staleConfiguration = stale
-        let words = words ?? stale?.summary ?? "the cluster.json of all"
-        cluster.record(.told(.configuration, "comes back with \(words)"), at: index)
+        cluster.peers[index].file = file
+        cluster.record(.told(.configuration, "comes back with the file \(file)"), at: index)
         cluster.planRestart(of: index)
     }
 
     /// Picks a stale configuration with at least two peers.
     ///
     /// A peer that is alone in its file needs no votes, so nothing could stop it from leading.
-    private mutating func randomConfiguration(of victim: Int) -> StaleConfiguration {
-        guard peers.count > 2, chance.oneIn(2) else { return .timing(randomOtherTiming()) }
+    private mutating func randomFile(of victim: Int) -> SimulatedFile {
+        var file = settings.file(of: victim)
+        guard peers.count > 2, chance.oneIn(2) else {
+            file.timing = randomOtherTiming()
+            return file
+        }
         let others = peers.indices.filter { $0 != victim }.shuffled(using: &chance)
         let count = 1 + chance.below(others.count - 1)
-        return .peers((others.prefix(count) + [victim]).sorted())
+        return file.keeping((others.prefix(count) + [victim]).map { $0 + 1 })
     }
 
     private mutating func randomOtherTiming() -> Timing {

@@ -40,9 +40,7 @@ extension Operator {
 
     /// Waits for a command that works on the agreed leader, if the timing leaves it time to start.
     private mutating func awaitService() {
-        var timing = settings.timing
-        timing.leaseNotice = cluster.guardPlan.noticeBeforeEnd + .milliseconds(40)
-        guard timing.fits(roundTrip: .microseconds(settings.longestRoundTrip)) else { return }
+        guard settings.leavesTimeForService else { return }
         let works = cluster.run(within: bound) { cluster in
             cluster.agreedLeader.flatMap { cluster.peers[$0.peer].command }?.isWorking == true
         }

@@ -27,6 +27,11 @@ struct SimulatedDisk: Hashable, Sendable {
     /// Whether the snapshot and the log cannot be read; they stay until the peer replaces them.
     var isLogDamaged = false
 
+    /// The ends of the logs that were copied before a later history replaced them.
+    private(set) var logsAside: [LogPosition] = []
+
+    mutating func setLogAside() { logsAside.append(log.last) }
+
     /// How much of a change survives a power loss.
     ///
     /// The state is written first, then the snapshot and the log. Each record is atomic.
@@ -86,6 +91,15 @@ struct SimulatedKeyFiles: Sendable {
     init(peers: Int) {
         written = Array(repeating: 0, count: peers)
         read = written
+    }
+
+    /// A key that is not the cluster's.
+    static var foreignRing: KeyRing { KeyRing([key(-1)]) }
+
+    /// Adds the file of a new machine, which is as far as the last of the others.
+    mutating func add() {
+        written.append(written.min() ?? 0)
+        read.append(written.min() ?? 0)
     }
 
     /// The keys that a process has read.

@@ -6,9 +6,9 @@ struct SimulatedGuard: Sendable {
     var subject: Guard
 
     /// The guard's serial number; actions scheduled for another guard are dropped.
-    let life: Int
+    let incarnation: Int
 
-    let peerLife: Int
+    let peerIncarnation: Int
 
     /// Whether it is paused, so that inputs queue up in its inbox.
     var isStopped = false
@@ -28,8 +28,8 @@ struct SimulatedGuard: Sendable {
 
 /// A command that runs on the leader, as a process.
 struct SimulatedCommand: Sendable {
-    /// The serial numbers of this run, its guard and the peer's life.
-    let run: Int, guardian: Int, peerLife: Int
+    /// The serial numbers of this run, its guard and the peer's incarnation.
+    let run: Int, guardian: Int, peerIncarnation: Int
 
     /// How long after SIGTERM its main process exits, in microseconds; `nil` if it never does.
     var terminationDelay: Int64?

@@ -6,12 +6,20 @@ internal import RaftStoreHTTP
 
 /// One peer: the production server, and the machine that it runs on.
 struct SimulatedPeer: Sendable {
+    let id: NodeID
+
     /// The daemon's loop and its server, or their last state if the process is down.
     var loop: EventLoop<SimulatedServer>
 
     var clock: SimulatedClock
 
-    var disk = SimulatedDisk()
+    var disk: SimulatedDisk
+
+    /// The machine's `cluster.json`, and the one with which the process has started.
+    var file, firstFile: SimulatedFile
+
+    /// What its processes have logged, if ``Settings/changesMachines``.
+    var log: [LogLine] = []
 
     var process = Process.running
 
@@ -21,8 +29,9 @@ struct SimulatedPeer: Sendable {
     /// Whether a process was ever started here.
     var hasStarted = true
 
-    /// The number of the process's current life; actions scheduled in earlier lives are dropped.
-    var life = 0
+    /// The number of the process's current incarnation; actions scheduled in earlier incarnations
+    /// are dropped.
+    var incarnation = 0
 
     /// Until when the host is busy with the datagrams that have reached it, or that it has sent.
     var busyUntil = TrueTime.zero
@@ -48,6 +57,9 @@ struct SimulatedPeer: Sendable {
     /// Until when the disk has no room for the log.
     var fullUntil = TrueTime.zero
 
+    /// Until when the disk ends no write, and whether it has no room for a record.
+    var stalledUntil = TrueTime.zero, refusesRecords = false
+
     /// How many of the next snapshots find no room, although there is room for entries.
     var refusedSnapshots = 0
 
@@ -69,6 +81,8 @@ struct SimulatedPeer: Sendable {
     var guardEvents = EventQueue<GuardSupervisor.Input>()
 
     var command: SimulatedCommand?
+    var unit = SimulatedUnit()
+    var address: SimulatedFloatingAddress?
 
     /// The socket for the service of the leadership that this peer has, or has just had.
     var storeService: StoreService?
@@ -81,9 +95,6 @@ struct SimulatedPeer: Sendable {
 
     /// The serial number of the running hook, if any.
     var hook: Int?
-
-    /// The machine's `cluster.json`, if it differs from that of the other machines.
-    var staleConfiguration: StaleConfiguration?
 
     /// Whether the process starts as soon as the previous process's guard has exited.
     var awaitsGuard = false
@@ -102,21 +113,25 @@ struct SimulatedPeer: Sendable {
         case down(isHostUp: Bool)
     }
 
-    var server: SimulatedServer { loop.server }
+    @inline(__always) var server: SimulatedServer { loop.server }
 
-    var node: RaftNode { loop.server.node }
+    // Otherwise, each call would copy the whole peer.
+    @inline(__always) var node: RaftNode { loop.server.peer.node }
 
     /// Whether there is a process.
-    var isUp: Bool { if case .down = process { false } else { true } }
+    @inline(__always) var isUp: Bool { if case .down = process { false } else { true } }
 
     /// Whether the process has something to read in another turn.
-    var hasNews: Bool { writeOutcome != nil || !inbox.isEmpty }
+    @inline(__always) var hasNews: Bool { writeOutcome != nil || !inbox.isEmpty }
 
-    var isRunning: Bool { process == .running }
+    @inline(__always) var isRunning: Bool { process == .running }
 
-    var isCleaningUp: Bool { guardian?.shell?.task == .cleanup }
+    var hasKeys: Bool { firstFile.keys != .none }
+
+    @inline(__always) var isCleaningUp: Bool { guardian?.shell?.task == .cleanup }
 
     /// Whether the term, vote, promise and entries that this message acknowledges are on disk.
+    @inline(__always)
     func hasSaved(before message: Message, to receiver: NodeID) -> Bool {
         guard message.kind != .request, !message.grantsPreVote else { return true }
         guard disk.state.term >= message.term else { return false }
@@ -131,9 +146,10 @@ struct SimulatedPeer: Sendable {
         }
     }
 
-    var isLeading: Bool { isRunning && node.isLeader }
+    @inline(__always) var isLeading: Bool { isRunning && loop.server.peer.node.isLeader }
 
     /// What is left of its lease, by its own clock.
+    @inline(__always)
     func lease(at time: TrueTime) -> Duration? { node.lease(at: clock.instant(at: time)) }
 }
 

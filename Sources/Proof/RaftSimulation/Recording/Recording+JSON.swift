@@ -23,6 +23,7 @@ extension Lesson {
                 ("details", $0.details?.quoted), ("sights", list($0.sights.map(\.microseconds))),
                 ("close", $0.view == .close ? "true" : nil),
                 ("notes", list($0.notes.map { list(["\($0.peer - 1)", $0.words.quoted]) })),
+                ("untaught", $0.untaught.isEmpty ? nil : list($0.untaught.map(\.rawValue.quoted))),
             ])
         }
         return object([
@@ -117,7 +118,7 @@ extension Recording.State {
         }
         let lease = lease.map { list([$0.lowerBound.microseconds, $0.upperBound.microseconds]) }
         return [
-            ("role", state.standing.rawValue.quoted), ("term", "\(state.term)"),
+            ("role", state.role.rawValue.quoted), ("term", "\(state.term)"),
             ("vote", orNull(state.vote)), ("leader", orNull(state.leader)),
             ("mayVote", "\(state.mayVote)"), ("commit", "\(state.commit)"),
             ("log", list(state.entryTerms)), ("votes", orNull(votes)),

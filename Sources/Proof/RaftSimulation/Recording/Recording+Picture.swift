@@ -35,7 +35,7 @@ extension Recording {
             let (first, last, y) = (x(at: start), x(at: time), y(of: index))
             elements.append(
                 #"<line class="\#(look)" x1="\#(first)" x2="\#(last)" y1="\#(y)" y2="\#(y)"/>"#)
-            guard look == Inspection.Standing.leader.rawValue else { return }
+            guard look == Inspection.RoleName.leader.rawValue else { return }
             elements.append(#"<text x="\#(first)" y="\#(y - 8)">\#(term)</text>"#)
         }
         for event in events where event.peer == index {
@@ -56,9 +56,9 @@ extension Recording.Event {
         switch cause {
         case .world(.killed), .world(.lostPower), .world(.diskFailed): nil
         case .world(.paused): "stopped"
-        case .world(.started), .world(.resumed): Inspection.Standing.follower.rawValue
+        case .world(.started), .world(.resumed): Inspection.RoleName.follower.rawValue
         case .world: before
-        case .datagram, .input: state?.inspection.standing.rawValue ?? before
+        case .datagram, .input: state?.inspection.role.rawValue ?? before
         }
     }
 }

@@ -56,7 +56,7 @@ extension Recording.State {
     /// Drops the lease, the pre-votes, and the timer of a peer that is asking for votes.
     fileprivate mutating func simplify(_ hasTimer: Bool) {
         if !hasTimer || votes != nil { electionDeadline = nil }
-        if inspection.standing != .candidate { votes = nil }
+        if inspection.role != .candidate { votes = nil }
         lease = nil
     }
 }

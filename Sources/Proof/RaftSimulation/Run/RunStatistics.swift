@@ -4,6 +4,9 @@ internal import Raft
 package struct RunStatistics: Hashable, Sendable {
     var faults = Counts<FaultKind>()
 
+    /// The changes of the members that have come to their end.
+    var changes = Counts<ChangeKind>()
+
     private var counts = Counts<Count>()
 
     /// The times from the loss of a leader to the next successful election, in milliseconds.
@@ -46,6 +49,9 @@ package struct RunStatistics: Hashable, Sendable {
         /// Orders of guards whose peer was dead.
         case wills = "orders of dead leaders"
         case sickCommands = "commands ended by a check"
+        /// Verdicts that say that the cluster can lose a peer, and those that do not.
+        case goodVerdicts = "good verdicts", badVerdicts = "other verdicts"
+        case lossesSurvived = "losses survived after a good verdict"
 
         package var description: String { rawValue }
     }
@@ -59,6 +65,7 @@ package struct RunStatistics: Hashable, Sendable {
 
     package mutating func add(_ other: RunStatistics) {
         faults.add(other.faults)
+        changes.add(other.changes)
         counts.add(other.counts)
         vacancies.add(other.vacancies)
         recoveries.add(other.recoveries)
@@ -92,8 +99,14 @@ package struct RunStatistics: Hashable, Sendable {
             "time to an agreed leader after healing: " + recoveries.summary, "faults:",
         ]
         lines += FaultKind.allCases.map { row("  \($0)", faults[$0]) }
+        if changeCount > 0 {
+            lines.append(row("changes of the members", changeCount))
+            lines += ChangeKind.allCases.map { row("  \($0.rawValue)", changes[$0]) }
+        }
         return lines.map { $0 + "\n" }.joined()
     }
+
+    package var changeCount: Int { ChangeKind.allCases.reduce(0) { $0 + changes[$1] } }
 
     /// A name and a number, which end in the same column on every line.
     private func row(_ name: String, _ number: Int) -> String {
@@ -102,15 +115,17 @@ package struct RunStatistics: Hashable, Sendable {
 
     /// All numbers in one line, for passing to another process.
     package var line: String {
-        [counts.text, faults.text, vacancies.text, recoveries.text].joined(separator: ";")
+        [counts.text, faults.text, vacancies.text, recoveries.text, changes.text].joined(
+            separator: ";")
     }
 
     /// Parses the ``line`` of another process; anything else gives `nil`.
     package init?(line: String) {
         let parts = line.split(separator: ";", omittingEmptySubsequences: false)
-        guard parts.count == 4, counts.read(parts[0], Count.init),
+        guard parts.count == 5, counts.read(parts[0], Count.init),
             faults.read(parts[1], FaultKind.init),
-            vacancies.read(parts[2], Int.init), recoveries.read(parts[3], Int.init)
+            vacancies.read(parts[2], Int.init), recoveries.read(parts[3], Int.init),
+            changes.read(parts[4], ChangeKind.init)
         else { return nil }
     }
 }

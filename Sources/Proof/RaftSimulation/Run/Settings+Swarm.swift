@@ -51,6 +51,28 @@ extension Settings {
         return settings
     }
 
+    /// A cluster for random changes of its members, with a command, drift, and mostly clients.
+    ///
+    /// The machines are near each other, so that a change takes little simulated time.
+    static func changing(peers: Int, seed: UInt64) -> Settings {
+        var settings = Settings(peers: peers, seed: seed)
+        var chance = SeededGenerator(seed: seed ^ 0x4348_414E_4745_0000)
+        settings.changesMachines = true
+        for kind in MembersOperator.faults where !chance.oneIn(3) {
+            settings.mix[kind] = 1 << chance.below(5)
+        }
+        settings.latency = chance.pick([50...250, 100...1_000, 2_000...5_000])
+        settings.flush = chance.pick([0, 300, 3_000])
+        settings.leastLogBytes = chance.pick([500, 5_000, 1 << 20])
+        settings.hasGuards = true
+        settings.command = CommandSettings(name: "command", exitPolicy: .restart)
+        (settings.storeClients, settings.clientPause) = (2, 100_000)
+        (settings.hasKeys, settings.usesNames) = (chance.oneIn(4), chance.oneIn(3))
+        // Where the logs stay empty, no vote is refused for an outdated log, so more rests on the record.
+        if chance.oneIn(6) { settings.storeClients = 0 }
+        return settings
+    }
+
     /// Lets clients propose up to `count` commands at once, which share one command's size limit.
     package mutating func proposeInBursts(of count: Int) {
         longestBurst = count
@@ -79,6 +101,21 @@ extension Settings {
         requireCommand(hasCheck: false)
         command?.isStandby = true
         coldPeers = seed % 4 == 3 && peers > 1 ? 1 : 0
+    }
+
+    /// Adds a floating address: to the command, to a unit in its place, or alone, as the seed says.
+    package mutating func useResources() {
+        requireCommand(hasCheck: false)
+        guard let old = command else { return }
+        let services = GuardPlan.Service.allCases
+        let plan = GuardPlan(
+            hasCleanup: old.plan.hasCleanup, check: old.plan.check, grace: old.plan.grace,
+            stopsMainFirst: old.plan.stopsMainFirst,
+            service: old.isStandby ? .command : services[Int(seed % UInt64(services.count))],
+            holdsAddress: true)
+        command = CommandSettings(
+            name: old.name, exitPolicy: old.exitPolicy, plan: plan, isStandby: old.isStandby)
+        command?.addresses = ["10.0.1.99"]
     }
 
     private mutating func requireCommand(hasCheck: Bool) {
@@ -142,6 +179,13 @@ extension Settings {
 
     /// The longest round trip without faults, in microseconds.
     var longestRoundTrip: Int64 { 2 * (latency.upperBound + flush) }
+
+    /// Whether a lease lasts long enough at this distance for a command to start.
+    var leavesTimeForService: Bool {
+        var timing = timing
+        timing.leaseNotice = (command?.plan ?? GuardPlan()).noticeBeforeEnd + .milliseconds(40)
+        return isTimingFit && timing.fits(roundTrip: .microseconds(longestRoundTrip))
+    }
 
     /// Whether a leader can be heard in time at this distance, and keep a lease.
     ///

@@ -96,8 +96,14 @@ package struct Settings: Hashable, Sendable {
     /// How many of the first peers run without `--standby`, although the command has it.
     var coldPeers = 0
 
+    /// The indices of the machines that lack the command.
+    var commandless: Set<Int> = []
+
     /// Whether the disks have ids, so that the peers record their members; otherwise they stay fixed.
-    package var recordsMembers = false
+    package var recordsMembers = true
+
+    /// Whether machines come and go, and their files differ; a driver must dispatch their datagrams.
+    var changesMachines = false
 
     /// How many of the last peers are in no file, and do not run, until a script adds them.
     var newcomers = 0
@@ -132,6 +138,21 @@ package struct Settings: Hashable, Sendable {
         self.seed = seed
     }
 
+    var isStandby: Bool { command?.isStandby == true }
+
+    var preempts: Bool { mix[.priority] > 0 && isPreempting }
+
+    /// The file of all first machines, with the timing of one of them or with the usual one.
+    func file(of index: Int?) -> SimulatedFile {
+        var file = SimulatedFile(ids: 1...peers)
+        (file.usesNames, file.keys) = (usesNames, hasKeys ? .required : .none)
+        file.timing = index.map(timing(of:)) ?? timing
+        for index in 0..<peers where priority(of: index) != Membership.defaultPriority {
+            file.priorities[index + 1] = priority(of: index)
+        }
+        return file
+    }
+
     func priority(of index: Int) -> Int {
         guard mix[.priority] > 0, priorities.indices.contains(index) else {
             return Membership.defaultPriority
@@ -141,7 +162,7 @@ package struct Settings: Hashable, Sendable {
 
     /// The command of a peer; an old version knows no standby.
     func command(of index: Int) -> CommandSettings? {
-        var command = command
+        var command = commandless.contains(index) ? nil : command
         if index < max(coldPeers, oldPeers) { command?.isStandby = false }
         return command
     }
@@ -152,9 +173,9 @@ package struct Settings: Hashable, Sendable {
 }
 
 extension NodeID {
-    /// The id of the simulated peer at this index: ids count from 1, as `cluster.json` does.
+    /// The number of the machine at this index, which is also the id of each first machine.
     init(at index: Int) { self.init(UInt64(index + 1)) }
 
-    /// The index of the simulated peer with this id.
+    /// The index of the first machine with this id.
     var index: Int { Int(number) - 1 }
 }

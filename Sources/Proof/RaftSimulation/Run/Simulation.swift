@@ -1,3 +1,4 @@
+internal import Raft
 internal import RaftSafetyChecker
 
 /// One run: a cluster under one seed, first with faults, then healed.
@@ -7,14 +8,38 @@ package struct Simulation: Hashable, Sendable {
     /// For how many milliseconds faults strike before a majority is healed.
     package var faultyMilliseconds: Int64
 
+    /// How often the members change; `nil` if the machines stay the same.
+    package private(set) var changes: Int?
+
+    /// Whether the run tests the verdict of `raftctl check`, in place of the trials.
+    package var checksVerdict = false
+
     /// A run with the mix of faults that a seed draws, which strike for this many seconds.
     package init(peers: Int, seed: UInt64, seconds: Double = 20) {
         settings = .swarm(peers: peers, seed: seed)
         faultyMilliseconds = Int64((seconds * 1_000).rounded())
     }
 
+    /// A run in which the members change this many times, among the faults that a seed draws.
+    package init(peers: Int, seed: UInt64, changes: Int) {
+        (settings, faultyMilliseconds) = (.changing(peers: peers, seed: seed), 0)
+        self.changes = changes
+    }
+
     /// Runs to the end, or to the first violation.
     package func run() -> SimulatedCluster {
+        var cluster =
+            changes.map(changeMembers) ?? (checksVerdict ? testVerdict() : strikeAndHeal())
+        cluster.statistics[.runs] = 1
+        cluster.statistics[.simulatedMilliseconds] = Int(cluster.now.microseconds / 1_000)
+        for lineage in cluster.checker.lineages {
+            cluster.statistics[.committed] += lineage.entries.committed.count
+            cluster.statistics[.applied] += lineage.clients.appliedCommands
+        }
+        return cluster
+    }
+
+    private func strikeAndHeal() -> SimulatedCluster {
         var run = Operator(settings)
         run.cluster.run(for: .milliseconds(faultyMilliseconds))
         run.proveLiveness()
@@ -24,12 +49,29 @@ package struct Simulation: Hashable, Sendable {
         run.proveTrial()
         run.proveMemory()
         run.proveStore()
-        var cluster = run.cluster
-        cluster.statistics[.runs] = 1
-        cluster.statistics[.simulatedMilliseconds] = Int(cluster.now.microseconds / 1_000)
-        cluster.statistics[.committed] = cluster.checker.entries.committed.count
-        cluster.statistics[.applied] = cluster.checker.clients.appliedCommands
-        return cluster
+        return run.cluster
+    }
+
+    private func testVerdict() -> SimulatedCluster {
+        var settings = settings
+        // No service would run at all, so no verdict could be good.
+        if !settings.leavesTimeForService { (settings.latency, settings.flush) = (50...250, 0) }
+        if !settings.leavesTimeForService { settings.timing = Timing() }
+        var run = Operator(settings)
+        run.cluster.run(for: .milliseconds(faultyMilliseconds))
+        run.cluster.isFaulty = false
+        run.proveVerdictOnFaults()
+        run.healEverybody()
+        run.proveVerdictOnHealth()
+        return run.cluster
+    }
+
+    private func changeMembers(_ count: Int) -> SimulatedCluster {
+        var run = MembersOperator(settings)
+        run.found()
+        for _ in 0..<count where run.isSound { run.makeRandomChange() }
+        run.cluster.checkOperations()
+        return run.cluster
     }
 
     /// Shrinks the run to the shortest and simplest one that still has a violation, of any kind.

@@ -37,6 +37,8 @@ struct ScriptedCluster: Sendable {
     init(peers: Int, seed: UInt64?, _ configure: (inout Settings) -> Void) {
         var settings = Settings(peers: peers, seed: seed ?? 0)
         settings.latency = 1_000...1_000
+        // A script sends messages in the oldest format, which only a fixed cluster accepts.
+        settings.recordsMembers = false
         configure(&settings)
         settings.leavesNothingToChance = seed == nil
         settings.hasSkewedClocks = false

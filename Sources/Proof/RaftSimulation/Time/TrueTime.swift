@@ -48,6 +48,8 @@ struct EventQueue<Element: Sendable>: Sendable {
         return time
     }
 
+    var nextTime: TrueTime? { entries.last?.time }
+
     /// Removes and returns the earliest event, if it is due by this time.
     mutating func next(by end: TrueTime = .never) -> (time: TrueTime, element: Element)? {
         entries.last.map { $0.time <= end } == true ? entries.removeLast() : nil

@@ -8,6 +8,8 @@ package struct Trace: Sendable {
         /// The index of the affected peer; `nil` for the network.
         let peer: Int?
 
+        let id: NodeID?
+
         let occurrence: Occurrence
     }
 
@@ -20,6 +22,9 @@ package struct Trace: Sendable {
     package private(set) var lines: [Line] = []
 
     var recorder: Recorder?
+
+    /// The id of each machine.
+    var ids: [NodeID] = []
 
     private let isWhole: Bool
 
@@ -34,19 +39,26 @@ package struct Trace: Sendable {
     /// The world did something to a peer, or to the network.
     mutating func add(_ event: WorldEvent, by peer: Int?, at time: TrueTime) {
         recorder?.note(event, to: peer, at: time)
-        add(Line(time: time, peer: peer, occurrence: .world(event)))
+        add(Line(time: time, peer: peer, id: peer.map { ids[$0] }, occurrence: .world(event)))
     }
 
     /// A peer observed something in its last step.
     mutating func add(_ observation: Observation, by peer: Int, at time: TrueTime) {
         recorder?.note(observation, by: peer)
-        add(Line(time: time, peer: peer, occurrence: .observed(observation)))
+        add(Line(time: time, peer: peer, id: ids[peer], occurrence: .observed(observation)))
     }
 
     private mutating func add(_ line: Line) {
         lines.append(line)
         guard !isWhole, lines.count >= 2 * Self.lastPart else { return }
         lines.removeFirst(Self.lastPart)
+    }
+
+    func subject(_ index: Int) -> String { Self.subject(ids[index], at: index) }
+
+    /// Names a peer, and its machine too if that has another number.
+    fileprivate static func subject(_ id: NodeID, at index: Int) -> String {
+        "peer \(id)" + (id.index == index ? "" : " (machine \(index + 1))")
     }
 
     /// The lines as text, with or without debug-level events.
@@ -67,7 +79,10 @@ extension Trace.Line: CustomStringConvertible {
     }
 
     /// Who or what the line is about.
-    var subject: String { peer.map { "peer \(NodeID(at: $0))" } ?? "the network" }
+    var subject: String {
+        guard let peer, let id else { return "the network" }
+        return Trace.subject(id, at: peer)
+    }
 }
 
 extension Trace.Occurrence: CustomStringConvertible {

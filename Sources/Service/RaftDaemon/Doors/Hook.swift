@@ -6,6 +6,7 @@ internal import RaftService
 struct Hook: ~Copyable {
     let command: String?
     let environment: Environment
+    var dropsNetworkRights = false
     var running: ChildProcess?
 
     /// The running process.
@@ -21,8 +22,10 @@ struct Hook: ~Copyable {
         guard let command else { return .hookEnded }
         var environment = environment
         for variable in notice.variables { environment[variable.name] = variable.value }
+        var launch = Launch.shell(command, environment: environment)
+        launch.dropsNetworkRights = dropsNetworkRights
         do throws(SystemError) {
-            running = try ChildProcess(.shell(command, environment: environment))
+            running = try ChildProcess(launch)
             return nil
         } catch {
             return .hookFailed("\(error)")

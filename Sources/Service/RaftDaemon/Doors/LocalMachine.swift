@@ -54,9 +54,9 @@ struct LocalMachine: DaemonHost, ~Copyable {
     var log: LogWriter
     var storeDoor: StoreDoor
     var lister = Jobs<ListingJob, ServiceInput> { $0.run() }
-
-    /// `nil` without `--watch-config`.
-    var watch: ConfigurationWatch?
+    var reader = SettingsReader()
+    var network = NetworkWatch()
+    var watchdog = SystemdWatchdog()
 
     /// The deadline of the last wait; before it, only a ready descriptor has news.
     var due = Instant.zero
@@ -65,10 +65,11 @@ struct LocalMachine: DaemonHost, ~Copyable {
 
     mutating func wait(until deadline: Instant) throws(HostFailure) {
         due = deadline.orEarlier(guardDoor.deadline).orEarlier(storeDoor.deadline)
-            .orEarlier(watch?.deadline)
+            .orEarlier(reader.deadline).orEarlier(watchdog.deadline)
         try doors.wait(
             for: [
                 signals.descriptor, guardDoor.descriptor, storeDoor.descriptor, lister.descriptor,
+                reader.descriptor, network.descriptor,
             ],
             until: due)
     }
@@ -82,11 +83,13 @@ struct LocalMachine: DaemonHost, ~Copyable {
     }
 
     mutating func takeFromElsewhere() throws(HostFailure) -> [ServiceInput] {
-        defer { write(doors.takeRecords()) }
-        let results = try doors.takeResults().map(ServiceInput.peer)
+        defer { write(doors.takeLines()) }
+        let results = doors.takeResults().map(ServiceInput.peer)
         var inputs = doors.isReady(signals.descriptor) ? takeSignals() : []
         let now = now
-        if watch?.hasChanged(at: now) == true { inputs += readFiles() }
+        if let contents = reader.advance(files, at: now) { inputs += reload(contents) }
+        if doors.isReady(network.descriptor) { inputs += network.look() }
+        watchdog.advance(at: now)
         let isDue = now >= due
         if isDue || doors.isReady(guardDoor.descriptor) {
             inputs += guardDoor.advance(sparing: hook.process)
@@ -102,8 +105,9 @@ struct LocalMachine: DaemonHost, ~Copyable {
         return inputs
     }
 
-    private mutating func readFiles() -> [ServiceInput] {
-        let read = files.read(at: log.level)
+    private mutating func reload(_ contents: SettingsFiles.Contents) -> [ServiceInput] {
+        if case .usable(let file)? = contents.configuration { doors.follow(file) }
+        let read = files.inputs(of: contents, at: log.level)
         // Log the change of the level at the more verbose of the two levels.
         log.level = max(log.level, read.compactMap(\.logLevel).max() ?? log.level)
         return read.map(ServiceInput.peer)
@@ -127,7 +131,7 @@ struct LocalMachine: DaemonHost, ~Copyable {
     mutating func save(_ change: DurableChange) throws(HostFailure) { try doors.save(change) }
 
     mutating func takeSaved() throws(HostFailure) -> WriteOutcome? {
-        defer { write(doors.takeRecords()) }
+        defer { write(doors.takeLines()) }
         return try doors.takeSaved()
     }
 
@@ -148,7 +152,7 @@ struct LocalMachine: DaemonHost, ~Copyable {
             case .kill: hook.kill()
             }
         }
-        if actions.readsFiles { inputs += readFiles() }
+        if actions.readsFiles { reader.ask() }
         if let level = actions.peer.logLevel { log.level = level }
         if !actions.notifications.isEmpty {
             ServiceManager.notify(actions.notifications.map(\.text).joined(separator: "\n"))
@@ -156,8 +160,8 @@ struct LocalMachine: DaemonHost, ~Copyable {
         return inputs
     }
 
-    mutating func write(_ records: [LogRecord]) {
-        for record in records { log.write(record) }
+    mutating func write(_ lines: [LogLine]) {
+        for line in lines { log.write(line) }
     }
 
     mutating func leave(by leaseEnd: Instant) -> [ServiceInput] {

@@ -30,23 +30,23 @@ struct LogWriter: Sendable {
     /// The lines that were dropped since the last one that was written.
     var lost: UInt64 = 0
 
-    /// Writes the record if its level is enabled.
-    mutating func write(_ record: LogRecord) {
-        guard record.level <= level else { return }
+    /// Writes the line if its level is enabled.
+    mutating func write(_ line: LogLine) {
+        guard line.level <= level else { return }
         if lost > 0, offer(.linesLost(lost)) { lost = 0 }
-        if !offer(record) { lost += 1 }
+        if !offer(line) { lost += 1 }
     }
 
-    private mutating func offer(_ record: LogRecord) -> Bool {
+    private mutating func offer(_ line: LogLine) -> Bool {
         let start = beginsNewLine(after: StandardStream.error.endsLine) ? "\n" : ""
-        guard StandardStream.error.offer(start + line(record, at: WallClock.timestamp)) else {
+        guard StandardStream.error.offer(start + text(of: line, at: WallClock.timestamp)) else {
             return false
         }
         followsCommand = false
         return true
     }
 
-    /// Whether to write a line feed first, so that the record does not continue another process's
+    /// Whether to write a line feed first, so that the line does not continue another process's
     /// line.
     ///
     /// The command and the hook write to the same stream. In a file, the last byte tells whether
@@ -60,13 +60,13 @@ struct LogWriter: Sendable {
     }
 
     /// The line for an event, with its line feed.
-    func line(_ record: LogRecord, at time: String) -> String {
-        let text = "peer \(peer): \(record.message.printable)"
-        let priority = isJournal ? record.level.priority : ""
+    func text(of line: LogLine, at time: String) -> String {
+        let sentence = "peer \(peer): \(line.message.printable)"
+        let priority = isJournal ? line.level.priority : ""
         return switch format {
-        case .text where isJournal: "\(priority)\(text)\n"
-        case .text: "\(time) \(record.level.rawValue) \(text)\n"
-        case .json: priority + record.object(at: time, of: cluster, peer)
+        case .text where isJournal: "\(priority)\(sentence)\n"
+        case .text: "\(time) \(line.level.rawValue) \(sentence)\n"
+        case .json: priority + line.object(at: time, of: cluster, peer)
         }
     }
 }
@@ -84,17 +84,17 @@ extension LogFormat {
     func lastLine(
         _ reason: String, of cluster: String?, _ peer: NodeID?, isJournal: Bool, at time: String
     ) -> String {
-        let record = LogRecord.fatal(reason)
-        let priority = isJournal ? record.level.priority : ""
+        let line = LogLine.fatal(reason)
+        let priority = isJournal ? line.level.priority : ""
         return switch self {
         case .text: "\(priority)raftd: \(reason)\n"
-        case .json: priority + record.object(at: time, of: cluster, peer)
+        case .json: priority + line.object(at: time, of: cluster, peer)
         }
     }
 }
 
-extension LogRecord {
-    /// The record as a line of JSON, with its line feed.
+extension LogLine {
+    /// The line as JSON, with its line feed.
     fileprivate func object(at time: String, of cluster: String?, _ peer: NodeID?) -> String {
         var json = JSONWriter()
         json.write(time, "time")

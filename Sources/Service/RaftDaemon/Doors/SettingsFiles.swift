@@ -12,29 +12,50 @@ struct SettingsFiles: Sendable {
     let configuration: ClusterConfiguration
     let options: DaemonOptions
 
-    /// Reads the files, and compares their log level with the present one.
-    func read(at level: LogLevel) -> [ServerInput] {
-        let configuration = options.configurationPath.map { readConfiguration($0, at: level) }
-        return [configuration, options.keyFile.map(readKeys)].compactMap(\.self)
+    /// What a file has, or why it cannot be used.
+    enum Content<Value: Equatable & Sendable>: Equatable {
+        case usable(Value)
+        case mistake(String)
+
+        fileprivate init(_ load: () throws -> Value) {
+            do { self = .usable(try load()) } catch { self = .mistake("\(error)") }
+        }
     }
 
-    private func readConfiguration(_ path: String, at level: LogLevel) -> ServerInput {
-        do throws(ConfigurationError) {
-            let other = try ClusterConfiguration.load(path)
+    /// Each is `nil` if the peer has no such file, or if there is no news about it.
+    struct Contents: Equatable {
+        var configuration: Content<ClusterConfiguration>?
+        var keys: Content<KeyRing>?
+    }
+
+    /// Reads both files, which may block.
+    func read() -> Contents {
+        Contents(
+            configuration: options.configurationPath.map { path in
+                Content { try ClusterConfiguration.load(path) }
+            }, keys: options.keyFile.map { path in Content { try KeyFile.load(path) } })
+    }
+
+    /// The contents as inputs for a peer that logs at this level.
+    func inputs(of contents: Contents, at level: LogLevel) -> [ServerInput] {
+        let keys: ServerInput? =
+            switch contents.keys {
+            case .usable(let ring): .keysRead(ring)
+            case .mistake(let reason): .keysRefused(reason)
+            case nil: nil
+            }
+        return [contents.configuration.map { input(of: $0, at: level) }, keys].compactMap(\.self)
+    }
+
+    private func input(of content: Content<ClusterConfiguration>, at level: LogLevel) -> ServerInput
+    {
+        switch content {
+        case .mistake(let reason): return .configurationRefused(reason)
+        case .usable(let other):
             let wanted = options.logLevel(under: other)
             var change = configuration.change(to: other, for: id)
             change.logLevel = wanted == level ? nil : wanted
             return .configurationRead(change)
-        } catch {
-            return .configurationRefused("\(error)")
-        }
-    }
-
-    private func readKeys(_ path: String) -> ServerInput {
-        do throws(ConfigurationError) {
-            return .keysRead(try KeyFile.load(path))
-        } catch {
-            return .keysRefused("\(error)")
         }
     }
 }

@@ -1,6 +1,7 @@
 internal import RaftPOSIX
 internal import Raft
 internal import RaftGuard
+internal import RaftResources
 internal import RaftServer
 internal import RaftService
 
@@ -8,6 +9,7 @@ internal import RaftService
 struct GuardDoor: ~Copyable {
     private let program: String
     private var options: GuardOptions
+    private let resources: HeldResources
     private let environment: Environment
     private let descriptors: [CInt]
     private let watch: ProcessWatch?
@@ -28,14 +30,16 @@ struct GuardDoor: ~Copyable {
     ///   - environment: The command's environment.
     ///   - socket: The peer's socket; the guard gets a copy.
     ///   - lock: The descriptor that holds the data directory's lock; the guard gets a copy.
+    ///   - resources: The addresses and units, which this process ends if the guard fails.
     ///   - program: The program that becomes a guard with the arguments of ``GuardOptions``.
     /// - Throws: ``SystemError``, if the system refuses to start it.
     init(
         _ options: GuardOptions, environment: Environment, socket: CInt, lock: CInt,
-        program: String = "/proc/self/exe"
+        resources: HeldResources = HeldResources(), program: String = "/proc/self/exe"
     ) throws(SystemError) {
         self.program = program
         self.options = options
+        self.resources = resources
         self.environment = environment
         descriptors = [socket, lock]
         watch = try? ProcessWatch(.current)
@@ -85,7 +89,9 @@ struct GuardDoor: ~Copyable {
     ///
     /// - Returns: The changes of the command and of the guard.
     mutating func advance(sparing spared: ProcessID?) -> [ServiceInput] {
-        (hear() + [.clockAdvanced]).flatMap { handle($0, sparing: spared) }
+        // While the supervisor waits for systemd, it has a deadline every few milliseconds.
+        let events = resources.units?.receive().map(GuardSupervisor.Input.unit) ?? []
+        return (hear() + events + [.clockAdvanced]).flatMap { handle($0, sparing: spared) }
     }
 
     private mutating func hear() -> [GuardSupervisor.Input] {
@@ -123,6 +129,9 @@ struct GuardDoor: ~Copyable {
                 case .killCommand: killCommand()
                 case .killGuard: killGuard()
                 case .clear: unhandled += leftovers(sparing: spared).clear()
+                case .releaseAddress: resources.addresses?.release()
+                case .unit(let action):
+                    unhandled += resources.units?.perform(action).map { .unit($0) } ?? []
                 case .reportGone: news.append(.guardGone)
                 case .reportProblem(let reason): news.append(.guardFailed(reason))
                 }

@@ -1,11 +1,18 @@
 internal import RaftPOSIX
 internal import Raft
 package import RaftGuard
+package import RaftResources
 
 /// The guard's duties, which `raftd` gets from its own command line and passes on.
 package struct GuardOptions: Hashable, Sendable {
     /// The program that runs under the lease, and its arguments; empty for none.
     package var command: [String] = []
+
+    /// The units that run under the lease in place of a command.
+    package var units: [InstalledUnit] = []
+
+    /// The addresses that this machine has under the lease.
+    package var addresses: [FloatingAddress] = []
 
     /// A shell command to run after each end of the command.
     package var cleanup: String?
@@ -35,7 +42,32 @@ package struct GuardOptions: Hashable, Sendable {
     package var plan: GuardPlan {
         GuardPlan(
             hasCleanup: cleanup != nil, check: check == nil ? nil : checkPlan, grace: grace,
-            stopSignal: stopSignal, stopsMainFirst: stopsMainFirst)
+            stopSignal: stopSignal, stopsMainFirst: stopsMainFirst, service: service,
+            holdsAddress: !addresses.isEmpty)
+    }
+
+    private var service: GuardPlan.Service {
+        !units.isEmpty ? .units : command.isEmpty && !addresses.isEmpty ? .nothing : .command
+    }
+
+    /// Whether anything runs or is held under the lease.
+    package var hasService: Bool { !command.isEmpty || !units.isEmpty || !addresses.isEmpty }
+
+    /// The launch without the rights that only the addresses need.
+    func confined(_ launch: Launch) -> Launch {
+        var launch = launch
+        launch.dropsNetworkRights = !addresses.isEmpty
+        return launch
+    }
+}
+
+extension GuardOptions {
+    /// The duties that the flags describe; the units have to be found first.
+    package init(_ service: ServiceOptions) {
+        self.init(
+            command: service.command, addresses: service.addresses, cleanup: service.cleanup,
+            check: service.check, checkPlan: service.checkPlan, grace: service.grace,
+            stopSignal: service.stopSignal, stopsMainFirst: service.stopsMainFirst)
     }
 }
 
@@ -60,16 +92,16 @@ extension GuardOptions {
         guard let cleanup else { return .done }
         let end = Instant.now + Self.limit
         do throws(SystemError) {
-            // If it still runs when this function returns, it is killed with its whole group.
-            var child = try ChildProcess(.shell(cleanup, environment: environment))
-            while Instant.now < end {
+            var child = try ChildProcess(
+                confined(.shell(cleanup, environment: environment, adoptingOrphans: true)))
+            while Instant.now < end, !signals.asksToStop() {
                 if let exit = try child.reap() {
                     return exit == .status(0) ? .done : .failed("\(ProcessEnd(exit))")
                 }
-                if signals.asksToStop() { return .stopped }
                 Poll.pause(for: .milliseconds(1))
             }
-            return .failed("took too long")
+            child.id.killTree()
+            return signals.asksToStop() ? .stopped : .failed("took too long")
         } catch {
             return .failed("could not be run: \(error.number)")
         }
@@ -87,22 +119,30 @@ extension GuardOptions {
         return [Self.flag] + spans.map { "\($0.microseconds)" } + ["\(checkPlan.failures)"]
             + [lostTerm.map { "after \($0)" } ?? "-"]
             + [cleanup.map { "cleanup \($0)" } ?? "-", check.map { "check \($0)" } ?? "-"]
-            + ["\(stopSignal)", stopsMainFirst ? "main-first" : "-"] + command
+            + ["\(stopSignal)", stopsMainFirst ? "main-first" : "-"]
+            + [addresses.map(\.description).joined(separator: " ")]
+            + [units.map { "\($0.name) \($0.controlGroup)" }.joined(separator: "\n")] + command
     }
 
     /// Reads the arguments of a guard; `nil` if these are not.
     init?(_ arguments: [String]) {
-        guard arguments.count >= 11, arguments[0] == Self.flag else { return nil }
+        guard arguments.count >= 13, arguments[0] == Self.flag else { return nil }
         let spans = arguments[1...4].compactMap { Int64($0).map { Duration.microseconds($0) } }
         guard spans.count == 4, let failures = UInt32(arguments[5]),
             let stopSignal = StopSignal(arguments[9])
         else { return nil }
         self.init(
-            command: Array(arguments[11...]), cleanup: Self.value(of: "cleanup ", in: arguments[7]),
+            command: Array(arguments[13...]), cleanup: Self.value(of: "cleanup ", in: arguments[7]),
             check: Self.value(of: "check ", in: arguments[8]),
             checkPlan: CheckPlan(
                 interval: spans[1], timeout: spans[2], failures: failures, grace: spans[3]),
             grace: spans[0], stopSignal: stopSignal, stopsMainFirst: arguments[10] == "main-first")
+        addresses = arguments[11].split(separator: " ").compactMap { FloatingAddress(String($0)) }
+        units = arguments[12].split(separator: "\n").compactMap { line in
+            let name = line.prefix { $0 != " " }
+            let group = String(line.dropFirst(name.count + 1))
+            return UnitName(String(name)).map { InstalledUnit($0, controlGroup: group) }
+        }
         let lostTerm = Self.value(of: "after ", in: arguments[6]).flatMap { UInt64($0) }
         self.lostTerm = lostTerm.map { Term($0) }
     }

@@ -1,6 +1,7 @@
 package import RaftPOSIX
 internal import Raft
 internal import RaftGuard
+internal import RaftResources
 
 /// The guard's process: it performs what a `Guard` (of RaftGuard) decides.
 ///
@@ -16,8 +17,10 @@ internal import RaftGuard
 package struct GuardProcess: ~Copyable {
     private var subject: Guard
     private var tasks: GuardTasks
+    private let resources: HeldResources
     private let channel: FileDescriptor
     private var socket: UDPSocket?
+    private let own: SocketAddress
     private let daemon: ProcessWatch?
     private let lock: FileDescriptor?
     private let signals: SignalPipe
@@ -25,6 +28,8 @@ package struct GuardProcess: ~Copyable {
     private var lines = GuardLines<GuardOrder>()
     private var hasChannelEnded = false
     private var hasDaemonDied = false
+    /// Whether the guard has killed since it last looked for its children.
+    private var hasKilled = false
 
     /// The numbers of the inherited descriptors.
     enum Place: CInt {
@@ -41,17 +46,21 @@ package struct GuardProcess: ~Copyable {
     /// - Returns: The status to exit with; `nil` if these are not a guard's arguments.
     package static func run(_ arguments: [String]) -> ExitStatus? {
         guard let options = GuardOptions(arguments) else { return nil }
-        do throws(SystemError) {
+        do {
             guard let channel = FileDescriptor(inherited: Place.channel.rawValue),
                 let socket = FileDescriptor(inherited: Place.socket.rawValue)
             else { return .usage }
             ThisProcess.setName(Self.name)
+            let environment = Environment.inherited
+            let resources = try HeldResources(
+                options, cluster: environment["RAFT_CLUSTER"] ?? "",
+                id: environment["RAFT_ID"] ?? "", isGuard: true)
             var process = try GuardProcess(
-                options, channel: channel, socket: socket,
+                options, resources, channel: channel, socket: socket,
                 lock: FileDescriptor(inherited: Place.lock.rawValue),
                 daemon: ProcessWatch(inherited: Place.daemon.rawValue))
             try process.guardDaemon(cleaningUpAfter: options.lostTerm)
-            if process.hasDaemonDied, let path = Environment.inherited["RAFT_SOCKET"] {
+            if process.hasDaemonDied, let path = environment["RAFT_SOCKET"] {
                 SocketDirectory(existing: path).remove()
             }
             return .done
@@ -61,7 +70,8 @@ package struct GuardProcess: ~Copyable {
     }
 
     init(
-        _ options: GuardOptions, channel: consuming FileDescriptor,
+        _ options: GuardOptions, _ resources: HeldResources = HeldResources(),
+        channel: consuming FileDescriptor,
         socket: consuming FileDescriptor, lock: consuming FileDescriptor? = nil,
         daemon: ProcessWatch? = nil
     ) throws(SystemError) {
@@ -72,9 +82,11 @@ package struct GuardProcess: ~Copyable {
         let tasks = try GuardTasks(options)
         let adopted = try UDPSocket(adopting: socket)
         subject = Guard(options.plan)
+        own = adopted.localAddress
         self.lock = lock
         self.daemon = daemon
         self.tasks = tasks
+        self.resources = resources
         self.channel = channel
         self.socket = consume adopted
         self.signals = signals
@@ -94,6 +106,8 @@ package struct GuardProcess: ~Copyable {
 
     /// Kills the command after an error: it must not go on without a guard.
     private mutating func endTasks() {
+        _ = resources.units?.perform(.kill)
+        resources.addresses?.release()
         let limit = Instant.now + GuardPlan.longestAfterDeath
         while Instant.now < limit {
             _ = tasks.killAll()
@@ -115,6 +129,7 @@ package struct GuardProcess: ~Copyable {
         if !hasChannelEnded { descriptors.append(channel.rawValue) }
         if !hasDaemonDied, let daemon { descriptors.append(daemon.descriptor) }
         if let output = tasks.checkOutput?.descriptor { descriptors.append(output) }
+        if let systemd = resources.units?.descriptor { descriptors.append(systemd) }
         return descriptors
     }
 
@@ -129,12 +144,21 @@ package struct GuardProcess: ~Copyable {
             inputs.append(.daemonDied)
         }
         for input in inputs where perform(input) { return true }
+        for event in resources.units?.receive() ?? [] where perform(.unit(event)) { return true }
         tasks.checkOutput?.read()
+        if try reap() || perform(.clockAdvanced) { return true }
+        // If there was no child to kill, no signal says that all are gone.
+        return hasKilled ? try reap() : false
+    }
+
+    /// Handles the changes of the children; returns whether the guard's work is done.
+    private mutating func reap() throws(SystemError) -> Bool {
+        hasKilled = false
         while let input = try tasks.next() {
             if perform(input) { return true }
             if input == .descendantsGone { break }
         }
-        return perform(.clockAdvanced)
+        return false
     }
 
     private mutating func readOrders() throws(SystemError) -> [GuardOrder] {
@@ -168,10 +192,16 @@ package struct GuardProcess: ~Copyable {
         case .spawnStandby(let run): return [tasks.spawnStandby(run: run)]
         case .terminateMain: tasks.terminateMain()
         case .terminateAll: tasks.terminateAll()
-        case .killAll: return tasks.killAll()
+        case .killAll:
+            hasKilled = true
+            return tasks.killAll()
         case .kill(let task): tasks.kill(task)
         case .look: return [.looked(stopped: tasks.stopped)]
-        case .report(let report): tell(tasks.explain(report))
+        case .holdAddress: return resources.addresses.map { [$0.hold()] } ?? []
+        case .announceAddress: resources.addresses?.announce()
+        case .releaseAddress: resources.addresses?.release()
+        case .unit(let action): return resources.units?.perform(action).map(GuardInput.unit) ?? []
+        case .report(let report): tell(tasks.explain(report, beside: resources.units))
         case .send(let bytes, let address): send(bytes, to: address)
         case .closeSocket: socket = nil
         case .exit: break
@@ -186,6 +216,11 @@ package struct GuardProcess: ~Copyable {
         guard let address = SocketAddress(text: String(decoding: address, as: UTF8.self)) else {
             return
         }
-        _ = socket?.send(bytes, to: address)
+        let mayReach = address.isLoopback || !own.isLoopback
+        let outcome = mayReach ? socket?.send(bytes, to: address) : nil
+        guard outcome != .sent else { return }
+        // The daemon has listened at another address since its start, which is free now.
+        guard let origin = address.originHere?.withPort(own.port) else { return }
+        _ = try? UDPSocket(boundTo: origin).send(bytes, to: address)
     }
 }

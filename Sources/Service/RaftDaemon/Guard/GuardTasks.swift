@@ -1,6 +1,7 @@
 internal import RaftPOSIX
 internal import Raft
 internal import RaftGuard
+internal import RaftResources
 
 /// The processes that a guard has started, and their descendants.
 struct GuardTasks {
@@ -41,7 +42,9 @@ struct GuardTasks {
 
     /// Starts a process; returns whether that worked.
     mutating func spawn(_ task: GuardTask, in term: Term) -> GuardInput {
-        guard var launch = launch(task) else { return .spawnFailed(task, errno: 0) }
+        guard var launch = launch(task).map(options.confined) else {
+            return .spawnFailed(task, errno: 0)
+        }
         launch.environment["RAFT_TERM"] = term == .zero ? nil : "\(term)"
         // In the guard's own environment, this is the directory of the sockets. A clean-up gets no
         // socket, because it may run longer than the socket exists.
@@ -78,8 +81,8 @@ struct GuardTasks {
             options.command.first.map {
                 Launch($0, Array(options.command.dropFirst()), diesWithParent: true)
             }
-        case .check: options.check.map { .shell($0) }
-        case .cleanup: options.cleanup.map { .shell($0) }
+        case .check: options.check.map { .shell($0, adoptingOrphans: true) }
+        case .cleanup: options.cleanup.map { .shell($0, adoptingOrphans: true) }
         }
     }
 
@@ -170,9 +173,9 @@ extension GuardTasks {
         return .killRefused(process: UInt32(process.rawValue), errno: errno)
     }
 
-    /// Kills one task and its group.
+    /// Kills one task with all that it has started, and spares the command.
     func kill(_ task: GuardTask) {
-        for entry in running where entry.task == task { entry.process.sendToGroup(.kill) }
+        for entry in running where entry.task == task { entry.process.killTree() }
     }
 }
 
@@ -184,28 +187,30 @@ extension GuardTasks {
     }
 
     /// The report, with the reason in words if it has one.
-    func explain(_ report: GuardReport) -> GuardReport {
+    func explain(_ report: GuardReport, beside units: UnitHolder? = nil) -> GuardReport {
         switch report {
         case .cannotStart(let term, let errno, _):
             let problem = options.command.first.flatMap {
                 Launch.problem(ofProgram: $0, after: ErrorNumber(rawValue: CInt(errno)))
             }
             return .cannotStart(term, errno: errno, because: problem ?? "")
-        case .lingers(let term, _): return .lingers(term, because: remainder)
+        case .lingers(let term, _): return .lingers(term, because: remainder(beside: units))
         case .checked(.failing(let count, let failure, _)):
             checkOutput?.read()
             return .checked(.failing(inARow: count, failure, output: checkOutput?.text ?? ""))
         case .ready, .started, .cleaning, .ended, .cannotEnd, .stopped, .checked(.passing),
-            .cleanupFailed, .repeated:
+            .cleanupFailed, .repeated, .activating, .address:
             return report
         }
     }
 
     /// A process that still exists after the command was killed, and the reason.
-    private var remainder: String {
-        let left = ProcessID.current.descendants().filter { $0.state != .ended }
+    private func remainder(beside units: UnitHolder?) -> String {
+        let left = (ProcessID.current.descendants() + (units?.processes ?? [])).filter {
+            $0.state != .ended
+        }
         guard let process = left.first(where: { $0.state == .waitingInKernel }) ?? left.first else {
-            return "no process of it can be found"
+            return units == nil ? "no process of it can be found" : "systemd has not stopped it yet"
         }
         let name = "process \(process) (\(process.name ?? "unnamed"))"
         if refused.contains(process) { return "\(name) has other rights than raftd" }

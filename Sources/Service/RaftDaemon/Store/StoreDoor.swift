@@ -51,7 +51,7 @@ struct StoreDoor {
     /// The loop does not wake up for this: a leader acts in every heartbeat anyway.
     private static let lookInterval = Duration.milliseconds(200)
 
-    /// Chooses the directory of the sockets, if there is a command.
+    /// Chooses the directory of the sockets, if there is a command or a check.
     ///
     /// The data directory is the last resort. Its path may be too long for the address of a socket,
     /// and other users cannot pass through it.
@@ -61,7 +61,7 @@ struct StoreDoor {
     ///   - lock: The descriptor of the data directory.
     ///   - data: The path of the data directory.
     init(for options: GuardOptions, lock: CInt, in data: String) {
-        guard !options.command.isEmpty else {
+        guard !options.command.isEmpty || options.hasService && options.check != nil else {
             (directory, problems) = (nil, [])
             return
         }

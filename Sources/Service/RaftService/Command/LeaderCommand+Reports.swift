@@ -5,15 +5,20 @@ internal import RaftServer
 // The guard's reports.
 extension LeaderCommand {
     /// Handles a report of the guard, and returns the consequence for the peer.
-    mutating func take(_ report: GuardReport, _ turn: inout ServiceTurn) -> CommandHistory
+    mutating func take(_ report: GuardReport, _ turn: inout ServiceTurn) -> CommandAttempts
         .Consequence?
     {
         withdrawLease(after: report)
         switch report {
         case .ready:
-            if case .impossible = guarding { history.endPause() }
+            if case .impossible = guarding { attempts.endPause() }
+            if case .cannotStart(.unguarded) = phase { enter(.idle, at: turn.now) }
             guarding = .ready
             return finishLost(&turn)
+        case .activating(run?.term):
+            if run?.isStopping == false { enter(.starting, at: turn.now) }
+            run?.process = nil
+        case .address(let isHeld): noteAddress(isHeld: isHeld, &turn)
         case .started(run?.term, let process): noteStart(process, &turn)
         case .cannotStart(run?.term, let number, let reason):
             return fail(.refused(errno: number, because: reason), &turn)
@@ -21,13 +26,14 @@ extension LeaderCommand {
         case .ended(run?.term, let end): return finish(end, settings.exitPolicy, &turn)
         case .lingers(run?.term, let reason): giveUp(because: reason, &turn)
         case .stopped(let process): noteStop(of: process, &turn)
-        case .started, .cannotStart, .cleaning, .ended, .lingers: break  // That was another run.
+        // That was another run.
+        case .started, .cannotStart, .cleaning, .ended, .lingers, .activating: break
         case .cannotEnd(let process, let number):
             let reason = number == 1 ? "it has other rights than raftd" : "system error \(number)"
             survivor = "process \(process) cannot be ended: \(reason)"
             turn.note(.commandCannotEnd(settings.name, process, reason))
         case .checked(let result): check(result, &turn)
-        case .cleanupFailed(let failure): failCleanup(LogRecord.text(failure), &turn)
+        case .cleanupFailed(let failure): failCleanup(LogLine.text(failure), &turn)
         case .repeated(let hasSucceeded): endRepeat(hasSucceeded: hasSucceeded, &turn)
         }
         return nil
@@ -36,10 +42,11 @@ extension LeaderCommand {
     /// Notes that the guard is gone, and the command with it.
     ///
     /// If there is a clean-up, the command has ended when the next guard is ready.
-    mutating func loseGuard(_ turn: inout ServiceTurn) -> CommandHistory.Consequence? {
+    mutating func loseGuard(_ turn: inout ServiceTurn) -> CommandAttempts.Consequence? {
         guarding = .awaited
         failedCleanup?.end(at: turn.now)
         turn.note(.guardLost(running: run == nil ? nil : settings.name))
+        noteAddress(isHeld: false, &turn)
         guard settings.plan.hasCleanup, run?.isStandby != true else { return finishLost(&turn) }
         let limit = turn.now + settings.plan.longestEnd
         run?.cleanUp()
@@ -48,7 +55,7 @@ extension LeaderCommand {
     }
 
     /// Notes that no guard can be started, for this reason, so there is no clean-up to wait for.
-    mutating func failGuard(_ reason: String, _ turn: inout ServiceTurn) -> CommandHistory
+    mutating func failGuard(_ reason: String, _ turn: inout ServiceTurn) -> CommandAttempts
         .Consequence?
     {
         guarding = .impossible(.unguarded(reason))
@@ -63,7 +70,7 @@ extension LeaderCommand {
     }
 
     /// Ends the run of a lost guard, if any; the command is not to blame, so it starts again.
-    private mutating func finishLost(_ turn: inout ServiceTurn) -> CommandHistory.Consequence? {
+    private mutating func finishLost(_ turn: inout ServiceTurn) -> CommandAttempts.Consequence? {
         finish(CommandEnd(.signal(9), because: .itself), .restart, &turn)
     }
 
@@ -73,14 +80,18 @@ extension LeaderCommand {
         case .starting:
             enter(.running(isFailingCheck: false), at: turn.now)
             survivor = nil
-        case .running: return
+        case .running:
+            // A unit may replace its main process, as nginx does in an upgrade.
+            self.run?.process = process == 0 ? nil : process
+            return
         case .stopping: break
         }
-        self.run?.process = process
+        self.run?.process = process == 0 ? nil : process
         guard !run.isStandby else { return turn.note(.standbyStarted(settings.name, process)) }
         self.run?.isAnswered = true
         // The machine is the leader's again, and the end of this run has its own clean-up.
         failedCleanup = nil
+        guard settings.plan.service != .nothing else { return }
         turn.note(.commandStarted(settings.name, process, run.term))
     }
 
@@ -102,19 +113,19 @@ extension LeaderCommand {
         turn.note(.commandChecked(settings.name, result))
     }
 
-    mutating func fail(_ failure: StartFailure, _ turn: inout ServiceTurn) -> CommandHistory
+    mutating func fail(_ failure: StartFailure, _ turn: inout ServiceTurn) -> CommandAttempts
         .Consequence?
     {
         let wasStopping = run?.isStopping == true
         enter(wasStopping ? .idle : .cannotStart(failure), at: turn.now)
-        return history.fail(failure, wasStopping: wasStopping, &turn)
+        return attempts.fail(failure, wasStopping: wasStopping, &turn)
     }
 
     private mutating func finish(
         _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy, _ turn: inout ServiceTurn
-    ) -> CommandHistory.Consequence? {
+    ) -> CommandAttempts.Consequence? {
         guard let run else { return nil }
-        let next = history.finish(run, end, run.isStandby ? .restart : policy, &turn)
+        let next = attempts.finish(run, end, run.isStandby ? .restart : policy, &turn)
         enter(next == nil ? .idle : .backingOff, at: turn.now)
         return next
     }

@@ -25,7 +25,7 @@ extension LeaderCommand {
         guard settings.isStandby, run?.isStandby != false else { return false }
         lookedAt = turn.now
         let node = peer.node
-        let isWanted = !peer.isLeaving && !peer.isWitness
+        let isWanted = !peer.isLeaving && !peer.isWitness && !peer.isDismissed
         if let run, !run.isStopping {
             if !isWanted { stop(&turn) } else if peer.wantsWork { lead(run, node, &turn) }
             noteSlowWarming(&turn)
@@ -38,7 +38,7 @@ extension LeaderCommand {
     }
 
     private mutating func startStandby(_ turn: inout ServiceTurn) {
-        guard turn.now >= history.pauseEnd, failedCleanup?.isUnderWay != true else { return }
+        guard turn.now >= attempts.pauseEnd, failedCleanup?.isUnderWay != true else { return }
         switch guarding {
         case .awaited: break
         case .impossible(let failure): _ = fail(failure, &turn)
@@ -120,11 +120,11 @@ extension LeaderCommand {
             return report
         }
         report.standby = readiness(on: peer, at: now) == .ready ? .ready : .warming
-        if run == nil, phase != .idle { report.nextTry = max(.zero, history.pauseEnd - now) }
+        if run == nil, phase != .idle { report.nextTry = max(.zero, attempts.pauseEnd - now) }
         switch phase {
-        case .backingOff where !history.wasStandby: return report
+        case .backingOff where !attempts.wasStandby: return report
         case .backingOff:
-            let status = history.lastStatus.map { " with status \($0)" } ?? ""
+            let status = attempts.lastStatus.map { " with status \($0)" } ?? ""
             report.reason = report.reason ?? "the standby exited\(status)"
         case .cannotStart(let failure): report.reason = "the standby cannot start: \(failure)"
         case .idle, .ordered: break
@@ -140,7 +140,7 @@ extension LeaderCommand {
             "state", CommandReport.Standby.allCases, standby)
         text.counter(
             "raft_standby_exits_total", "How often the command ended by itself before its answer.",
-            history.standbyExits)
+            attempts.standbyExits)
     }
 }
 

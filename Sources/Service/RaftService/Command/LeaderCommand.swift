@@ -12,7 +12,7 @@ struct LeaderCommand: Hashable, Sendable {
     /// When the phase began, or the stage of the run.
     private var since: Instant
     var guarding = Guarding.awaited
-    var history: CommandHistory
+    var attempts: CommandAttempts
     /// When the server last checked for a start; one that was due before is no deadline.
     var lookedAt: Instant
     /// The part of an earlier run that could not be ended, in words, until another run has started.
@@ -23,7 +23,11 @@ struct LeaderCommand: Hashable, Sendable {
     var departure: Departure?
     /// Why the command has no socket for the store; `nil` if it has one.
     var socketProblem: String?
-    /// When this peer may next hand over because of that.
+    /// Why this machine could not serve at the floating addresses; `nil` if it could.
+    var networkProblem: String?
+    /// Whether this machine has the floating addresses, as the guard has reported.
+    var holdsAddress = false
+    /// When this peer may next hand over because it has no socket.
     private var nextSocketResignation = Instant.zero
 
     /// The command starts only if it may run for at least this long without a renewal.
@@ -52,7 +56,7 @@ struct LeaderCommand: Hashable, Sendable {
     init(_ settings: CommandSettings, at now: Instant) {
         self.settings = settings
         (since, lookedAt) = (now, now)
-        history = CommandHistory(settings)
+        attempts = CommandAttempts(settings)
     }
 
     /// The run that was ordered and has not ended since; entering another phase ends it.
@@ -94,8 +98,8 @@ struct LeaderCommand: Hashable, Sendable {
     ///
     /// A standby starts on every peer, and needs no lease for that.
     private func earliestStart(of node: RaftNode) -> Instant? {
-        guard !settings.isStandby || run != nil else { return history.pauseEnd }
-        return node.leaseFreeFrom.map { max(history.pauseEnd, $0) }
+        guard !settings.isStandby || run != nil else { return attempts.pauseEnd }
+        return node.leaseFreeFrom.map { max(attempts.pauseEnd, $0) }
     }
 
     /// What is left of the lease, if that is enough for the command to begin its work.
@@ -115,7 +119,7 @@ extension LeaderCommand {
     /// gone. In between, the guard is told of every extension.
     mutating func follow(
         _ node: RaftNode, isWanted: Bool, _ turn: inout ServiceTurn
-    ) -> CommandHistory.Consequence? {
+    ) -> CommandAttempts.Consequence? {
         lookedAt = turn.now
         guard let run else {
             let consequence = isWanted ? start(node, &turn) : nil
@@ -138,8 +142,8 @@ extension LeaderCommand {
     /// Orders the start of the command if there is a lease for it; fails if there can be no guard.
     private mutating func start(
         _ node: RaftNode, _ turn: inout ServiceTurn
-    ) -> CommandHistory.Consequence? {
-        guard turn.now >= history.pauseEnd, let lease = leaseForStart(of: node, at: turn.now)
+    ) -> CommandAttempts.Consequence? {
+        guard turn.now >= attempts.pauseEnd, let lease = leaseForStart(of: node, at: turn.now)
         else { return nil }
         switch guarding {
         case .awaited: return nil
@@ -170,7 +174,7 @@ extension LeaderCommand {
     }
 
     /// Stops the command if it has no socket, and returns how long this peer resigns for that.
-    mutating func resignWithoutSocket(_ turn: inout ServiceTurn) -> CommandHistory.Consequence? {
+    mutating func resignWithoutSocket(_ turn: inout ServiceTurn) -> CommandAttempts.Consequence? {
         guard socketProblem != nil, run?.isStandby == false, turn.now >= nextSocketResignation
         else {
             return nil
@@ -200,22 +204,26 @@ extension LeaderCommand {
     func report(of node: RaftNode, isWanted: Bool, at now: Instant) -> CommandReport {
         let nextTry = isWanted ? earliestStart(of: node).map { max(.zero, $0 - now) } : nil
         var report = CommandReport(
-            state: .idle, since: now - since, exits: history.exits,
-            lastStatus: history.lastStatus.map { UInt64($0) }, reason: survivor)
+            state: .idle, since: now - since, exits: attempts.exits,
+            lastStatus: attempts.lastStatus.map { UInt64($0) }, reason: survivor)
         report.cleanup = failedCleanup?.problem
+        report.mayEscape = settings.mayEscape
         switch phase {
-        case .idle: break
+        case .idle:
+            guard case .impossible(let failure) = guarding else { break }
+            (report.state, report.reason) = (.cannotStart, "\(failure)")
         case .ordered(let run):
             (report.state, report.process) = (run.state, run.process.map { UInt64($0) })
             report.reason =
                 run.trouble ?? survivor ?? socketProblem.map { "it has no socket: \($0)" }
-            report.failures = history.failures(despiteRunOf: now - run.ordered)
+            report.failures = attempts.failures(despiteRunOf: now - run.ordered)
         case .backingOff:
             (report.state, report.nextTry) = (.backingOff, nextTry)
-            report.reason = survivor ?? history.advice
+            report.reason = survivor ?? attempts.advice
         case .cannotStart(let failure):
             (report.state, report.nextTry, report.reason) = (.cannotStart, nextTry, "\(failure)")
         }
+        addAddresses(to: &report)
         return report
     }
 
@@ -224,10 +232,11 @@ extension LeaderCommand {
             "raft_command_state", "What the guarded command is doing.", "state",
             CommandReport.State.allCases, report.state)
         text.counter(
-            "raft_command_exits_total", "How often the guarded command ended by itself.",
-            report.exits - history.standbyExits)
+            "raft_command_exits_total",
+            "How often the service ended by itself, not counting a standby before its answer.",
+            report.exits - attempts.standbyExits)
         text.gauge(
-            "raft_command_last_status", "The status with which it ended last; -1 before.",
+            "raft_command_last_status", "The last exit status of the service; -1 before the first.",
             report.lastStatus.map { "\($0)" } ?? "-1")
         text.gauge(
             "raft_command_next_try_seconds",
@@ -244,16 +253,9 @@ extension LeaderCommand {
 
 /// A command that runs only on the leader.
 package struct CommandSettings: Hashable, Sendable {
-    package enum ExitPolicy: String, Hashable, Sendable, CaseIterable {
-        /// Start it again, after a pause that grows from 100 ms to 10 s.
-        case restart
-        /// Hand the leadership over, and stay away from it for a while.
-        case resign
-        /// Hand the leadership over, and exit with the command's status.
-        case exit
-    }
+    package typealias ExitPolicy = RaftGuard.ExitPolicy
 
-    /// The name of the command in the log: its program.
+    /// The name of the command in the log: its program, its units, or else its addresses.
     package let name: String
 
     package let exitPolicy: ExitPolicy
@@ -261,6 +263,12 @@ package struct CommandSettings: Hashable, Sendable {
 
     /// Whether the command starts on every peer, and asks for the lease when it is warm.
     package var isStandby: Bool
+
+    /// Whether the command may start processes as another user, which this peer may not kill.
+    package var mayEscape = false
+
+    /// The floating addresses, without prefixes and interfaces.
+    package var addresses: [String] = []
 
     package init(
         name: String, exitPolicy: ExitPolicy, plan: GuardPlan = GuardPlan(), isStandby: Bool = false

@@ -66,5 +66,5 @@ struct ServiceTurn {
 
     var now: Instant { peer.now }
 
-    mutating func note(_ record: LogRecord?) { peer.note(record) }
+    mutating func note(_ line: LogLine?) { peer.note(line) }
 }

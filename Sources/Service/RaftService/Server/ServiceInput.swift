@@ -43,6 +43,9 @@ package enum ServiceInput: Hashable, Sendable {
     case socketFailed(String)
     case socketRestored
 
+    /// Why this machine could not serve at the floating addresses; `nil` if it can again.
+    case networkChanged(problem: String?)
+
     /// The command for changes of leader has ended, successfully or not.
     case hookEnded
 

@@ -28,6 +28,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     ) {
         var settings = settings
         settings.timing.leaseNotice = command?.plan.noticeBeforeEnd ?? .zero
+        settings.hasCommand = command != nil
         settings.givesTokens = command != nil || hasHook
         peer = RaftServer(
             settings, restoring: durable, log: log, snapshot: snapshot, machine: machine,
@@ -129,6 +130,9 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             accept(command?.failGuard(reason, &turn), &turn)
         case .socketFailed(let reason): command?.noteSocket(problem: reason, &turn)
         case .socketRestored: command?.noteSocket(problem: nil, &turn)
+        case .networkChanged(let problem):
+            command?.noteNetwork(problem: problem, &turn)
+            peer.isUnfit = problem != nil
         case .hookEnded: notifier?.end()
         case .hookFailed(let reason):
             notifier?.end()
@@ -145,6 +149,8 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         if command?.settings.isStandby == true {
             let readiness = command?.readiness(on: peer, at: turn.now)
             peer.readiness = readiness ?? .cold
+        } else if command == nil {
+            peer.readiness = peer.lacksCommand ? .warming : .cold
         }
         guard !turn.peer.changes.isEmpty else { return }
         for change in turn.peer.changes {
@@ -154,7 +160,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         turn.peer.changes = []
     }
 
-    private mutating func accept(_ next: CommandHistory.Consequence?, _ turn: inout ServiceTurn) {
+    private mutating func accept(_ next: CommandAttempts.Consequence?, _ turn: inout ServiceTurn) {
         guard peer.wantsWork else { return }
         switch next {
         case nil, .restart: break
@@ -191,6 +197,7 @@ extension ServiceServer {
             let report = command.report(on: peer, at: now)
             command.addMetrics(report, to: &text)
             command.addStandbyMetrics(report, to: &text)
+            command.addAddressMetrics(to: &text)
         }
         return text
     }

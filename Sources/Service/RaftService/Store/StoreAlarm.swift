@@ -29,7 +29,7 @@ struct StoreAlarm: Hashable, Sendable {
     }
 
     /// Looks at the log, and returns a line if commits have stopped, or go on again.
-    mutating func watch(_ node: RaftNode, at now: Instant) -> LogRecord? {
+    mutating func watch(_ node: RaftNode, at now: Instant) -> LogLine? {
         let isWaiting = node.isLeader && node.commitIndex < node.log.last.index
         guard isWaiting, let wait = waiting, wait.commitIndex == node.commitIndex else {
             let hasResumed = waiting?.isLogged == true && node.isLeader

@@ -150,6 +150,10 @@ struct csystem_launch {
     int inherited_count;
     /// Whether the program is killed when the thread that started it dies.
     bool dies_with_parent;
+    /// Whether the program becomes the parent of its descendants whose own parent has ended.
+    bool adopts_orphans;
+    /// Whether the program starts without `CAP_NET_ADMIN` and `CAP_NET_RAW`.
+    bool drops_network_rights;
 };
 
 /// Starts a program in a process group of its own, and returns its id once it runs.
@@ -221,3 +225,16 @@ bool csystem_reserve(int descriptor, long size);
 ///
 /// A forked child would repeat its parent's numbers, so it must start a program first.
 bool csystem_random(uint64_t *number);
+
+/// Opens a netlink socket for interfaces and addresses: nonblocking, and not inherited by programs.
+///
+/// With `hears_changes`, it gets a message for each change of an interface or of an address.
+int csystem_routing_socket(bool hears_changes);
+
+/// Opens a socket for Ethernet frames: nonblocking, and not inherited by programs.
+///
+/// It receives the frames of this protocol on this interface; with the protocol 0, it only sends.
+int csystem_frame_socket(int interface, uint16_t protocol);
+
+/// Sends a frame, which begins with its Ethernet header, through an interface.
+int csystem_send_frame(int descriptor, int interface, const uint8_t *frame, size_t length);

@@ -81,6 +81,8 @@ package protocol File {
     func truncate(to size: Int) throws(SystemError)
 
     /// Extends the file by zeros that have their blocks, without writing them; false if it cannot.
+    ///
+    /// A flush may not save the new size until a write has reached it.
     func reserve(upTo size: Int) -> Bool
 
     /// Returns when the bytes of the file, and its size, are on the disk.

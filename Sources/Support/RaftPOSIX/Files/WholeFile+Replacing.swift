@@ -17,15 +17,55 @@ extension WholeFile {
         guard !isThere || status.st_mode & S_IFMT == S_IFREG, let target = try target(of: path)
         else { return try opened(path, O_APPEND).write(all: bytes, to: path) }
         if isThere { try retrying("access", path) { unsafe access(target.systemString, W_OK) } }
-        let directory = directory(of: target)
-        let draft = "\(directory).raft-\(UInt32.random(in: 0 ... .max)).new"
+        let draft = "\(directory(of: target)).raft-\(UInt32.random(in: 0 ... .max)).new"
         let file = try opened(draft, O_CREAT | O_EXCL, mode: isThere ? 0o600 : 0o666)
+        if isThere {
+            // Only root may give a file away, and some file systems have no permissions.
+            _ = fchown(file.rawValue, status.st_uid, status.st_gid)
+            _ = fchmod(file.rawValue, status.st_mode & 0o777)
+        }
+        try finish(file, draft, with: bytes, as: target, called: path)
+    }
+
+    /// Writes a file of the system, whole or not at all, with these permissions whatever the umask is.
+    ///
+    /// No other user can read the content before it has these permissions. The next call removes what
+    /// an interrupted one has left, so only one process at a time may install a path.
+    ///
+    /// - Throws: ``SystemError``, if the file cannot be written, or if there is no such group.
+    package static func install(
+        _ bytes: [UInt8], at path: String, permissions: UInt32, group: String? = nil
+    ) throws(SystemError) {
+        var number: gid_t?
+        if let group { number = try groupNumber(group) }
+        let target = try target(of: path) ?? path
+        let directory = directory(of: target)
+        let draft = "\(directory).\(target.dropFirst(directory.count)).new"
+        try remove(draft)
+        let file = try opened(draft, O_CREAT | O_EXCL, mode: 0o600)
+        if let number { try retrying("chown", path) { fchown(file.rawValue, .max, number) } }
+        try retrying("chmod", path) { fchmod(file.rawValue, permissions) }
+        try finish(file, draft, with: bytes, as: target, called: path)
+    }
+
+    /// Removes a directory if it is empty.
+    package static func removeIfEmpty(_ directory: String) {
+        _ = unsafe rmdir(directory.systemString)
+    }
+
+    private static func groupNumber(_ name: String) throws(SystemError) -> gid_t {
+        guard let entry = unsafe getgrnam(name.systemString) else {
+            throw SystemError(call: "find the group", subject: name, number: .notFound)
+        }
+        return unsafe entry.pointee.gr_gid
+    }
+
+    /// Fills a draft, and puts it in the place of the target.
+    private static func finish(
+        _ file: borrowing FileDescriptor, _ draft: String, with bytes: [UInt8], as target: String,
+        called path: String
+    ) throws(SystemError) {
         do throws(SystemError) {
-            if isThere {
-                // Only root may give a file away, and some file systems have no permissions.
-                _ = fchown(file.rawValue, status.st_uid, status.st_gid)
-                _ = fchmod(file.rawValue, status.st_mode & 0o777)
-            }
             try file.write(all: bytes, to: path)
             try retrying("fsync", path) { fsync(file.rawValue) }
             try retrying("rename", path) { unsafe rename(draft.systemString, target.systemString) }
@@ -34,7 +74,7 @@ extension WholeFile {
             throw error
         }
         // The file is whole either way, so a directory that cannot be read is no failure.
-        try? LocalFiles().openDirectory(directory + ".").flush()
+        try? LocalFiles().openDirectory(directory(of: target) + ".").flush()
     }
 
     /// The path after all symbolic links; `nil` if it names a descriptor, like `/dev/stdout`.

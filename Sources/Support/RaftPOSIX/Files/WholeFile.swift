@@ -78,6 +78,15 @@ package enum WholeFile {
     package static func makeReadableDirectory(_ path: String) throws(SystemError) {
         guard !exists(path) else { return }
         try retrying("mkdir", path) { unsafe mkdir(path.systemString, 0o755) }
+        // The umask may have taken rights away. Some file systems have no permissions.
+        _ = unsafe chmod(path.systemString, 0o755)
+    }
+
+    /// Removes a file, unless it is gone already.
+    package static func remove(_ path: String) throws(SystemError) {
+        guard unsafe unlink(path.systemString) == 0 || errno == ENOENT else {
+            throw SystemError(call: "unlink", subject: path)
+        }
     }
 
     /// Writes a text to a file, and replaces the file's former content.

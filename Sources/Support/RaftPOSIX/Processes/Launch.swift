@@ -30,6 +30,15 @@ package struct Launch: Sendable {
     /// killed, and neither is a program that changes its user when it starts (set-user-id).
     package var diesWithParent: Bool
 
+    /// Whether the program adopts its orphaned descendants, so that ``ProcessID/killTree()`` finds
+    /// them all.
+    package var adoptsOrphans = false
+
+    /// Whether the program starts without `CAP_NET_ADMIN` and `CAP_NET_RAW`.
+    ///
+    /// A program of root keeps them, unless this process may gain no new privileges.
+    package var dropsNetworkRights = false
+
     /// A program that shares this process's standard output and error, and outlives it.
     package init(
         _ program: String, _ arguments: [String] = [], environment: Environment = .inherited,
@@ -47,9 +56,12 @@ package struct Launch: Sendable {
 
     /// A command for the shell, killed when the thread that starts it dies.
     package static func shell(
-        _ command: String, environment: Environment = .inherited
+        _ command: String, environment: Environment = .inherited, adoptingOrphans: Bool = false
     ) -> Launch {
-        Launch("/bin/sh", ["-c", command], environment: environment, diesWithParent: true)
+        var launch = Launch(
+            "/bin/sh", ["-c", command], environment: environment, diesWithParent: true)
+        launch.adoptsOrphans = adoptingOrphans
+        return launch
     }
 
     /// Starts the program in a process group of its own and returns its id once it runs.
@@ -85,6 +97,8 @@ package struct Launch: Sendable {
         unsafe launch.inherited = inherited.baseAddress
         unsafe launch.inherited_count = CInt(inherited.count)
         unsafe launch.dies_with_parent = diesWithParent
+        unsafe launch.adopts_orphans = adoptsOrphans
+        unsafe launch.drops_network_rights = dropsNetworkRights
         return unsafe csystem_launch(&launch)
     }
 }

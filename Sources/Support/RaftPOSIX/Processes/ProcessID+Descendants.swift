@@ -53,6 +53,22 @@ extension ProcessID {
         return found
     }
 
+    /// Kills this child, its group, and its descendants in other groups and sessions.
+    ///
+    /// The child dies last, because it holds the orphans (``Launch/adoptsOrphans``). Its group is
+    /// stopped first, so that a script does not go on to its next step.
+    package func killTree() {
+        sendToGroup(.stop)
+        var killed: Set<ProcessID> = []
+        // A killed process starts no other. The limit is for processes that the system protects.
+        for _ in 0..<16 {
+            let found = descendants().filter { killed.insert($0).inserted }
+            if found.isEmpty { break }
+            for process in found { try? process.send(.kill) }
+        }
+        sendToGroup(.kill)
+    }
+
     /// Whether the other process is an ancestor of this one; no search is needed for that.
     package func descends(from ancestor: ProcessID) -> Bool {
         var next = self

@@ -5,6 +5,15 @@ package enum ServiceManager {
     /// Whether a service manager has started this process and wants status messages.
     package static var isListening: Bool { Environment.inherited["NOTIFY_SOCKET"] != nil }
 
+    /// How long the manager waits for `WATCHDOG=1` before it kills this process; `nil` if it does not.
+    package static var watchdogTimeout: Duration? {
+        let environment = Environment.inherited
+        guard environment["WATCHDOG_PID"].map({ pid_t($0) == getpid() }) ?? true,
+            let span = environment["WATCHDOG_USEC"].flatMap({ Int64($0) }), span > 0
+        else { return nil }
+        return .microseconds(span)
+    }
+
     /// Sends the manager status messages in the format of `sd_notify(3)`: lines such as `READY=1`
     /// or `STATUS=peer 2 leads term 4`.
     ///

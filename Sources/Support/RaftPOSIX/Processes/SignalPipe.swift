@@ -34,10 +34,11 @@ package struct SignalPipe: ~Copyable {
     /// Handles these signals from now on, even if they were blocked when the process was started.
     ///
     /// If ``Signal/hangUp`` is ignored already, it stays ignored: that is what `nohup` asks for.
+    /// A process that does not end because of that signal gets it `despiteNohup`.
     ///
     /// - Precondition: no other signal pipe lives, and the signals can be caught.
     /// - Throws: ``SystemError``, if this process or the machine has too many open files.
-    package init(_ signals: [Signal]) throws(SystemError) {
+    package init(_ signals: [Signal], despiteNohup: Bool = false) throws(SystemError) {
         var pipe = try Pipe()
         let reader = pipe.takeReader()
         let writer = pipe.takeWriter()
@@ -45,7 +46,7 @@ package struct SignalPipe: ~Copyable {
             expected: -1, desired: writer.rawValue, ordering: .sequentiallyConsistent)
         precondition(isOnly, "a process has one signal pipe at a time")
         pending.store(0, ordering: .sequentiallyConsistent)
-        self.watched = signals.filter { $0 != .hangUp || !isIgnored($0) }
+        self.watched = signals.filter { $0 != .hangUp || despiteNohup || !isIgnored($0) }
         self.reader = reader
         self.writer = writer
         for signal in watched { handle(signal, with: note) }

@@ -24,6 +24,16 @@ package enum ThisProcess {
         return result == 0 && !name.isEmpty ? String(decoding: name, as: UTF8.self) : nil
     }
 
+    /// Whether the programs that this process starts may become another user, whose processes it may
+    /// not kill: it has `CAP_SETUID` without `CAP_KILL`.
+    package static var mayStartUnkillable: Bool {
+        let lines = ((try? WholeFile.text(of: "/proc/self/status")) ?? "").split(separator: "\n")
+        let word = lines.first { $0.hasPrefix("CapEff:") }?.split(separator: "\t").last
+        let capabilities = word.flatMap { UInt64($0, radix: 16) } ?? 0
+        let (kill, setUser): (UInt64, UInt64) = (1 << 5, 1 << 7)
+        return capabilities & (kill | setUser) == setUser
+    }
+
     package static func exit(_ status: CInt) -> Never { Glibc.exit(status) }
 
     /// Sets the name that `ps` and `top` show for this process; only 15 bytes of it are kept.

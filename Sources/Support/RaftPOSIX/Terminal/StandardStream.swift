@@ -21,6 +21,9 @@ package enum StandardStream: Hashable, Sendable {
     /// Whether a person may be at the other end.
     package var isTerminal: Bool { isatty(descriptor) == 1 }
 
+    /// Whether standard input is a terminal.
+    package static var isInputTerminal: Bool { isatty(STDIN_FILENO) == 1 }
+
     /// How many columns the terminal has; `nil` if it is none or does not say.
     package var columns: Int? {
         let columns = csystem_terminal_columns(descriptor)

@@ -56,7 +56,7 @@ struct SystemClock {
     }
 }
 
-/// The time of day, for people who read a log; no decision depends on it.
+/// The time of day, which can jump, so no lease or election depends on it.
 package enum WallClock {
     /// The time in UTC with milliseconds, such as `2026-01-31T23:59:59.123Z` (RFC 3339).
     package static var timestamp: String { timestamp(millisecondsAgo: 0) }
@@ -73,6 +73,12 @@ package enum WallClock {
 
     static func httpDate(secondsSince1970 seconds: Int) -> String {
         text("%a, %d %b %Y %H:%M:%S GMT", seconds)
+    }
+
+    /// The time in whole seconds since the beginning of 2026, in UTC; zero before that.
+    package static var secondsSince2026: UInt64 {
+        let start: UInt64 = 1_767_225_600
+        return max(millisecondsSince1970 / 1_000, start) - start
     }
 
     /// The time in whole milliseconds since the beginning of 1970, in UTC.

@@ -7,8 +7,8 @@ struct AdversaryWorld {
     private struct Origin {
         let sender: UInt64
         let receiver: UInt64
-        let senderLife: UInt64
-        let receiverLife: UInt64
+        let senderIncarnation: UInt64
+        let receiverIncarnation: UInt64
     }
 
     private struct Recorded {
@@ -20,7 +20,7 @@ struct AdversaryWorld {
     private(set) var violations: [String] = []
     private var chance: SplitMix64
     private var peers: [Peer]
-    private var lives: [UInt64]
+    private var incarnations: [UInt64]
     private var ring = KeyRing(of: 0)
     private var time = 0
     private var sequence = 0
@@ -32,13 +32,15 @@ struct AdversaryWorld {
     private var accepted: Set<[UInt8]> = []
     private var acceptedSequences: Set<[UInt64]> = []
     /// The sender incarnation last accepted, keyed by receiver, its incarnation, and sender.
-    private var latestLife: [[UInt64]: UInt64] = [:]
+    private var latestIncarnation: [[UInt64]: UInt64] = [:]
 
     init(seed: UInt64, peers count: UInt64) {
         chance = SplitMix64(seed: seed)
-        lives = (0..<count).map { seed << 20 | $0 << 16 }
+        incarnations = (0..<count).map { seed << 20 | $0 << 16 }
         peers = []
-        for id in 1...count { peers.append(Peer(id, of: count, life: lives[Int(id) - 1])) }
+        for id in 1...count {
+            peers.append(Peer(id, of: count, incarnation: incarnations[Int(id) - 1]))
+        }
     }
 
     /// Performs a random action of a peer or of the adversary.
@@ -92,7 +94,7 @@ struct AdversaryWorld {
     ) -> Int {
         time += pause
         var waiting = [send(from: sender, to: receiver)]
-        let wanted = [receiver, lives[Int(receiver) - 1], UInt64(sequence)]
+        let wanted = [receiver, incarnations[Int(receiver) - 1], UInt64(sequence)]
         for carried in 1...20 where !waiting.isEmpty {
             let next = waiting.removeFirst()
             waiting += deliver(next.bytes, from: next.sender, to: next.receiver)
@@ -127,9 +129,9 @@ extension AdversaryWorld {
 
     /// Restarts a peer with no state and sometimes resets the clock, as a reboot does.
     mutating func restart(_ id: UInt64) {
-        lives[Int(id) - 1] += 1
+        incarnations[Int(id) - 1] += 1
         peers[Int(id) - 1] = Peer(
-            id, of: UInt64(peers.count), life: lives[Int(id) - 1], keys: ring)
+            id, of: UInt64(peers.count), incarnation: incarnations[Int(id) - 1], keys: ring)
         time = Bool.random(using: &chance) ? 0 : time
     }
 
@@ -147,8 +149,8 @@ extension AdversaryWorld {
         let new = Recorded(bytes: bytes, sender: sender, receiver: receiver)
         recorded.append(new)
         origins[bytes] = Origin(
-            sender: sender, receiver: receiver, senderLife: lives[Int(sender) - 1],
-            receiverLife: lives[Int(receiver) - 1])
+            sender: sender, receiver: receiver, senderIncarnation: incarnations[Int(sender) - 1],
+            receiverIncarnation: incarnations[Int(receiver) - 1])
         return new
     }
 
@@ -199,26 +201,26 @@ extension AdversaryWorld {
         _ bytes: [UInt8], from sender: UInt64, to receiver: UInt64
     ) {
         let content = Array(bytes.prefix { $0 != 0x20 })
-        let life = lives[Int(receiver) - 1]
+        let incarnation = incarnations[Int(receiver) - 1]
         guard let origin = origins[content] else {
             return violations.append("accepted what nobody signed: \(bytes.text)")
         }
         if origin.sender != sender || origin.receiver != receiver {
             violations.append("accepted from or for another peer: \(bytes.text)")
         }
-        if origin.receiverLife != life {
-            violations.append("accepted what an earlier life was told: \(bytes.text)")
+        if origin.receiverIncarnation != incarnation {
+            violations.append("accepted what an earlier incarnation was told: \(bytes.text)")
         }
-        if origin.senderLife < latestLife[[receiver, life, sender]] ?? 0 {
-            violations.append("accepted an earlier life after a later one: \(bytes.text)")
+        if origin.senderIncarnation < latestIncarnation[[receiver, incarnation, sender]] ?? 0 {
+            violations.append("accepted an earlier incarnation after a later one: \(bytes.text)")
         }
-        latestLife[[receiver, life, sender]] = origin.senderLife
+        latestIncarnation[[receiver, incarnation, sender]] = origin.senderIncarnation
         if !accepted.insert(content).inserted {
             violations.append("accepted twice: \(bytes.text)")
         }
-        let said = [receiver, life, UInt64(max(0, number(of: content)))]
+        let said = [receiver, incarnation, UInt64(max(0, number(of: content)))]
         if !acceptedSequences.insert(said).inserted {
-            violations.append("accepted the same twice in one life: \(bytes.text)")
+            violations.append("accepted the same twice in one incarnation: \(bytes.text)")
         }
     }
 }

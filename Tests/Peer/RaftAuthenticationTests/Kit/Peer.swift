@@ -11,11 +11,11 @@ struct Peer {
 
     /// A peer in a cluster with the ids `1...count`.
     init(
-        _ id: UInt64, of count: UInt64 = 2, life: UInt64 = 0, keys: KeyRing = KeyRing(of: 0),
+        _ id: UInt64, of count: UInt64 = 2, incarnation: UInt64 = 0, keys: KeyRing = KeyRing(of: 0),
         unsigned: UnsignedPolicy = .refused, cluster: String = "demo"
     ) {
         self.id = id
-        chance = SplitMix64(seed: life << 8 | id)
+        chance = SplitMix64(seed: incarnation << 8 | id)
         authenticator = Authenticator(
             id: id, cluster: cluster, others: (1...count).filter { $0 != id }, ring: keys,
             unsigned: unsigned, using: &chance)

@@ -14,14 +14,20 @@ struct FileImage {
     /// The sizes that the file has had since the last flush.
     private var sizes: [Int] = []
 
+    /// The size that writes have made; as on ZFS, a flush saves no more than that.
+    private var writtenSize = 0
+
     init() {}
 
-    init(_ bytes: [UInt8]) { (visible, durable) = (bytes, bytes) }
+    init(_ bytes: [UInt8]) { (visible, durable, writtenSize) = (bytes, bytes, bytes.count) }
+
+    mutating func reserve(upTo size: Int) { visible = Self.extended(visible, to: size) }
 
     mutating func write(_ bytes: [UInt8], at offset: Int) {
         guard !bytes.isEmpty else { return }
         let end = offset + bytes.count
         visible = Self.extended(visible, to: offset).replacing(from: offset, with: bytes)
+        writtenSize = max(writtenSize, end)
         touch(offset..<end)
     }
 
@@ -29,11 +35,12 @@ struct FileImage {
         let old = visible.count
         guard size < old else { return }
         visible.removeSubrange(size...)
+        writtenSize = size
         touch(size..<old)
     }
 
     mutating func flush() {
-        durable = compose(size: visible.count) { versions, _ in versions.count - 1 }
+        durable = compose(size: writtenSize) { versions, _ in versions.count - 1 }
         forgetVersions()
     }
 
@@ -47,7 +54,7 @@ struct FileImage {
     /// Simulates a power cut: an arbitrary subset of the unflushed sectors survives.
     mutating func losePower(_ choices: inout Choices) {
         durable = surviving(&choices)
-        visible = durable
+        (visible, writtenSize) = (durable, durable.count)
         forgetVersions()
     }
 
@@ -58,7 +65,7 @@ struct FileImage {
             versions[sector, default: [old]].append(Self.sector(sector, of: visible))
         }
         if sizes.isEmpty { sizes = [durable.count] }
-        if sizes.last != visible.count { sizes.append(visible.count) }
+        if sizes.last != writtenSize { sizes.append(writtenSize) }
     }
 
     private mutating func forgetVersions() {

@@ -22,6 +22,9 @@ final class SimulatedDisk {
     /// Whether every call fails, except those that only read.
     var isReadOnly = false
 
+    /// What another program does just before the call of this number.
+    var interference: (call: Int, act: (inout DiskImage) -> Void)?
+
     /// The calls so far, by name.
     private(set) var calls: [String] = []
 
@@ -42,6 +45,7 @@ final class SimulatedDisk {
         orHalf half: (inout DiskImage, inout Choices) -> Void = { _, _ in }
     ) throws(SystemError) -> Answer {
         guard !isStopped else { throw SystemError(call: "stopped", number: .interrupted) }
+        if let interference, interference.call == calls.count { interference.act(&image) }
         calls.append(name)
         if isReadOnly, !name.hasPrefix("read") {
             throw SystemError(call: name, number: .readOnlyFileSystem)

@@ -116,7 +116,9 @@ final class SimulatedFile: File {
 
     func status() -> FileStatus { disk.image.status(of: number) }
 
-    func reserve(upTo size: Int) -> Bool { false }
+    func reserve(upTo size: Int) -> Bool {
+        (try? disk.call("reserve \(name)") { $0.files[number]?.reserve(upTo: size) }) != nil
+    }
 
     func truncate(to size: Int) throws(SystemError) {
         try disk.call("truncate \(name)") { image in image.files[number]?.truncate(to: size) }

@@ -3,6 +3,8 @@ import RaftServer
 import RaftWire
 import Testing
 
+@testable import RaftSimulation
+
 // Founding.
 extension StoryTests {
     @Test(
@@ -15,7 +17,7 @@ extension StoryTests {
         #expect(world[2].directory.state.isEmpty && world[2].logged("foundingHeld"))
         change(to: three)
         try settle(on: three)
-        #expect(world.checker.starts == 1)
+        #expect(world.starts == 1)
     }
 
     @Test("newcomers found no cluster while a member of an earlier version answers")
@@ -37,12 +39,11 @@ extension StoryTests {
     func foundersJoin() throws {
         try begin(one)
         world.crash(world[1])
-        (world.isWriting, world.checker.apart) = (false, [2, 3])
+        world.isWriting = false
         world.start([2, 3], with: three)
-        #expect(world.run { world.leader?.work != nil })
+        #expect(world.run { world.leader?.isWorking == true })
         change(to: three)
         try settle(on: three)
-        world.checker.apart = []
         expectWrites()
     }
 
@@ -55,7 +56,7 @@ extension StoryTests {
         expectWrites()
         world.run(for: .milliseconds(500))
         world.crash(world[1])
-        (world[1].isEarlierVersion, world.checker.apart) = (false, [2, 3])
+        world[1].isEarlierVersion = false
         world.start([2, 3], with: three)
         #expect(world.run { world[2].directory.log.last.index > LogIndex(3) })
         world.start([1], with: hasOldFile ? one : three)
@@ -65,7 +66,6 @@ extension StoryTests {
         #expect(world.running.filter(\.isLeader).map(\.id) == [1])
         #expect(world[2].directory.log == log && state(2)?.otherHistory == [NodeID(1)])
         for id in [2, 3] { world.wipe(world[id]) }
-        world.checker.apart = []
         change(to: three)
         try settle(on: three)
         expectWrites()
@@ -92,7 +92,7 @@ extension StoryTests {
         for id in 1...3 { world.install(three, on: id).isFull = true }
         world.start(1...3, with: three)
         for starts in 1...3 {
-            try #require(world.run { world.checker.starts == starts }, "\(world.story)")
+            try #require(world.run { world.starts == starts }, "\(world.story)")
             world.run(for: .seconds(1))
             let old = try #require(world.leader)
             world.crash(old)

@@ -3,6 +3,8 @@ import RaftServer
 import RaftWire
 import Testing
 
+@testable import RaftSimulation
+
 // Growing and shrinking.
 extension StoryTests {
     @Test("three peers become five within 4 s, and the work runs on", arguments: [false, true])
@@ -10,7 +12,7 @@ extension StoryTests {
         try begin(three, hasKeys: hasKeys)
         change(to: five)
         try settle(on: five, upTo: .seconds(4))
-        #expect(world.checker.starts == 1)
+        #expect(world.starts == 1)
     }
 
     @Test("a follower that first answers its leader after seconds ends the fixed mode then")
@@ -41,7 +43,7 @@ extension StoryTests {
         let rest = five.filter { $0.key != leaver.id }
         change(to: rest)
         try settle(on: rest)
-        #expect(world.checker.starts == 2)
+        #expect(world.starts == 2)
         #expect(world.run { leaver.logged("removed") })
         world.crash(leaver)
         world.start(leaver)
@@ -79,21 +81,21 @@ extension StoryTests {
     func wrongFiles() throws {
         try begin(three)
         world.reload(world[1], with: file(4...6))
-        world[2].priorities = [1: 0, 2: 0, 3: 0]
+        world[2].file.priorities = [1: 0, 2: 0, 3: 0]
         world.reload(world[2], with: three)
         #expect(world[1].lines.last?.message.contains("keeps none of the members") == true)
         #expect(world[2].lines.last?.message.contains("priority 0") == true)
         world.run(for: .seconds(3))
-        #expect(world.hasSettled(on: three) && world.checker.starts == 1)
+        #expect(world.hasSettled(on: three) && world.starts == 1)
     }
 
     @Test("a leader that a reload makes a witness hands over")
     func witness() throws {
         try begin(three)
         let old = try #require(world.leader)
-        for machine in world.machines { machine.priorities = [old.id: 0] }
+        for machine in world.machines { machine.file.priorities = [old.id: 0] }
         change(to: three)
-        #expect(world.run { world.checker.starts == 2 && old.work == nil })
+        #expect(world.run { world.starts == 2 && !old.isWorking })
     }
 
     @Test("a peer moves after the others have reloaded, and the work runs on")
@@ -110,6 +112,6 @@ extension StoryTests {
         mover.host = 13
         world.start(mover)
         try settle(on: moved)
-        #expect(world.checker.starts == 1)
+        #expect(world.starts == 1)
     }
 }

@@ -3,6 +3,8 @@ import RaftServer
 import RaftWire
 import Testing
 
+@testable import RaftSimulation
+
 // The joint consensus.
 extension StoryTests {
     @Test(
@@ -61,14 +63,6 @@ extension StoryTests {
         try settle(on: next)
     }
 
-    @Test("members that answer carry the entries that they have, and no later one")
-    func carriedEntries() throws {
-        try begin(three)
-        let node = try #require(world.leader?.server?.node)
-        #expect(node.membersCarry(node.commitIndex, since: .zero, at: world.now))
-        #expect(!node.membersCarry(node.log.last.index.next, since: .zero, at: world.now))
-    }
-
     @Test("a new leader writes its predecessor's joint record again before it ends it")
     func restamp() throws {
         try begin(three)
@@ -77,7 +71,7 @@ extension StoryTests {
             if machine.id == 1, machine.record?.phase == .settled { world.crash(machine) }
         }
         var versions: [MembershipRecord.Version] = []
-        try #require(world.run { world[1].loop == nil })
+        try #require(world.run { !world[1].isUp })
         world.onRecord = { [world] machine in
             if machine.isLeader,
                 let version = machine.server?.state(at: world.now).configuration?.standing?.version

@@ -3,6 +3,8 @@ import RaftServer
 import RaftWire
 import Testing
 
+@testable import RaftSimulation
+
 // A lost majority.
 extension StoryTests {
     @Test(
@@ -24,7 +26,6 @@ extension StoryTests {
         world.run(for: .seconds(1))
         for id in [1, 2, 3] { world.crash(world[id]) }
         world[1].directory = backup
-        world.checker.allowLoss()
         for id in order {
             world.start([id], with: file(1...2))
             world.run(for: .milliseconds(100))
@@ -38,7 +39,7 @@ extension StoryTests {
     @Test("recover needs a file without the lost peers, and a majority that is really gone")
     func recoveryRefused() throws {
         try begin(five)
-        let gone = [3, 4, 5].map(NodeID.init)
+        let gone = [3, 4, 5].map { NodeID($0) }
         for id in [4, 5] { world.crash(world[id]) }
         for file in [five, file(1...2)] {
             for id in [1, 2] { world.reload(world[id], with: file) }
@@ -62,7 +63,7 @@ extension StoryTests {
         for id in [3, 4, 5] { world.crash(world[id]) }
         change(to: file(1...2))
         world.run(for: .seconds(2))
-        world.ask(world[1], .recover(gone: [3, 4, 5].map(NodeID.init)))
+        world.ask(world[1], .recover(gone: [3, 4, 5].map { NodeID($0) }))
         try settle(on: file(1...2), upTo: .seconds(2))
         #expect(world[1].directory.state.term > Term(1_000_000))
         expectWrites()
@@ -87,7 +88,6 @@ extension StoryTests {
     func twoRecoveries() throws {
         try begin(three)
         for machine in world.machines { world.crash(machine) }
-        world.checker.apart = [1, 2]
         for id in [1, 2] {
             world.start([id], with: file([id]))
             world.run(for: .seconds(1))

@@ -1,0 +1,62 @@
+# Three peers as a StatefulSet. The ConfigMap "raft" holds cluster.json, with full names such as
+# raft-0.raft.default.svc.cluster.local:7001. A pod has its own full name in /etc/hosts, so its probes work without DNS.
+apiVersion: v1
+kind: Service
+metadata: { name: raft }
+spec:
+  clusterIP: None
+  # The peers have to find each other before any of them is ready. So keep this, and "Parallel" below.
+  publishNotReadyAddresses: true
+  selector: { app: raft }
+  ports: [{ name: raft, port: 7001, protocol: UDP }]
+---
+# Lets `kubectl drain` evict a pod only while all others are ready.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: raft }
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: { app: raft } }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: raft }
+spec:
+  serviceName: raft
+  replicas: 3
+  podManagementPolicy: Parallel
+  selector: { matchLabels: { app: raft } }
+  template:
+    metadata: { labels: { app: raft } }
+    spec:
+      terminationGracePeriodSeconds: 60
+      containers:
+        - name: raftd
+          image: registry.example.com/scheduler-with-raftd
+          command: ["raftd", "--watch-config", "--data-dir", "/var/lib/raft", "--", "scheduler"]
+          # Asks only this pod's peer. With /leader or /health, Kubernetes would kill followers, or all peers of a
+          # cluster without a leader.
+          livenessProbe:
+            exec: { command: ["raftctl", "metrics", "--here", "--timeout", "1s"] }
+            timeoutSeconds: 2
+            initialDelaySeconds: 5
+            failureThreshold: 10
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/raft }
+            - { name: configuration, mountPath: /etc/raft }
+        - name: serve
+          image: registry.example.com/scheduler-with-raftd
+          command: ["raftctl", "serve", "--listen", "0.0.0.0:7080"]
+          # A rollout stops the next pod only when this one votes, has the log and is warm. With /leader, followers
+          # are never ready and a rollout stalls: use the update strategy OnDelete then, and delete one pod at a time.
+          readinessProbe:
+            httpGet: { path: /ready, port: 7080 }
+            timeoutSeconds: 2
+            periodSeconds: 2
+          volumeMounts:
+            - { name: configuration, mountPath: /etc/raft }
+      volumes:
+        - { name: configuration, configMap: { name: raft } }
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }

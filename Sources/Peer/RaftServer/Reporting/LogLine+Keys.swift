@@ -1,0 +1,50 @@
+internal import RaftAuthentication
+internal import Raft
+
+extension LogLine {
+    init(_ complaint: PeerTrust.Complaint) {
+        switch complaint {
+        case .unsigned(let peer):
+            self.init(
+                .warning, "peerUnsigned", [.other(peer)],
+                "peer \(peer) does not sign and is ignored: give it the key file, or set "
+                    + "\"unsigned\" to \"accepted\" here until it has one")
+        case .otherKey(let peer, let key):
+            self.init(
+                .warning, "peerKeyUnknown", [.other(peer), .text("key", "\(key)")],
+                "peer \(peer) signs with key \(key), which is not in the key file here, so it is "
+                    + "ignored: add that key here, or give that peer a key that is in the file")
+        case .noKeysHere(let peer):
+            self.init(
+                .warning, "peerSigned", [.other(peer)],
+                "peer \(peer) accepts only signed datagrams, and there is no key file here: give this "
+                    + "peer the key file")
+        }
+    }
+
+    static func keysInUse(_ ring: KeyRing) -> LogLine {
+        LogLine(
+            .info, "keysRead",
+            [.text("key", "\(ring.signing.id)"), .text("keys", ring.names)], "\(ring)")
+    }
+
+    static func keysRefused(_ reason: String, _ key: KeyID?) -> LogLine {
+        LogLine(
+            .error, "keysRefused", [.detail(reason)] + (key.map { [.text("key", "\($0)")] } ?? []),
+            "key file refused, the old keys stay: \(reason)")
+    }
+
+    static var unsignedAccepted: LogLine {
+        LogLine(
+            .warning, "unsignedAccepted", [],
+            "accepts unsigned datagrams as well, because \"unsigned\" is \"accepted\"; remove that "
+                + "once all peers sign")
+    }
+
+    static func unsignedBelieved(_ count: UInt64) -> LogLine {
+        LogLine(
+            .warning, "unsignedBelieved", [.number("count", count)],
+            "accepted \(count) unsigned datagrams within a minute, because \"unsigned\" is "
+                + "\"accepted\"; remove that once all peers sign")
+    }
+}

@@ -1,0 +1,131 @@
+internal import Raft
+internal import RaftWire
+
+// Messages about the members and their history.
+extension LogLine {
+    init(_ news: News) {
+        self =
+            switch news {
+            case .wait(let reason): .membersWait(reason)
+            case .awaitsCluster: .awaitsCluster
+            case .awaitsRecover: .awaitsRecover
+            case .heard(let stranger): .heard(stranger)
+            case .otherHistory(let peer, let yields): .otherHistory(peer, yields: yields)
+            }
+    }
+
+    /// The line about a new record, as the peer with this id and disk sees it.
+    static func members(
+        _ record: MembershipRecord, after old: MembershipRecord?, at id: NodeID, disk: UInt64?
+    ) -> LogLine {
+        if old?.counts(id, disk: disk) == true, !record.counts(id, disk: disk) {
+            return .removed(from: record)
+        }
+        return record.phase == .joint ? .membersChange(record) : .members(record)
+    }
+
+    private static func members(_ record: MembershipRecord) -> LogLine {
+        let ids = record.ids.listed
+        return LogLine(.info, "members", [.text("members", ids)], "the members are \(ids)")
+    }
+
+    private static func membersChange(_ record: MembershipRecord) -> LogLine {
+        let (old, new) = (record.ids.listed, record.nextIDs.listed)
+        let replaced = record.members.filter { $0.part == .replacing }.map(\.id)
+        return LogLine(
+            .info, "membersChange", [.text("members", old), .text("wanted", new)],
+            "the members change from \(old) to \(new)"
+                + (replaced.isEmpty ? "" : ", with a new disk for \(replaced.asPeers)"))
+    }
+
+    static func removed(from record: MembershipRecord) -> LogLine {
+        let ids = record.nextIDs.listed
+        return LogLine(
+            .warning, "removed", [.text("members", ids)],
+            "this peer was removed, or another disk has its id: the members are \(ids). It keeps its "
+                + "data, and neither votes nor leads; you can stop it")
+    }
+
+    static func membersWait(_ reason: String) -> LogLine {
+        LogLine(
+            .warning, "membersWait", [.detail(reason)], "a change of the members waits: \(reason)")
+    }
+
+    static func membersUnsaved(_ reason: String) -> LogLine {
+        LogLine(
+            .warning, "membersUnsaved", [.detail(reason)],
+            "cannot save the members, so a change of them may have to wait; retrying: \(reason)")
+    }
+
+    static func recovered(_ record: MembershipRecord, after old: MembershipRecord) -> LogLine {
+        let ids = record.ids.listed
+        let hasJumped =
+            record.version.term.number >= old.version.term.number + MembershipRecord.leastTermJump
+        let loss =
+            record.phase != .regrouping
+            ? "changes that only the lost disks had are gone"
+            : hasJumped
+                ? "if a silent member went on alone, its changes are not here" : "nothing is lost"
+        return LogLine(
+            .warning, "recovered", [.text("members", ids), .term(record.version.term)],
+            "the majority was lost, and the cluster goes on with the members \(ids); \(loss)")
+    }
+
+    static func otherHistory(_ peer: NodeID, yields: Bool) -> LogLine {
+        LogLine(
+            .error, "otherHistory", [.other(peer)],
+            "peer \(peer) has another history than this peer, so they exchange no entries"
+                + (yields ? ", and this peer neither votes nor leads" : "")
+                + "; raftctl state says how to keep either")
+    }
+
+    static func heard(_ stranger: Stranger) -> LogLine {
+        switch stranger.kind {
+        case .elder: .foundingHeld(by: stranger)
+        case .member: .recoveryHeld(by: stranger)
+        case .foreign: .secondCluster(stranger)
+        }
+    }
+
+    private static func foundingHeld(by elder: Stranger) -> LogLine {
+        LogLine(
+            .warning, "foundingHeld", [.other(elder.id), .text("address", elder.address)],
+            "founds no cluster, because peer \(elder.id) at \(elder.address) already belongs to one; "
+                + "\(elder.kind.remedy)")
+    }
+
+    private static func recoveryHeld(by member: Stranger) -> LogLine {
+        LogLine(
+            .warning, "recoveryHeld", [.other(member.id), .text("address", member.address)],
+            "begins no recovery, because member \(member.id) runs at \(member.address); "
+                + "\(member.kind.remedy)")
+    }
+
+    private static func secondCluster(_ other: Stranger) -> LogLine {
+        LogLine(
+            .error, "secondCluster", [.other(other.id), .text("address", other.address)],
+            "peer \(other.id) at \(other.address) has another history of this cluster; "
+                + "\(other.kind.remedy)")
+    }
+
+    static var awaitsCluster: LogLine {
+        LogLine(
+            .warning, "clusterAwaited", [],
+            "waits to join a cluster, and founds none, because bootstrap is false in cluster.json; "
+                + "start a member, or if no peer has data, remove that key for one start")
+    }
+
+    static var awaitsRecover: LogLine {
+        LogLine(
+            .error, "recoverAwaited", [],
+            "the majority is lost, and bootstrap is false in cluster.json; bring the lost disks "
+                + "back, or type raftctl recover")
+    }
+
+    static func earlierVersion(_ peer: NodeID) -> LogLine {
+        LogLine(
+            .error, "earlierVersion", [.other(peer)],
+            "peer \(peer) runs an earlier version, which cannot join a cluster that has recorded its "
+                + "members; upgrade it")
+    }
+}

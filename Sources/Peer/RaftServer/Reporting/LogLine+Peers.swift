@@ -1,0 +1,151 @@
+internal import Raft
+
+extension RaftNode {
+    /// Why this peer does not stand for election, and the remedy; `nil` if it does stand.
+    fileprivate var unwillingness: (reason: String, remedy: String)? {
+        if !membership.contains(id) { return ("is no member", "see raftctl members") }
+        if membership.priority(of: id) == 0 { return ("has priority 0", "start the others") }
+        return isDrained ? ("is drained", "start the others, or use raftctl undrain") : nil
+    }
+}
+
+extension LogLine {
+    static func nameUnknown(_ peer: NodeID, _ address: String, _ reason: String) -> LogLine {
+        LogLine(
+            .warning, "nameUnknown", [.other(peer), .text("address", address), .detail(reason)],
+            "peer \(peer) at \(address) has no address yet: \(reason); retrying")
+    }
+
+    static func nameResolved(
+        _ peer: NodeID, _ address: String, _ endpoints: [SocketAddress]
+    ) -> LogLine {
+        let hosts = endpoints.map(\.hostText).joined(separator: ", ")
+        return LogLine(
+            .info, "nameResolved",
+            [.other(peer), .text("address", address), .text("hosts", hosts)],
+            "peer \(peer) at \(address) has the address \(hosts)")
+    }
+
+    /// A peer sends from another port than its configured one.
+    static func portChanged(
+        of peer: NodeID, _ settings: ServerSettings, to source: SocketAddress, _ hasKeys: Bool
+    ) -> LogLine {
+        let port = settings.address(of: peer)?.split(separator: ":").last ?? "its own"
+        let remedy =
+            hasKeys
+            ? "its signature is right, so it is answered there"
+            : "so it is not believed. If its container was replaced, run this on its machine: "
+                + "conntrack -D -p udp --dport \(port)"
+        return LogLine(
+            .warning, "portChanged", [.other(peer), .text("source", "\(source)")],
+            "peer \(peer) speaks from port \(source.port), not \(port): a router (NAT, a published "
+                + "container port) has changed it; \(remedy)")
+    }
+
+    static func otherConfiguration(_ peer: NodeID, _ difference: String) -> LogLine {
+        LogLine(
+            .error, "otherConfiguration", [.other(peer), .detail(difference)],
+            "peer \(peer) has another cluster.json: \(difference); neither believes the other "
+                + "until both have the same")
+    }
+
+    static func sameConfiguration(_ peer: NodeID) -> LogLine {
+        LogLine(
+            .info, "sameConfiguration", [.other(peer)],
+            "peer \(peer) has the same cluster.json again")
+    }
+
+    /// The other cluster's name is given only if it differs from this one's in letter case alone.
+    static func otherCluster(_ peer: NodeID, _ name: String?, than own: String) -> LogLine {
+        let consequence = "neither accepts the other until both have the same name in cluster.json"
+        return LogLine(
+            .warning, "otherCluster", [.other(peer)],
+            name.map {
+                "peer \(peer) is in cluster \"\($0)\", this one in \"\(own)\": \(consequence)"
+            } ?? "peer \(peer) is in another cluster than \"\(own)\": \(consequence)")
+    }
+
+    static func otherLayout(_ peer: NodeID) -> LogLine {
+        LogLine(
+            .warning, "otherLayout", [.other(peer)],
+            "peer \(peer) has another cluster.json: peers, addresses, priorities, probing or preempt "
+                + "differ; safe, but all should have the same")
+    }
+
+    static func peerSilent(_ peer: NodeID, left: Int, of cluster: Membership) -> LogLine {
+        let peers = cluster.members.count
+        return LogLine(
+            .warning, "peerSilent",
+            [.other(peer), .number("answering", UInt64(left)), .number("peers", UInt64(peers))],
+            "peer \(peer) does not answer: \(left) of \(peers) left; \(outlook(left, of: cluster))")
+    }
+
+    static func peerBack(_ peer: NodeID, left: Int, of cluster: Membership) -> LogLine {
+        let peers = cluster.members.count
+        return LogLine(
+            .info, "peerBack",
+            [.other(peer), .number("answering", UInt64(left)), .number("peers", UInt64(peers))],
+            "peer \(peer) answers again: \(left) of \(peers); \(outlook(left, of: cluster))")
+    }
+
+    /// How many more peers the cluster can lose.
+    private static func outlook(_ left: Int, of cluster: Membership) -> String {
+        switch left - cluster.quorum {
+        case ..<0: "that is no majority"
+        case 0: "the cluster cannot lose another peer"
+        case 1: "the cluster can lose 1 more peer"
+        case let margin: "the cluster can lose \(margin) more peers"
+        }
+    }
+
+    /// A peer that does not stand for election asks nobody, and may hear nobody because of that.
+    static func leaderless(_ node: RaftNode, for span: Duration, answering: Int) -> LogLine {
+        let peers = node.membership.members.count
+        let outcome =
+            node.unwillingness.map { reason, remedy in
+                "this peer \(reason) and asks nobody; it recently heard \(answering - 1) of "
+                    + "\(peers - 1) others; \(remedy)"
+            }
+            ?? "\(answering) of \(peers) peers answer, this one included; "
+            + (answering < node.membership.quorum
+                ? "a majority of \(node.membership.quorum) is needed" : "an election is under way")
+        return LogLine(
+            .warning, "leaderless",
+            [
+                .term(node.durable.term), .number("answering", UInt64(answering)),
+                .number("peers", UInt64(peers)),
+            ],
+            "there has been no leader for \(span.milliseconds / 1_000) s: \(outcome)")
+    }
+
+    static var termsUsedUp: LogLine {
+        LogLine(
+            .error, "termsUsedUp", [.term(.last)],
+            "term \(Term.last) is the highest possible one, so it was forged: no leader can be "
+                + "elected again; stop all peers, empty their data directories, and sign datagrams "
+                + "(raftctl keygen)")
+    }
+
+    static func datagramsRefused(_ groups: [DropSummary.Group], others: UInt64) -> LogLine {
+        let count = groups.reduce(others) { $0 + $1.count }
+        var parts = groups.map { "\($0.count) from \($0.source) (\($0.reason.rawValue))" }
+        if others > 0 { parts.append("\(others) from elsewhere") }
+        return LogLine(
+            .warning, "datagramsRefused",
+            [.number("count", count), .text("sources", parts.joined(separator: ", "))],
+            "refused \(count) datagrams within a minute: \(parts.joined(separator: ", "))")
+    }
+
+    static func commandLacking(to successor: NodeID) -> LogLine {
+        LogLine(
+            .warning, "commandLacking", [.other(successor)],
+            "hands over to peer \(successor): that peer has a command, and this one has none; give "
+                + "it the same command, or priority 0")
+    }
+
+    static func warmingHandOver(to successor: NodeID) -> LogLine {
+        LogLine(
+            .info, "warmingHandOver", [.other(successor)],
+            "hands over to peer \(successor): that peer's standby is ready, and this one's is not")
+    }
+}

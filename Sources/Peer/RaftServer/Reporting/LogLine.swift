@@ -1,0 +1,204 @@
+package import Raft
+internal import RaftWire
+
+/// A line of the log: a name and fields for programs, and a sentence for people.
+///
+/// Each kind of event has one static function or property, with everything about it.
+@usableFromInline
+package struct LogLine: Hashable, Sendable {
+    package let level: LogLevel
+
+    private let content: Content
+
+    /// An observation becomes words only on demand: few logs show every commit.
+    private enum Content: Hashable {
+        case observed(Observation)
+        case words(event: String, fields: [LogField], message: String)
+    }
+
+    init(_ observation: Observation) {
+        (level, content) = (observation.level, .observed(observation))
+    }
+
+    package init(_ level: LogLevel, _ event: String, _ fields: [LogField], _ message: String) {
+        (self.level, content) = (level, .words(event: event, fields: fields, message: message))
+    }
+
+    /// The kind of event, in one word.
+    package var event: String {
+        switch content {
+        case .observed(let observation): observation.name
+        case .words(let event, _, _): event
+        }
+    }
+
+    package var fields: [LogField] {
+        switch content {
+        case .observed(let observation): observation.fields
+        case .words(_, let fields, _): fields
+        }
+    }
+
+    /// The event in plain words.
+    package var message: String {
+        switch content {
+        case .observed(let observation): observation.description
+        case .words(_, _, let message): message
+        }
+    }
+}
+
+extension LogLine {
+    static func listening(
+        _ startup: Startup, _ settings: ServerSettings, saved: DurableState
+    ) -> LogLine {
+        let memory =
+            saved.isEmpty ? "data directory is empty" : "saved state is at term \(saved.term)"
+        let peers = settings.peers.count
+        let places = ([startup.endpoint] + startup.otherEndpoints).map(\.description)
+        return LogLine(
+            .info, "listening",
+            [
+                .text("address", "\(startup.endpoint)"), .number("peers", UInt64(peers)),
+                .term(saved.term),
+            ] + (settings.version.map { [.text("version", $0)] } ?? []),
+            "listens at \(places.joined(separator: " and ")), one of \(peers) peers of "
+                + "cluster \(settings.cluster); \(memory)"
+                + (settings.version.map { "; version \($0)" } ?? ""))
+    }
+
+    /// The machine has another address.
+    package static func addressChanged(to endpoints: [SocketAddress]) -> LogLine {
+        let places = endpoints.map(\.description).joined(separator: " and ")
+        return LogLine(
+            .warning, "addressChanged", [.text("address", places)],
+            "hears no other peer, and this machine has another address: listens at \(places)")
+    }
+
+    /// New peers reach this one at another address of its machine.
+    package static func addressAdded(to endpoints: [SocketAddress]) -> LogLine {
+        let places = endpoints.map(\.description).joined(separator: " and ")
+        return LogLine(
+            .info, "addressAdded", [.text("address", places)],
+            "the other peers have changed: listens at \(places)")
+    }
+
+    /// The path to a peer drops datagrams that leave as segments of one packet.
+    package static func segmentsDropped(to peer: NodeID) -> LogLine {
+        LogLine(
+            .warning, "segmentsDropped", [.other(peer)],
+            "peer \(peer) answers, but misses datagrams that leave joined (UDP segmentation offload): "
+                + "sends them one by one from now on. Check the network's drivers and filters")
+    }
+
+    /// The machine no longer has the address where the peer listens.
+    package static func addressLost(_ endpoint: SocketAddress) -> LogLine {
+        LogLine(
+            .error, "addressLost", [.text("address", "\(endpoint)")],
+            "this machine no longer has the address \(endpoint.hostText), so no other peer can reach "
+                + "this one: give the machine that address again, or correct its name or "
+                + "cluster.json on all machines")
+    }
+
+    static func evenNumber(_ advice: String) -> Self { Self(.warning, "evenNumber", [], advice) }
+
+    package static func misconfigured(_ text: String) -> Self {
+        Self(.warning, "misconfigured", [], text)
+    }
+
+    /// The snapshot comes from a later version of the state machine.
+    static var snapshotUnreadable: LogLine {
+        LogLine(
+            .error, "snapshotUnreadable", [],
+            "cannot read the snapshot of the cluster's data, and answers no client; "
+                + "install the version of raftd that the other peers run, and restart")
+    }
+
+    static func snapshotTooLarge(_ bytes: Int) -> LogLine {
+        LogLine(
+            .error, "snapshotTooLarge", [.number("bytes", UInt64(bytes))],
+            "a snapshot of \(bytes) bytes is too large to send, so the log keeps growing; "
+                + "shrink the state to at most \(Limits.snapshotBytes) bytes")
+    }
+
+    static var workLingers: LogLine {
+        LogLine(
+            .error, "workLingers", [],
+            "the work of RaftPeer's lead has ignored its cancellation for 10 s; hands over as "
+                + "after a death")
+    }
+
+    static func repaired(_ sentence: String) -> Self { Self(.warning, "repaired", [], sentence) }
+
+    static func configurationRead(_ change: ConfigurationChange) -> LogLine {
+        let keys = change.restartKeys.joined(separator: ", ")
+        let sentences = [
+            change.logLevel.map { "logs at level \($0.rawValue) from now on" },
+            change.file.map { "uses the new file, with \($0.peers.map(\.id).sorted().asPeers)" },
+            keys.isEmpty ? nil : "restart to use what has changed in the configuration: \(keys)",
+        ].compactMap(\.self)
+        return LogLine(
+            keys.isEmpty ? .info : .warning, "configurationRead",
+            (change.logLevel.map { [.text("logLevel", $0.rawValue)] } ?? [])
+                + (keys.isEmpty ? [] : [.text("restartKeys", keys)]),
+            sentences.isEmpty
+                ? "nothing has changed in the configuration" : sentences.joined(separator: "; "))
+    }
+
+    static func configurationRefused(_ reason: String) -> LogLine {
+        LogLine(
+            .error, "configurationRefused", [.detail(reason)],
+            "configuration refused, the old one stays: \(reason)")
+    }
+
+    /// The reader of the log is too slow.
+    package static func linesLost(_ count: UInt64) -> LogLine {
+        LogLine(
+            .warning, "linesLost", [.number("lines", count)], "lost \(count) lines of this log")
+    }
+
+    /// The daemon cannot run, or cannot continue.
+    package static func fatal(_ reason: String) -> Self { Self(.error, "fatal", [], reason) }
+
+    static var drained: LogLine {
+        LogLine(
+            .info, "drained", [], "is drained: it does not lead until raftctl undrain says so")
+    }
+
+    static var undrained: LogLine {
+        LogLine(.info, "undrained", [], "is no longer drained: it may lead again")
+    }
+
+    static func givesWay(_ succession: Succession, isLeaving: Bool, isUnfit: Bool = false)
+        -> LogLine
+    {
+        let reason =
+            switch succession.reason {
+            case .drained: "this peer is drained"
+            case .deaf: "no peer answers this one any longer"
+            case .priority where isLeaving: "this peer leaves the cluster"
+            case .priority where isUnfit: "this machine cannot run the service"
+            case .priority: "that peer has a higher priority"
+            }
+        return LogLine(
+            succession.reason == .deaf ? .warning : .info, "givesWay",
+            [.other(succession.successor), .reason(succession.reason.rawValue)],
+            "hands over to peer \(succession.successor): \(reason)")
+    }
+
+    static func heartbeatsDelayed(by span: Duration) -> LogLine {
+        LogLine(
+            .warning, "heartbeatsDelayed", [.span("delay", span)],
+            "heartbeats left \(span.milliseconds) ms late within 10 s, because this process did not get "
+                + "a processor: raise its limit (CPUQuota=, --cpus) or take load off the machine, or "
+                + "the leadership may be lost")
+    }
+
+    package static var stopped: LogLine { LogLine(.info, "stopped", [], "stopped") }
+
+    static func unencodable(_ peer: NodeID, _ reason: String) -> LogLine {
+        LogLine(
+            .error, "unencodable", [.other(peer), .detail(reason)],
+            "cannot send a message to peer \(peer): \(reason)")
+    }
+}

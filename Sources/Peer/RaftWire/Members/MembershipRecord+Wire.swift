@@ -1,0 +1,61 @@
+internal import RaftJSON
+package import Raft
+
+// A record is the same JSON on the disk and on the wire.
+extension MembershipRecord: WireObject {
+    package var bytes: [UInt8] {
+        var fields = FieldWriter()
+        do { try write(to: &fields) } catch { preconditionFailure("a record has valid numbers") }
+        return fields.finish()
+    }
+
+    /// Reads a record; `nil` if the bytes are none, whatever they are.
+    package init?(bytes: [UInt8]) {
+        guard let document = try? JSONParser.document(of: bytes),
+            let record = try? MembershipRecord(FieldReader(document))
+        else { return nil }
+        self = record
+    }
+
+    init(_ fields: FieldReader) throws(WireError) {
+        self.init(
+            history: try fields.number("history"),
+            version: Version(try fields.number("term"), try fields.number("number")),
+            members: try fields.list("members"))
+        ancestors = try fields.numbers("ancestors")
+        phase = try fields.name("phase")
+        guard isWellFormed, version.number < 1 << 48 else { throw fields.malformed("members") }
+    }
+
+    func write(to fields: inout FieldWriter) throws(WireError) {
+        try fields.write(history, "history")
+        fields.write(numbers: ancestors, "ancestors")
+        try fields.write(version.term, "term")
+        try fields.write(version.number, "number")
+        fields.write(phase.rawValue, "phase")
+        try fields.write(members, "members")
+    }
+}
+
+extension MembershipRecord.Member: WireObject {
+    init(_ fields: FieldReader) throws(WireError) {
+        let priority: UInt64 = try fields.number("priority")
+        guard priority <= Membership.priorityRange.upperBound else {
+            throw fields.malformed("priority")
+        }
+        self.init(
+            try fields.number("id"), disk: try fields.number("disk"),
+            address: try fields.text("address"), priority: Int(priority))
+        formerAddress = try fields.textIfPresent("formerAddress")
+        part = try fields.name("part")
+    }
+
+    func write(to fields: inout FieldWriter) throws(WireError) {
+        try fields.write(id, "id")
+        try fields.write(disk, "disk")
+        fields.write(address, "address")
+        fields.writeIfPresent(formerAddress, "formerAddress")
+        try fields.write(UInt64(priority), "priority")
+        fields.write(part.rawValue, "part")
+    }
+}

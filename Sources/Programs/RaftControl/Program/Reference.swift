@@ -1,0 +1,126 @@
+internal import RaftCommandLine
+
+extension Raftctl {
+    /// The fields of everything that other programs read, for the manual page.
+    static let reference: [ProgramSyntax.Section] = [
+        .init(
+            "JSON of state",
+            """
+            New versions only add fields. raftctl state --json prints an array with an object
+            for each peer.
+
+            id, address
+              as in cluster.json
+            reachable
+              whether it answered. If not, reason says why, and the other fields are missing
+            role, term
+              follower, candidate or leader; its term
+            leader, votedFor
+              ids; null if there is none
+            cause
+              why the leader was elected
+            commitIndex, lastLogIndex, lastLogTerm
+              its log
+            isLeader, holdsLease
+              true or false
+            lease
+              rest of the lease in milliseconds, or null. Asking for it delays a failover, so
+              poll /state, which omits it for the leader
+            electionTimer
+              milliseconds until it stands for election; missing for a leader
+            key
+              id of its signing key, if any: eight hexadecimal digits
+            mayVote, awaitedPeers
+              whether it may vote; the peers that it waits for
+            members, otherHistory
+              ids of the members that it knows, unless the cluster is fixed; ids of peers with
+              another history, if any
+            unheard
+              ids of the members from which no datagram arrives, if any are known
+            reloadRefused, restartKeys
+              why it refused its last reload; the reloaded keys that need a restart
+            stranger
+              id, address and kind of a machine that it hears but does not work with: an elder
+              holds up its founding, a member its recovery, and a foreign one has another
+              history
+            bootstrap
+              false if its file says so, otherwise missing
+            drained, diskFull, diskHung
+              true, or missing
+            diskFault
+              readOnly, unwritable, rewritten or damaged, or missing
+            catchUp
+              only while the peer is far behind: the entries that it lacks, or received of the
+              bytes of a snapshot
+            priority
+              only if any peer's priority is not 1
+            configuration
+              digest of its cluster.json, in two parts
+            version
+              version of its raftd
+            differsFromMost, differsFromHere
+              its cluster.json differs from that of most peers, or of the asking machine: safety
+              if ids or timing do, else layout. If most peers have differsFromHere, the asking
+              machine has the old file
+            logBytes, snapshot, store
+              once the log has an entry: its size; index and bytes of any snapshot; revision,
+              keys and bytes of the store
+            floatingIPs, holdsFloatingIPs, unfit
+              in command, with --floating-ip: the addresses as text; whether this machine has them;
+              true if it does not lead because it lacks their interface, network or carrier
+            """),
+        .init(
+            "JSON of other commands",
+            """
+            With --json, the other commands print these fields.
+
+            raftctl leader, wait, transfer, recover
+              id, address, term
+            raftctl members
+              members, wanted (the ids of the file), waitingFor (sentences), fixed; peers, each
+              with id, address, part, reachable, sameIds, disk, history
+            raftctl watch, one object for each change
+              time, leader, address, term, cause, text
+            raftctl history, an array
+              term, leader, address, since, beganEarlier (no answering peer saw it begin),
+              ledMilliseconds, isOver, nobodyBeforeMilliseconds (gap without a leader, null if
+              unknown), noServiceBeforeMilliseconds (gap without a service, if known),
+              nobodyBeforeIs and noServiceBeforeIs (atMost or atLeast, if that gap is only a
+              bound), cause, rememberedBy
+            raftctl get, put, delete, export
+              key, revision; if it reads, value, or value64 (Base64) for bytes that are not
+              UTF-8
+            raftctl keys
+              revision, and keys with key, revision and bytes of each
+            raftctl serve
+              url
+            """),
+        .init(
+            "Events of serve",
+            """
+            The path /events sends these Server-Sent Events, and a comment every 10 s.
+
+            settings
+              Sent first. name and timing, as in cluster.json
+            headline
+              Sent after a change. text, in which {since} and {for} stand for a moment and a
+              span; sinceMilliseconds (ago) or null; tone: good, warning, bad or unknown; facts;
+              findings, each with cause, remedy and tone; advice, which is both in one text;
+              places, each with machine, text and tone
+            answers
+              Sent before each change of state, and once in a heartbeat. for how many
+              milliseconds each peer has not confirmed the last state, or null
+            verdict
+              Sent before each state, and when it changes. text: the last line of raftctl state;
+              tone: good, warning or bad; leader and term, or null; holdsLease
+            state
+              Sent first, and after a change. the array of /state
+            timers
+              Sent once in a heartbeat; every 200 ms if no peer answers. milliseconds left of
+              each election timer, in the order of the peers, or null
+            history
+              Sent first, and after a change. changes: the array of raftctl history --json; now:
+              this machine's time in milliseconds since 1970
+            """),
+    ]
+}

@@ -1,0 +1,128 @@
+internal import Raft
+internal import RaftClient
+internal import RaftCommandLine
+internal import RaftConfiguration
+internal import RaftJSON
+internal import RaftWire
+
+/// The cluster that `raftctl init` is asked for.
+struct Founding {
+    let name: String
+
+    /// The machines in the order of their ids, which begin at 1.
+    private(set) var machines: [PeerAddress] = []
+
+    private let witnesses: [PeerAddress]
+
+    let service: Service
+
+    /// Reads the arguments; a witness that is not among the machines comes after them.
+    init(_ arguments: ParsedArguments) throws(UsageError) {
+        name = try arguments.instanceName()
+        service = try Service(founding: arguments)
+        let port = try arguments.number(.port, in: 1...65_535) ?? 7001
+        func address(_ machine: String) throws(UsageError) -> PeerAddress {
+            let host = machine.contains(":") && machine.first != "[" ? "[\(machine)]" : machine
+            guard let address = try? PeerAddress("\(host):\(port)") else {
+                throw arguments.mistake(
+                    "a machine is a name or an address without a port, not \(machine.printable)")
+            }
+            return address
+        }
+        witnesses = try arguments.values(.witness).map(address)
+        for machine in try arguments.operands.dropFirst().map(address) {
+            guard !machines.contains(machine) else {
+                throw arguments.mistake("\(machine.host) is named twice")
+            }
+            machines.append(machine)
+        }
+        for witness in witnesses where !machines.contains(witness) { machines.append(witness) }
+    }
+
+    /// The file for all machines, with which no peer founds a cluster.
+    var configuration: String {
+        let peers = machines.indices.map { "    \(peer(at: $0))" }
+        return """
+            {
+              "cluster": \(name.quoted),
+              "keyFile": "\(name).key",
+              "bootstrap": false,
+              "peers": [
+            \(peers.joined(separator: ",\n"))
+              ]
+            }
+
+            """
+    }
+
+    /// The file with which this peer founds a cluster of one; it never reaches `/etc/raft`.
+    func configuration(ofFounder id: NodeID) -> String {
+        #"{ "cluster": \#(name.quoted), "peers": [\#(peer(at: Int(id.number) - 1))] }"#
+    }
+
+    private func peer(at index: Int) -> String {
+        let priority = witnesses.contains(machines[index]) ? #", "priority": 0"# : ""
+        return #"{ "id": \#(index + 1), "address": \#("\(machines[index])".quoted)\#(priority) }"#
+    }
+
+    /// Why another machine may have this cluster already; `nil` if all refuse the port.
+    static func objection(after others: [PeerView], isForced: Bool) -> String? {
+        var silent: [String] = []
+        for other in others {
+            switch other.status {
+            case .unreachable(.refused): break
+            case .answered, .unreachable(.otherPeer), .unreachable(.unsigned),
+                .unreachable(.endless):
+                return "a peer of this cluster runs at \(other.peer.address) already; type raftctl "
+                    + "invite there, and raftctl join here"
+            case .unreachable(let reason): silent.append("\(other.peer.address) (\(reason))")
+            }
+        }
+        guard !silent.isEmpty, !isForced else { return nil }
+        return "the cluster may exist already, because there is no refusal from "
+            + "\(silent.listed(with: "and")); check that each machine runs, that its firewall lets UDP "
+            + "and ICMP pass, and that the port is free. If you are sure, add --force"
+    }
+
+    /// The commands to type next, each on a line.
+    func nextSteps(after own: NodeID) -> [String] {
+        let others = machines.indices.filter { $0 != Int(own.number) - 1 }.map { machines[$0].host }
+        return others.map { "raftctl invite \(name) | ssh \($0) raftctl join" }
+            + ["raftctl --cluster \(name) wait --ready"]
+    }
+}
+
+/// How far the first start of the service has come.
+enum FirstStart: Equatable {
+    case pending, done
+    case failed(String)
+
+    /// How long the service must have run, so that a command that exits at once does not pass.
+    private static let probation = Duration.milliseconds(500)
+
+    init(_ report: StateReport) {
+        guard let command = report.command else {
+            self = report.holdsLease ? .done : .pending
+            return
+        }
+        if command.exits > 0 || command.state == .cannotStart {
+            let status = command.lastStatus.map { " with status \($0)" } ?? ""
+            self = .failed(command.trouble ?? "exited\(status)")
+        } else {
+            let runs = command.state == .running && command.waiting == nil
+            self = runs && command.since >= Self.probation ? .done : .pending
+        }
+    }
+}
+
+extension ParsedArguments {
+    /// The first operand, as the name of a cluster in `/etc/raft`.
+    func instanceName() throws(UsageError) -> String {
+        guard operands[0].isInstanceName else {
+            throw mistake(
+                "NAME is a word such as web, of 1 to 64 letters, digits, dots, underscores or "
+                    + "hyphens, not \(operands[0].printable)")
+        }
+        return operands[0]
+    }
+}

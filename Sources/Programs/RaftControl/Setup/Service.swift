@@ -1,0 +1,85 @@
+internal import Raft
+internal import RaftCommandLine
+internal import RaftResources
+
+/// What the leader runs and holds: the flags of `raftd` about the service, and the command.
+struct Service: Equatable {
+    /// The arguments for `raftd`, in one spelling and order.
+    let words: [String]
+
+    let options: ServiceOptions
+
+    private static let syntax = ProgramSyntax(
+        "raftd", "", explanation: "", flags: ServiceOptions.flags,
+        rest: .init("COMMAND ARG...", ""), sections: [], examples: [])
+
+    /// The service that `raftctl init` is asked for; if it exits, it moves to another machine.
+    init(founding arguments: ParsedArguments) throws(UsageError) {
+        let needsPolicy = !arguments.has(.onExit) && (arguments.rest != nil || arguments.has(.unit))
+        do {
+            try self.init(
+                (needsPolicy ? [Flag.onExit.name, "resign"] : []) + arguments.serviceWords)
+        } catch {
+            throw arguments.mistake(error.description)
+        }
+    }
+
+    /// Reads arguments for `raftd`; flags that are not about the service are an error.
+    init(_ words: [String]) throws(UsageError) {
+        guard case .run(let arguments) = try Self.syntax.parse(words) else {
+            throw UsageError("these arguments start no service")
+        }
+        options = try ServiceOptions(arguments)
+        self.words = arguments.serviceWords
+    }
+
+    /// The service in a unit's `ExecStart=`.
+    init(_ line: StartLine) throws(UsageError) {
+        if let word = line.service.first(where: { $0.text == nil }) {
+            throw UsageError(
+                "systemd replaces a part of \(word.spelling); write it out, or write %% for % and $$ for $"
+            )
+        }
+        try self.init(line.service.compactMap(\.text))
+    }
+
+    static func == (one: Service, other: Service) -> Bool { one.words == other.words }
+
+    /// What a peer with this priority runs of it: a witness runs nothing.
+    func part(ofPriority priority: Int) throws(UsageError) -> Service {
+        priority == 0 ? try Service([]) : self
+    }
+
+    /// Only root may start and kill a unit.
+    var needsRoot: Bool { !options.units.isEmpty }
+
+    /// The drop-in of `raftd@NAME` that runs it, with the rights that it needs and no others.
+    func dropIn(startedLike line: StartLine, gates: [UnitGate]) -> String {
+        var lines = [
+            "# raftctl init or join wrote this file, and join replaces it.", "[Service]",
+            "ExecStart=", "ExecStart=\(line.value(with: words))",
+        ]
+        if !options.addresses.isEmpty {
+            lines += ["AmbientCapabilities", "CapabilityBoundingSet"].map {
+                "\($0)=\(FloatingAddress.capabilities)"
+            }
+        }
+        if needsRoot { lines += UnitGate.supervision(of: gates) }
+        return (lines + timeouts).map { $0 + "\n" }.joined()
+    }
+
+    /// The unit allows 60 s: 10 s of grace, and 50 s for a clean-up and for hooks that hang.
+    private var timeouts: [String] {
+        guard options.grace > .seconds(10) else { return [] }
+        let seconds = options.grace.components.seconds + 50
+        // At its start, `raftd` stops a unit that runs already.
+        return ["TimeoutStopSec=\(seconds)"]
+            + (needsRoot ? ["TimeoutStartSec=\(seconds + 30)"] : [])
+    }
+}
+
+extension ParsedArguments {
+    fileprivate var serviceWords: [String] {
+        words(for: ServiceOptions.flags) + (rest.map { ["--"] + $0 } ?? [])
+    }
+}

@@ -1,0 +1,58 @@
+import RaftPOSIX
+import Raft
+import RaftConfiguration
+import RaftDaemon
+import RaftResources
+
+// What a peer needs of its machine for `--floating-ip` and `--unit`.
+extension RunOptions {
+    /// Opens the addresses and units, and returns them with the complete options.
+    ///
+    /// - Throws: `ResourceProblem` or ``MissingGates``, which says what to do.
+    func prepareResources() throws -> (DaemonOptions, HeldResources) {
+        if let problem = addressOfPeer { throw problem }
+        var options = options
+        for unit in try service.units.map(InstalledUnit.init(_:))
+        where !options.guarding.units.contains(unit) {
+            options.guarding.units.append(unit)
+        }
+        let missing = options.guarding.units.compactMap(missingGate)
+        guard missing.isEmpty else { throw MissingGates(gates: missing) }
+        let cluster = configuration.cluster
+        return (options, try HeldResources(options.guarding, cluster: cluster, id: "\(id)"))
+    }
+
+    /// The problem if a floating address is that of a peer, which would lose it to the leader.
+    var addressOfPeer: ResourceProblem? {
+        guard !service.addresses.isEmpty else { return nil }
+        for peer in configuration.peers {
+            let own = (try? resolve(host: peer.address.host, port: peer.address.port)) ?? []
+            for floating in service.addresses
+            where own.contains(where: { $0.hostBytes == floating.address.hostBytes }) {
+                return ResourceProblem(
+                    "--floating-ip \(floating.host) is the address of peer \(peer.id): choose an "
+                        + "address that no machine has")
+            }
+        }
+        return nil
+    }
+
+    /// The gate of the unit, if systemd has not loaded its drop-in.
+    func missingGate(of unit: InstalledUnit) -> UnitGate? {
+        let gate = UnitGate(unit.name, cluster: configuration.cluster)
+        return unit.has(gate) ? nil : gate
+    }
+}
+
+/// Some units could start on a machine without the lease.
+struct MissingGates: Error, CustomStringConvertible {
+    let gates: [UnitGate]
+
+    var description: String {
+        gates.map { "\($0.unit) could start without the lease: write the drop-in \($0.dropInPath)" }
+            .joined(separator: "; ") + " as below, and run systemctl daemon-reload"
+    }
+
+    /// The drop-ins, each after a comment with its path.
+    var dropIns: String { gates.map { "# \($0.dropInPath)\n\($0.dropIn)" }.joined() }
+}

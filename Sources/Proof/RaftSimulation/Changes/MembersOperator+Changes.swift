@@ -1,0 +1,191 @@
+internal import Raft
+internal import RaftWire
+
+// The changes that an operator plans.
+extension MembersOperator {
+    mutating func carryOut(_ kind: ChangeKind) {
+        switch kind {
+        case .ids:
+            let file = nextIDs()
+            let grows = file.ids.contains { wanted.hosts[$0] == nil }
+            guard grows, file.hosts[id(of: leader)] != nil, beginsPlot() else {
+                return changeIDs(to: file)
+            }
+            pauseInJointConsensus(towards: file)
+        case .disk: replaceDisk()
+        case .machine: replaceMachine()
+        case .move: move()
+        case .settings: growWithOtherSettings()
+        case .majority: replaceMajority()
+        case .drained: shrinkToDrained()
+        case .renumbering: renumber()
+        case .recovery: loseMajority()
+        case .volumes: missVolumes()
+        case .halves: goOnInTurn()
+        case .damage: damageLog()
+        }
+    }
+
+    /// Changes the ids; without a fault, a leader that stays keeps its command running.
+    mutating func changeIDs(to file: SimulatedFile) {
+        let (old, leader) = (wanted, leader)
+        let run = cluster.peers[leader].command?.run
+        // A fault of the last change may still cost a leader its lease, unless that was just renewed.
+        let isSafe =
+            cluster.isServing(leader)
+            && cluster.peers[leader].lease(at: now) ?? .zero > .milliseconds(150)
+        let histories = cluster.checker.lineages.count
+        roll(file)
+        weather()
+        let id = id(of: leader)
+        if !isRough, isSafe, file.hosts[id] != nil, file.priorities[id] != 0, isSound,
+            cluster.checker.lineages.count == histories, cluster.peers[leader].command?.run != run,
+            !cluster.settings.isStandby
+        {
+            cluster.report("the command was restarted without a fault")
+        }
+        // A half of an even cluster may go on by itself, so two files must not name different halves.
+        guard isRough, old.ids.allSatisfy(file.ids.contains), chance.oneIn(4) else { return }
+        goBack(to: old)
+    }
+
+    private mutating func goBack(to file: SimulatedFile) {
+        dropAgenda()
+        roll(file)
+        weather()
+    }
+
+    /// The ids in use: mostly five, because each machine costs processor time.
+    private var idRange: ClosedRange<Int> { 1...max(5, cluster.settings.peers) }
+
+    /// Other ids, of which one at least stays; an id that returns may have its old machine.
+    private mutating func nextIDs() -> SimulatedFile {
+        var next = wanted
+        while next.hosts == wanted.hosts {
+            let kept = pick(wanted.ids)
+            let (staying, coming) = pick([(7, 4), (8, 7), (2, 8)])
+            next = wanted.keeping([kept])
+            for id in idRange
+            where id != kept && chance.below(10) < (wanted.hosts[id] == nil ? coming : staying) {
+                next.hosts[id] =
+                    wanted.hosts[id] ?? (chance.oneIn(2) ? formerHosts[id] : nil) ?? newHost()
+            }
+        }
+        next.priorities = next.hosts.count > 2 && chance.oneIn(3) ? [pick(next.ids): 0] : [:]
+        return next
+    }
+
+    private mutating func replaceDisk() {
+        if beginsPlot() { return outliveCampaign() }
+        let victim = pick(members)
+        cluster.powerOff(victim)
+        cluster.replaceDisk(of: victim)
+        soon(0...300) { $0.cluster.start(victim) }
+        weather()
+    }
+
+    private mutating func replaceMachine() {
+        let old = pick(members)
+        if old != leader, beginsPlot() { return raceTwins(replacing: old) }
+        switch chance.below(isRough ? 4 : 2) {
+        case 0: cluster.powerOff(old)
+        case 1: break
+        default: split(off: [old])
+        }
+        roll(replacing([old]))
+        weather()
+    }
+
+    /// The file with new machines in place of these; if it has names, they may move instead.
+    mutating func replacing(_ machines: [Int]) -> SimulatedFile {
+        var file = wanted
+        let movesNames = file.usesNames && !chance.oneIn(4)
+        for id in machines.map(id(of:)) {
+            let host = newHost()
+            guard movesNames, let name = file.hosts[id].map(SimulatedAddresses.name) else {
+                file.hosts[id] = host
+                continue
+            }
+            cluster.network.addresses.names[name] = cluster.addMachine(id, at: host, with: file)
+        }
+        return file
+    }
+
+    private mutating func move() {
+        let (index, host) = (pick(members), newHost())
+        cluster.powerOff(index)
+        cluster.network.addresses.move(index, to: host)
+        cluster.record(.told(.move, "moves to \(cluster.network.addresses[index])"), at: index)
+        roll(wanted.usesNames ? wanted : wanted.putting(id(of: index), on: host))
+        weather()
+    }
+
+    private mutating func growWithOtherSettings() {
+        var file = wanted
+        for id in idRange.filter({ file.hosts[$0] == nil }).prefix(chance.below(4)) {
+            file.hosts[id] = newHost()
+        }
+        if chance.oneIn(3) {
+            let other = Timing(electionTimeout: .milliseconds(400) ... .milliseconds(800))
+            file.timing = file.timing == other ? cluster.settings.timing : other
+        } else {
+            file.keys = pick(SimulatedFile.Keys.allCases.filter { $0 != file.keys })
+        }
+        roll(file)
+        pass(1_000...2_000)
+    }
+
+    /// Starts new machines for a majority beside the old ones, which stop later, or stay after all.
+    private mutating func replaceMajority() {
+        let (old, names) = (wanted, cluster.network.addresses.names)
+        let count = members.count / 2 + 1
+        let replaced = shuffled(members).prefix(count + chance.below(members.count - count + 1))
+        let isEveryone = replaced.count == members.count
+        let file = replacing(Array(replaced))
+        if chance.oneIn(2) { for index in replaced { cluster.install(file, at: index) } }
+        roll(file)
+        if let kept = members.first(where: { cluster.peers[$0].hasStarted }) {
+            soon(0...1_500) { $0.cluster.restart(kept) }
+        }
+        weather()
+        guard isEveryone || chance.oneIn(2) else { return }
+        dropAgenda()
+        for index in members where cluster.peers[index].disk.record == nil {
+            cluster.powerOff(index)
+        }
+        // Once the new machines have taken part in a recovery, the old ones are the outdated ones.
+        guard
+            isEveryone || members.allSatisfy({ cluster.peers[$0].disk.record?.isUnanimous != true })
+        else { return }
+        cluster.network.addresses.names.merge(names) { $1 }
+        roll(old)
+    }
+
+    private mutating func shrinkToDrained() {
+        let (old, leader) = (wanted, leader)
+        let successor = pick(members.filter { $0 != leader })
+        guard wanted.priorities[id(of: successor)] != 0 else { return }
+        cluster.ask(.drain, at: successor)
+        isRough = false
+        roll(old.keeping([id(of: successor)]))
+        pass(1_200...2_000)
+        goBack(to: old)
+        settle(undraining: false)
+    }
+
+    private mutating func renumber() {
+        let (old, starts) = (wanted, cluster.statistics[.commands])
+        var file = old
+        file.hosts = Dictionary(
+            uniqueKeysWithValues: zip(old.ids, old.ids.dropFirst().compactMap { old.hosts[$0] }))
+        isRough = false
+        let wasServing = members.contains(where: cluster.isServing)
+        for index in shuffled(members) { cluster.install(file, at: index) }
+        pass(1_500...1_500)
+        if isSound, wasServing, !members.contains(where: cluster.isServing),
+            cluster.statistics[.commands] == starts
+        {
+            cluster.report("a file that renumbers the peers has ended the service")
+        }
+    }
+}

@@ -1,0 +1,112 @@
+internal import Raft
+internal import RaftServer
+internal import RaftService
+internal import RaftWire
+
+// The changes that befall an operator.
+extension MembersOperator {
+    /// Loses a majority and recovers; the lost machines return, and must give way to the survivors.
+    mutating func loseMajority() {
+        let all = shuffled(members)
+        let lost = Array(all.prefix((all.count + 1) / 2 + chance.below(all.count / 2)))
+        let (old, isCutOff) = (wanted, chance.oneIn(2))
+        var rest = old.keeping(all.dropFirst(lost.count).map(id(of:)))
+        rest.priorities = [:]
+        involved.removeAll(where: lost.contains)
+        if isCutOff { split(off: lost) } else { for index in lost { cluster.powerOff(index) } }
+        pass(600...1_000)
+        roll(rest)
+        for attempt in 0..<Int64(3) {
+            soon(1_000 + 700 * attempt...1_500 + 700 * attempt) { $0.askForRecovery() }
+        }
+        weather()
+        if !cluster.hasSettled(on: rest) { for index in lost { cluster.powerOff(index) } }
+        settle()
+        if chance.oneIn(2) {
+            for index in lost { rest.hosts[id(of: index)] = newHost() }
+            for index in lost { cluster.powerOff(index) }
+            want(rest)
+            settle()
+        }
+        for index in lost { cluster.start(index) }
+        awaitYield(of: lost)
+        involved += lost
+    }
+
+    /// Expects that machines of an earlier history stop leading within 3 s of reaching a member.
+    private mutating func awaitYield(of lost: [Int]) {
+        let (members, checker) = (members, cluster.checker)
+        let ancestry = checker.ancestry(of: checker.lineage(of: members[0]))
+        // A lost machine that has recovered by itself has a history of its own, which nothing ends.
+        let outdated = lost.filter { index in
+            ancestry.contains(checker.lineage(of: index))
+                && cluster.machines(of: cluster.peers[index].file).contains(where: members.contains)
+        }
+        func isApart(_ index: Int, in this: MembersOperator) -> Bool {
+            ancestry.dropFirst().contains(this.cluster.checker.lineage(of: index))
+        }
+        pass(upTo: 3_000) { this in !outdated.contains { isApart($0, in: this) } }
+        if isSound,
+            let index = outdated.first(where: { isApart($0, in: self) && cluster.isServing($0) })
+        {
+            cluster.report("it was lost, and goes on apart although it reaches a member", by: index)
+        }
+    }
+
+    /// Boots all machines, some without their volumes; the others may have missed the last entries.
+    mutating func missVolumes() {
+        let all = shuffled(members)
+        let unmounted = Array(all.prefix(1 + chance.below(all.count - 1)))
+        if chance.oneIn(2) {
+            for index in all.dropFirst(unmounted.count) { cluster.powerOff(index) }
+            pass(500...1_000)
+            cluster.write(at: leader)
+            pass(20...20)
+        }
+        for index in all { cluster.powerOff(index) }
+        for index in unmounted {
+            cluster.shelf.append(cluster.peers[index].disk)
+            cluster.replaceDisk(of: index)
+        }
+        for index in all { soon(0...200) { $0.cluster.start(index) } }
+        pass(500...3_000)
+        for index in unmounted {
+            cluster.powerOff(index)
+            cluster.mount(cluster.shelf.removeFirst(), at: index)
+            soon(0...200) { $0.cluster.start(index) }
+        }
+        weather()
+    }
+
+    /// Lets one survivor go on alone, loses it too, and goes on with another.
+    mutating func goOnInTurn() {
+        let (old, all) = (wanted, shuffled(members))
+        for index in all.dropFirst() { cluster.powerOff(index) }
+        for survivor in all.prefix(2) {
+            var file = old.keeping([id(of: survivor)])
+            file.priorities = [:]
+            involved = [survivor]
+            want(file)
+            settle()
+            cluster.write(at: survivor)
+            pass(20...200)
+            if survivor == all[0] { cluster.powerOff(survivor) }
+        }
+        formerHosts[id(of: all[0])] = nil
+    }
+
+    /// Damages a log, and stops the other members when it is dropped; the file may omit them then.
+    mutating func damageLog() {
+        let (old, victim) = (wanted, pick(members))
+        cluster.powerOff(victim)
+        cluster.damageLog(of: victim)
+        cluster.start(victim)
+        let lines = cluster.peers[victim].log.count
+        step(upTo: 2_000) {
+            $0.cluster.peers[victim].log[lines...].contains { $0.event == "logReplaced" }
+        }
+        for index in members where index != victim { cluster.powerOff(index) }
+        if chance.oneIn(2) { cluster.install(old.keeping([id(of: victim)]), at: victim) }
+        pass(500...2_000)
+    }
+}

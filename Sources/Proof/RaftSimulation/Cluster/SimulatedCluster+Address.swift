@@ -1,0 +1,32 @@
+internal import Raft
+internal import RaftGuard
+
+/// The floating address on one machine.
+struct SimulatedFloatingAddress: Sendable {
+    /// When the kernel removes it, unless it is renewed.
+    var expiry: TrueTime
+}
+
+// The floating address: the guard holds it, the peer removes it in the guard's place, and it expires.
+extension SimulatedCluster {
+    mutating func holdAddress(at index: Int) -> GuardInput {
+        if suffers(.commandEnd), chance.processes.oneIn(32) { return .addressRefused("no network") }
+        let isNew = peers[index].address == nil
+        // The kernel may be a second late.
+        let lifetime = Int64(GuardPlan.addressLifetime) * 1_000_000
+        let expiry = now + lifetime + chance.processes.number(in: 0...1_000_000)
+        peers[index].address = SimulatedFloatingAddress(expiry: expiry)
+        plan(at: expiry) { cluster in
+            if cluster.peers[index].address?.expiry == expiry { cluster.removeAddress(at: index) }
+        }
+        if isNew { record(.told(.command, "adds the floating address"), at: index) }
+        report(checker.commands.noteAddress(of: index, at: clock(index)), by: index)
+        return .addressHeld(isNew: isNew)
+    }
+
+    mutating func removeAddress(at index: Int) {
+        guard peers[index].address.take() != nil else { return }
+        record(.told(.command, "no longer has the floating address"), at: index)
+        report(checker.commands.noteRelease(of: index, at: clock(index)), by: index)
+    }
+}

@@ -1,0 +1,121 @@
+internal import Raft
+internal import RaftAuthentication
+internal import RaftServer
+internal import RaftService
+internal import RaftStore
+
+// Machines come and go, each with its own id, address, file and disk.
+extension SimulatedCluster {
+    /// Adds the next of the machines that the settings name; it runs unless it is late or a newcomer.
+    mutating func addFirstMachine() {
+        let (index, first) = (peers.count, 0..<settings.peers - settings.newcomers)
+        var file = settings.file(of: index)
+        if first.contains(index) { file = file.keeping(first.map { $0 + 1 }) }
+        append(NodeID(at: index), with: file)
+        guard settings.startsLate || !first.contains(index) else { return }
+        peers[index].process = .down(isHostUp: true)
+        peers[index].hasStarted = false
+        guard settings.startsLate else { return }
+        guard chance.faults.oneIn(4) else { return planRestart(of: index) }
+        planRestart(of: index, after: chance.faults.longTailed(from: 1_000_000, doublings: 5))
+    }
+
+    /// Adds a machine that is off and has an empty disk, and returns its index.
+    mutating func addMachine(_ id: Int, at host: Int, with file: SimulatedFile) -> Int {
+        let index = peers.count
+        network.addHost(host, latency: settings.latency)
+        keyFiles.add()
+        append(NodeID(UInt64(id)), with: file)
+        (peers[index].process, peers[index].hasStarted) = (.down(isHostUp: false), false)
+        record(.told(.members, "is a new machine at \(network.addresses[index])"), at: index)
+        return index
+    }
+
+    private mutating func append(_ id: NodeID, with file: SimulatedFile) {
+        let (index, clock) = (peers.count, newClock())
+        var disk = SimulatedDisk()
+        disk.id = newDiskID(at: index)
+        let loop = EventLoop(newServer(id, at: index, clock, disk, file))
+        peers.append(
+            SimulatedPeer(id: id, loop: loop, clock: clock, disk: disk, file: file, firstFile: file)
+        )
+        trace.ids.append(id)
+        checker.add(peers[index])
+    }
+
+    /// The machine that a file means by an id; a new one if there is none.
+    mutating func machine(_ id: Int, in file: SimulatedFile) -> Int {
+        network.addresses.peer(id, in: file) ?? addMachine(id, at: file.hosts[id] ?? id, with: file)
+    }
+
+    /// The machines of a file, as far as they exist, in the order of their ids.
+    func machines(of file: SimulatedFile) -> [Int] {
+        file.ids.compactMap { network.addresses.peer($0, in: file) }
+    }
+
+    /// Writes a machine's file, and reloads its peer if that runs.
+    mutating func install(_ file: SimulatedFile, at index: Int) {
+        if file != peers[index].file { record(.told(.members, "gets the file \(file)"), at: index) }
+        peers[index].file = file
+        guard peers[index].isUp else { return }
+        let reloaded = ClusterFile(
+            peers: file.peers, isProbing: file.timing.isProbing,
+            isPreempting: settings.preempts,
+            mayBootstrap: file.mayBootstrap)
+        take(.configurationRead(ConfigurationChange(file: reloaded)), at: index)
+    }
+
+    /// Cuts a machine's power; nothing starts it again by itself.
+    mutating func powerOff(_ index: Int) {
+        crash(index, .host)
+        (peers[index].guardian, peers[index].awaitsGuard) = (nil, false)
+        removeCommand(of: index)
+        clearResources(at: index)
+        peers[index].process = .down(isHostUp: false)
+        peers[index].incarnation += 1
+    }
+
+    /// Creates the server of a machine from its disk and its file.
+    mutating func newServer(
+        _ id: NodeID, at index: Int, _ clock: SimulatedClock, _ disk: SimulatedDisk,
+        _ file: SimulatedFile
+    ) -> SimulatedServer {
+        let keys = ring(of: index, for: file).map {
+            KeySettings($0, unsigned: file.keys == .optional ? .accepted : .refused)
+        }
+        var server = ServerSettings(
+            cluster: Wire.cluster, id: id, peers: [file.peer(Int(id.number))], timing: file.timing,
+            isPreempting: settings.preempts, isDrained: disk.isDrained, keys: keys)
+        (server.peers, server.mayBootstrap) = (file.peers, file.mayBootstrap)
+        (server.disk, server.record) = (disk.id, disk.record)
+        server.memory = disk.memory
+        server.promiseSpan = disk.promiseSpan
+        server.logDamage = disk.isLogDamaged ? "a bit has flipped" : nil
+        server.keepsSteps = true
+        server.leastLogBytes = settings.leastLogBytes
+        server.appliedBytesPerTurn = settings.appliedBytesPerTurn
+        return ServiceServer(
+            server, command: settings.command(of: index), hasHook: settings.mix[.hook] > 0,
+            restoring: disk.state, log: disk.readable.log, snapshot: disk.readable.snapshot,
+            machine: newStateMachine, at: clock.instant(at: now), using: &chance.starts)
+    }
+
+    /// The keys that a program on a machine has with this file.
+    func ring(of index: Int, for file: SimulatedFile) -> KeyRing? {
+        switch file.keys {
+        case .none: nil
+        case .optional, .required: keyFiles.ring(of: index)
+        case .foreign: SimulatedKeyFiles.foreignRing
+        }
+    }
+
+    private var newStateMachine: SimulatedMachine? {
+        guard settings.storeClients == 0 else { return .store(Store()) }
+        return settings.hasStateMachine ? .ledger(Ledger()) : nil
+    }
+
+    private mutating func newClock() -> SimulatedClock {
+        guard settings.hasSkewedClocks else { return SimulatedClock(reading: 0) }
+        return SimulatedClock(reading: randomReading(), at: now, partsPerMillion: randomDrift())
+    }
+}

@@ -1,0 +1,174 @@
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+internal import RaftServer
+internal import RaftWire
+
+// Checks of the verdict that `raftctl check` gives.
+extension Operator {
+    /// A fault that comes to a healthy cluster, and stays.
+    private enum StandingFault: String, CaseIterable {
+        case cut = "is cut off from one peer"
+        case oneWayCut = "does not hear one peer"
+        case deaf = "hears nothing"
+        case drained = "is drained"
+        case dead = "is dead"
+        case warming = "never gets a standby ready again"
+    }
+
+    /// Lets the present faults stand still, and checks the verdict on them.
+    mutating func proveVerdictOnFaults() {
+        inCopy { copy in
+            copy.freezeFaults()
+            copy.proveSurvival()
+        }
+    }
+
+    /// Checks that the verdict on the healed cluster is good, then adds up to two standing faults.
+    mutating func proveVerdictOnHealth() {
+        guard isSound else { return }
+        awaitGoodVerdict()
+        proveSurvival()
+        for _ in 0..<2 where isSound {
+            strikeForGood()
+            proveSurvival()
+        }
+    }
+
+    /// Runs a check in a copy, and keeps only its counts, or its whole history after a violation.
+    private mutating func inCopy(_ check: (inout Operator) -> Void) {
+        guard isSound else { return }
+        var copy = self
+        check(&copy)
+        guard copy.isSound else { return self = copy }
+        for count in [RunStatistics.Count.goodVerdicts, .badVerdicts, .lossesSurvived] {
+            cluster.statistics[count] = copy.cluster.statistics[count]
+        }
+    }
+
+    /// Makes every cut permanent, and ends the faults that come and go.
+    private mutating func freezeFaults() {
+        let faulty = cluster.network
+        cluster.network.heal()
+        for sender in peers.indices {
+            cluster.peers[sender].crashPoint = nil
+            calmCommand(of: sender)
+            for receiver in peers.indices where !faulty[sender, receiver].isOpen(at: now) {
+                cluster.network[sender, receiver].cutUntil = .never
+            }
+        }
+        cluster.record(.told(.healing, "keeps its cuts for good, and gets no more faults"))
+        cluster.run(for: .microseconds(bound))
+    }
+
+    private mutating func strikeForGood() {
+        let (victim, fault) = (randomVictim(), chance.pick(StandingFault.allCases))
+        let other = (victim + 1 + chance.below(max(1, peers.count - 1))) % peers.count
+        cluster.record(.told(.trial, fault.rawValue), at: victim)
+        switch fault {
+        case .cut, .oneWayCut:
+            cluster.network[other, victim].cutUntil = .never
+            if fault == .cut { cluster.network[victim, other].cutUntil = .never }
+        case .deaf: for other in peers.indices { cluster.network[other, victim].cutUntil = .never }
+        case .drained: if peers[victim].isRunning { cluster.ask(.drain, at: victim) }
+        case .dead: cluster.powerOff(victim)
+        case .warming:
+            cluster.peers[victim].holdsStandbyBack = true
+            guard peers[victim].isRunning else { break }
+            cluster.restart(victim, after: .host)
+        }
+        cluster.run(for: .microseconds(max(2_000_000, 3 * settings.longestTimeout)))
+    }
+
+    /// Checks that a cluster without faults gets a verdict without one.
+    private mutating func awaitGoodVerdict() {
+        for index in peers.indices {
+            cluster.correctFiles(of: index)
+            cluster.peers[index].command?.standby?.isFrozen = false
+        }
+        // A standby may have to wait for the longest pause before its restart.
+        let end = now + (settings.isStandby ? 25_000_000 : 0) + bound
+        var view = examine()
+        // A peer learns only as the leader that its command starts again, and the verdict says so.
+        if let leader = cluster.leader, let unable = view.withoutSuccessor?.peers.first,
+            view.report(of: unable)?.command?.state == .cannotStart
+        {
+            cluster.ask(.transfer(to: unable), at: leader)
+        }
+        while isSound, !view.isSound, now < end { view = examine() }
+        guard isSound, let finding = view.findings.first(where: { $0.severity >= .fault }) else {
+            return
+        }
+        cluster.report("the verdict on a healthy cluster is: \(finding.text)")
+    }
+
+    /// If the verdict says that the cluster can lose a peer, kills each in turn.
+    private mutating func proveSurvival() {
+        guard isSound else { return }
+        let view = examine()
+        // A peer that does not answer is a fault, but the verdict has subtracted it already.
+        let isGood =
+            view.spare > 0
+            && view.findings.allSatisfy { finding in
+                finding.severity < .fault
+                    || !finding.peers.isEmpty
+                        && finding.peers.allSatisfy { view.report(of: $0) == nil }
+            }
+        cluster.statistics[isGood ? .goodVerdicts : .badVerdicts] += 1
+        guard isGood else { return }
+        for victim in peers.indices where peers[victim].isRunning {
+            inCopy { $0.survive(lossOf: victim, promised: view.outcome) }
+        }
+    }
+
+    private mutating func survive(lossOf victim: Int, promised outcome: String) {
+        cluster.powerOff(victim)
+        // By then, no lease rests on the victim's answers.
+        let lapse = now + settings.longestTimeout
+        let hasCommand = settings.command != nil
+        let works = cluster.run(within: settings.longestTimeout + bound) { cluster in
+            cluster.now >= lapse
+                && cluster.peers.enumerated().contains { index, peer in
+                    peer.isLeading && peer.lease(at: cluster.now) != nil
+                        && (!hasCommand || cluster.hasWorkingService(index))
+                }
+        }
+        guard isSound else { return }
+        guard works else {
+            return cluster.report(
+                "the service does not survive the loss of peer \(NodeID(at: victim)), although the "
+                    + "verdict was: \(outcome)")
+        }
+        cluster.statistics[.lossesSurvived] += 1
+    }
+
+    /// Asks all peers as `raftctl check` does, from a machine that reaches them all.
+    private mutating func examine() -> ClusterView {
+        // The faults do not stand still while a delayed datagram can make a cut path look open.
+        cluster.run(for: .microseconds(max(0, cluster.network.lastFaultyArrival - now)))
+        _ = askForPaths()
+        cluster.run(for: max(.seconds(1), settings.timing.electionTimeout.lowerBound * 2))
+        return ClusterView(of: askForPaths(), in: clientFile)
+    }
+
+    private mutating func askForPaths() -> [StateReport] {
+        peers.indices.filter { peers[$0].isRunning }.compactMap { index in
+            cluster.lastReply = []
+            cluster.ask(.paths, at: index)
+            guard case (.state(let report), _)? = Wire.reply(in: cluster.lastReply) else {
+                return nil
+            }
+            return report
+        }
+    }
+
+    private var clientFile: ClusterConfiguration {
+        let peers = cluster.file.peers.map { #"{"id": \#($0.id), "address": "\#($0.address)"}"# }
+        let json = #"{"cluster": "\#(Wire.cluster)", "peers": [\#(peers.joined(separator: ","))]}"#
+        do {
+            return try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
+        } catch {
+            preconditionFailure("a simulated file must be valid: \(error)")
+        }
+    }
+}

@@ -1,0 +1,31 @@
+internal import Raft
+
+/// The guard's reactions to the units that stand in for its command.
+extension Guard {
+    /// Does everything about the units that is due.
+    mutating func keepUnits(at now: Instant, _ actions: inout [GuardAction]) {
+        if units.isStartOverdue(at: now) {
+            note(.refused("systemd does not answer"), at: now, &actions)
+        }
+        actions += units.advance(at: now).map(GuardAction.unit)
+    }
+
+    mutating func note(_ event: UnitEvent, at now: Instant, _ actions: inout [GuardAction]) {
+        switch (units.note(event, at: now), phase) {
+        case (.active(let process)?, .running(let run, _)):
+            actions.append(.report(.started(run.term, process: process)))
+        case (.activating?, .running(let run, _)): actions.append(.report(.activating(run.term)))
+        case (.ended(let end)?, .running(var run, let checks)):
+            // The other units get their grace, because each is a service of its own.
+            (run.exit, run.cause) = (end.exit, end.cause)
+            terminate(run, checks, because: end.reason, killAt: now + plan.grace, at: now, &actions)
+        case (.gone?, .terminating(var run, let reason, _)):
+            run.exit = run.exit ?? .status(0)
+            kill(run, because: reason, at: now, &actions)
+        case (.gone?, _):
+            change { $0.exit = $0.exit ?? .signal(9) }
+            actions.append(.killAll)
+        case (nil, _), (.active?, _), (.activating?, _), (.ended?, _): break
+        }
+    }
+}

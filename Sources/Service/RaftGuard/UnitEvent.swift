@@ -1,0 +1,113 @@
+package import Raft
+
+/// Everything that a ``UnitKeeper`` can do; each action covers all units.
+package enum UnitAction: Hashable, Sendable {
+    /// Allow systemd to start the units, which get this term.
+    case openGate(Term)
+
+    /// Keep systemd from starting the units; a start that has passed the gate goes on.
+    case shutGate
+
+    /// Shut the gate, kill the processes of the units, and report ``UnitEvent/killed(isEmpty:)``.
+    case kill
+
+    /// Send a request to systemd, without waiting for its answer.
+    case ask(UnitRequest)
+
+    /// The units have ended: stop listening to systemd.
+    case finish
+}
+
+/// A request to systemd; its answer has the state of the units after the request.
+package enum UnitRequest: Hashable, Sendable {
+    /// Forget the earlier failures of the units, and start them.
+    case start
+
+    /// Only ask for the state.
+    case watch
+
+    /// Stop the units, and forget their failures if `resets`.
+    case stop(resets: Bool)
+
+    /// Ask whether the units have ended, and forget their failures if `resets`.
+    case awaitEnd(resets: Bool)
+}
+
+/// Everything that can happen to a ``UnitKeeper``.
+package enum UnitEvent: Hashable, Sendable {
+    /// systemd has answered the request, with one status for each unit.
+    case answered([UnitStatus], isShuttingDown: Bool = false)
+
+    /// The connection to systemd is lost, and with it the request, if there was one.
+    case disconnected
+
+    /// The gate cannot be opened, or systemd refuses the start, for this reason.
+    case refused(String)
+
+    /// systemd says that something about the units may have changed.
+    case changed
+
+    /// The result of ``UnitAction/kill``: whether the gate is shut and no process is left.
+    case killed(isEmpty: Bool)
+}
+
+/// The state of a unit, as systemd reports it.
+package struct UnitStatus: Hashable, Sendable {
+    package enum State: Hashable, Sendable {
+        /// The unit is stopped, or has failed.
+        case inactive
+        /// The unit starts or stops.
+        case changing
+        /// The unit has ended, and `Restart=` is about to start it again.
+        case awaitingRestart
+        case active
+    }
+
+    package var name: String
+    package var state: State
+
+    /// Whether systemd has an order for the unit, as it does throughout `systemctl restart`.
+    package var hasJob: Bool
+
+    /// The main process; 0 if there is none.
+    package var process: UInt32 = 0
+
+    /// How often `Restart=` has started the unit since its last start by hand.
+    package var restarts: UInt32 = 0
+
+    /// systemd's word for the failure of the last run, such as `timeout`; `nil` if it succeeded.
+    package var failure: String?
+
+    /// How the last main process ended.
+    package var exit = ProcessEnd.status(0)
+
+    package init(_ name: String, _ state: State, hasJob: Bool = false) {
+        (self.name, self.state, self.hasJob) = (name, state, hasJob)
+    }
+}
+
+/// Counts how often systemd has restarted one unit recently.
+struct RestartCount: Hashable, Sendable {
+    /// systemd's own count, and the same with a restart that is about to happen.
+    private var reported: UInt32 = 0, counted: UInt32 = 0
+    private var times: [Instant] = []
+
+    /// This many restarts within this span count as the end of the unit.
+    ///
+    /// systemd's own limit does not end a unit that loops with a pause of a few seconds.
+    static let limit = 3
+    static let span = Duration.seconds(60)
+
+    var isExceeded: Bool { times.count >= Self.limit }
+
+    mutating func note(_ status: UnitStatus, at now: Instant) {
+        // A start by hand resets systemd's count.
+        if status.restarts < reported { counted = 0 }
+        reported = status.restarts
+        let count = status.restarts + (status.state == .awaitingRestart ? 1 : 0)
+        times.removeAll { $0 + Self.span < now }
+        guard count > counted else { return }
+        times += repeatElement(now, count: min(Int(count - counted), Self.limit))
+        counted = count
+    }
+}

@@ -1,0 +1,217 @@
+package import Raft
+
+/// Starts systemd's units behind their gate, watches them, and ends them.
+///
+/// This is a value like the guard that owns it. The daemon has one too, for the units that a lost
+/// guard or an earlier run has left behind.
+///
+/// A start that has passed the gate survives a kill. So the units are gone only when systemd has
+/// called them inactive after the gate was shut, and no process is left after that.
+package struct UnitKeeper: Hashable, Sendable {
+    private enum Phase: Hashable {
+        case idle
+        /// systemd must accept the start by this instant.
+        case starting(limit: Instant)
+        /// The process is the main one of the first unit; `nil` until all units are active.
+        case running(process: UInt32?)
+        /// A unit has ended by itself, and the owner is about to stop the others.
+        case failed
+        case stopping
+        /// The keeper kills whatever enters the units, and never waits for systemd to do so.
+        case killing(next: Instant, areInactive: Bool)
+    }
+
+    /// A change that the owner has to know.
+    package enum News: Hashable, Sendable {
+        case active(process: UInt32)
+        case activating
+        /// A unit has ended by itself, or cannot be started.
+        case ended(CommandEnd)
+        /// Nothing is left of the units, and nothing can start them.
+        case gone
+    }
+
+    private var phase = Phase.idle
+    /// The request that is under way, and the next one.
+    private var asked: UnitRequest?, wanted: UnitRequest?
+    /// When to ask again, if systemd says nothing before.
+    private var nextLook: Instant?
+    /// When to connect again.
+    private var pauseEnd: Instant?
+    private var restarts: [RestartCount] = []
+    /// Whether to forget failures; the operator should see one that the keeper has not caused.
+    private var resets = true
+    private var isFinishing = false
+
+    /// How long systemd may take to accept a start.
+    static let longestSilence = Duration.seconds(10)
+
+    /// The pause between two kills, between two attempts to connect, and between two questions
+    /// about units that start or stop.
+    static let killPause = Duration.milliseconds(2)
+    static let connectionPause = Duration.milliseconds(20)
+    static let lookInterval = Duration.milliseconds(250)
+
+    package init() {}
+
+    /// Whether nothing of the units runs, as far as this keeper has started or ended them.
+    package var isIdle: Bool { phase == .idle }
+
+    /// When the keeper next needs ``advance(at:)``; `nil` if it only waits for systemd.
+    package var deadline: Instant? {
+        let own: Instant? =
+            switch phase {
+            case .starting(let instant), .killing(let instant, _): instant
+            case .idle, .running, .failed, .stopping: nil
+            }
+        return [own, pauseEnd, nextLook].compactMap(\.self).min()
+    }
+
+    package mutating func start(in term: Term, at now: Instant) -> [UnitAction] {
+        (phase, wanted) = (.starting(limit: now + Self.longestSilence), .start)
+        return [.openGate(term)]
+    }
+
+    /// Asks systemd to stop the units, whoever has started them.
+    package mutating func stop() -> [UnitAction] {
+        guard !isEnding else { return [] }
+        (phase, wanted) = (.stopping, .stop(resets: resets))
+        return [.shutGate]
+    }
+
+    /// Kills the units, whoever has started them.
+    package mutating func kill(at now: Instant) -> [UnitAction] {
+        if case .killing = phase { return [] }
+        _ = stop()
+        phase = .killing(next: now + Self.killPause, areInactive: false)
+        return [.kill]
+    }
+
+    private var isEnding: Bool {
+        switch phase {
+        case .stopping, .killing: true
+        case .idle, .starting, .running, .failed: false
+        }
+    }
+
+    /// Whether systemd has had its time to accept the start.
+    package func isStartOverdue(at now: Instant) -> Bool {
+        if case .starting(let limit) = phase { now >= limit } else { false }
+    }
+
+    /// Returns the actions that are due; call this after each of the other methods.
+    package mutating func advance(at now: Instant) -> [UnitAction] {
+        guard !isFinishing else {
+            self = UnitKeeper()
+            return [.finish]
+        }
+        var actions: [UnitAction] = []
+        if case .killing(let next, let areInactive) = phase, now >= next {
+            phase = .killing(next: now + Self.killPause, areInactive: areInactive)
+            actions.append(.kill)
+        }
+        if nextLook.map({ now >= $0 }) == true { look() }
+        if pauseEnd.map({ now >= $0 }) == true { pauseEnd = nil }
+        if asked == nil, pauseEnd == nil, let request = wanted.take() {
+            asked = request
+            actions.append(.ask(request))
+        }
+        return actions
+    }
+
+    private mutating func look() {
+        nextLook = nil
+        switch phase {
+        case .starting, .running: wanted = wanted ?? .watch
+        case .stopping, .killing(_, false): wanted = wanted ?? .awaitEnd(resets: resets)
+        case .idle, .failed, .killing(_, true): break
+        }
+    }
+}
+
+// What systemd and the kernel say.
+extension UnitKeeper {
+    /// Notes an event, and returns the news that it brings.
+    package mutating func note(_ event: UnitEvent, at now: Instant) -> News? {
+        switch event {
+        case .changed: look()
+        case .disconnected where isIdle: break
+        case .disconnected:
+            // `systemctl daemon-reexec` closes the connection, and may lose an order.
+            asked = nil
+            pauseEnd = now + Self.connectionPause
+            if case .starting = phase { wanted = .start }
+            if isEnding { wanted = .stop(resets: resets) }
+            look()
+        case .refused(let reason):
+            guard case .starting = phase else { break }
+            return fail(CommandEnd(.status(1), because: .itself, cause: "cannot start: \(reason)"))
+        case .killed(let isEmpty):
+            guard isEmpty, case .killing(_, areInactive: true) = phase else { break }
+            (phase, isFinishing) = (.idle, true)
+            return .gone
+        case .answered(let units, let isShuttingDown):
+            switch asked.take() {
+            case .start?, .watch?: return watch(units, isShuttingDown, at: now)
+            case .stop?, .awaitEnd?: awaitEnd(of: units, at: now)
+            case nil: break
+            }
+        }
+        return nil
+    }
+
+    private mutating func awaitEnd(of units: [UnitStatus], at now: Instant) {
+        guard units.allSatisfy({ $0.state == .inactive }) else {
+            return nextLook = now + Self.lookInterval
+        }
+        // With `KillMode=process`, an inactive unit may still have processes.
+        (phase, wanted, nextLook) = (.killing(next: now, areInactive: true), nil, nil)
+    }
+
+    private mutating func watch(
+        _ units: [UnitStatus], _ isShuttingDown: Bool, at now: Instant
+    ) -> News? {
+        if case .starting = phase {
+            (phase, restarts) = (.running(process: nil), units.map { _ in RestartCount() })
+        }
+        guard case .running(let known) = phase else { return nil }
+        for (index, unit) in zip(restarts.indices, units) {
+            restarts[index].note(unit, at: now)
+            let loops = restarts[index].isExceeded
+            guard loops || unit.state == .inactive && !unit.hasJob else { continue }
+            return fail(unit.end(loops: loops, isShuttingDown, isAlone: units.count == 1))
+        }
+        let process = units.allSatisfy { $0.state == .active } ? units.first?.process : nil
+        (phase, nextLook) = (
+            .running(process: process), process == nil ? now + Self.lookInterval : nil
+        )
+        guard process != known else { return nil }
+        return process.map { .active(process: $0) } ?? .activating
+    }
+
+    private mutating func fail(_ end: CommandEnd) -> News {
+        (phase, resets) = (.failed, false)
+        return .ended(end)
+    }
+}
+
+extension UnitStatus {
+    /// The end of the service, which this unit has caused.
+    fileprivate func end(loops: Bool, _ isShuttingDown: Bool, isAlone: Bool) -> CommandEnd {
+        guard !isShuttingDown else {
+            let cause = "was stopped, because the machine shuts down"
+            return CommandEnd(.status(0), because: .shutdown, cause: cause)
+        }
+        let span = RestartCount.span.milliseconds / 1_000
+        let event =
+            loops
+            ? "ended \(RestartCount.limit) times within \(span) s"
+            : failure.map { "failed (\($0))" } ?? "has stopped"
+        // A unit can fail although its main process has not, as in `ExecStartPre=`.
+        let hasFailed = (loops || failure != nil) && exit == .status(0)
+        return CommandEnd(
+            hasFailed ? .status(1) : exit, because: .itself,
+            cause: (isAlone ? event : "ended, because \(name) \(event)")
+                + ": see journalctl -u \(name)")
+    }
+}

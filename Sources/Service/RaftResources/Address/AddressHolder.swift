@@ -1,0 +1,108 @@
+internal import RaftCommandLine
+package import RaftGuard
+internal import RaftPOSIX
+
+/// Adds the floating addresses to this machine, announces them, and removes them.
+///
+/// Each of these takes a few system calls, and starts no process.
+package final class AddressHolder {
+    private let addresses: [FloatingAddress]
+    private let routing: RoutingSocket
+    private let frames: FrameSocket?
+
+    /// The addresses as they were added last, and the interface of each.
+    private var held: [(InterfaceAddress, NetworkInterface)] = []
+
+    /// Opens the sockets.
+    ///
+    /// Only a holder that `announces` keeps its socket for frames. That socket would delay the death
+    /// of the daemon by 10 ms, and with it the hand-over.
+    ///
+    /// - Throws: ``ResourceProblem``, if this process lacks the rights.
+    package init(_ addresses: [FloatingAddress], announces: Bool) throws(ResourceProblem) {
+        self.addresses = addresses
+        routing = try ResourceProblem.calling(for: "--floating-ip", RoutingSocket.init)
+        let rights = FloatingAddress.capabilities
+        guard routing.mayChangeAddresses, let frames = try? FrameSocket() else {
+            throw ResourceProblem(
+                "--floating-ip needs the rights to add and to announce an address: run raftd as "
+                    + "root, or give its unit AmbientCapabilities=\(rights) and "
+                    + "CapabilityBoundingSet=\(rights)")
+        }
+        self.frames = announces ? frames : nil
+    }
+
+    /// Adds the addresses, or renews them; returns the outcome for the guard.
+    package func hold() -> GuardInput {
+        var (isNew, added) = (false, [(InterfaceAddress, NetworkInterface)]())
+        do throws(ResourceProblem) {
+            for floating in addresses {
+                let present = try floating.present(routing)
+                let place = try floating.place(among: present, routing)
+                let index = place.interface.index
+                // With another prefix, the kernel would add an IPv4 address a second time.
+                let known = present.first {
+                    $0.address == floating.address && $0.interface == index
+                }
+                let address = InterfaceAddress(
+                    floating.address, prefix: known?.prefix ?? place.prefix, on: index,
+                    isPermanent: false)
+                try add(address, to: place.interface)
+                added.append((address, place.interface))
+                // The neighbours have heard nothing if the interface had no carrier.
+                isNew = isNew || known == nil || !held.contains { $0.1 == place.interface }
+            }
+        } catch {
+            return .addressRefused("\(error)")
+        }
+        held = added
+        return .addressHeld(isNew: isNew)
+    }
+
+    private func add(
+        _ address: InterfaceAddress, to interface: NetworkInterface
+    ) throws(ResourceProblem) {
+        do {
+            try routing.add(address, forSeconds: GuardPlan.addressLifetime)
+        } catch {
+            throw ResourceProblem(
+                "\(address.address.hostText) cannot be added to \(interface.name.printable): "
+                    + "\(error.number)")
+        }
+    }
+
+    /// Announces the addresses; a failure counts as a lost frame.
+    package func announce() {
+        for (held, interface) in held {
+            guard let own = interface.hardwareAddress else { continue }
+            let frame = NeighbourFrames(about: held.address, from: own)
+                .announcement(isRouter: held.address.family == .ipv6 && interface.forwardsIPv6)
+            try? frames?.send(frame, through: interface.index)
+        }
+    }
+
+    /// Removes the addresses, whoever has added them.
+    ///
+    /// A permanent address stays unless it is on the interface of the floating one, because it may
+    /// be this machine's only address. If the removal fails, the address still expires.
+    package func release() {
+        held = []
+        for floating in addresses {
+            let present = (try? floating.present(routing)) ?? []
+            for found in present where found.address == floating.address {
+                let isOwn =
+                    !found.isPermanent
+                    || (try? floating.place(among: present, routing))?.interface.index
+                        == found.interface
+                if isOwn { try? routing.remove(found) }
+            }
+        }
+    }
+}
+
+extension NetworkInterface {
+    fileprivate var forwardsIPv6: Bool {
+        let setting = try? WholeFile.read("/proc/sys/net/ipv6/conf/\(name)/forwarding", atMost: 1)
+        return setting.map { $0 != [UInt8(ascii: "0")] } ?? false
+    }
+}

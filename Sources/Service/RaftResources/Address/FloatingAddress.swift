@@ -1,0 +1,103 @@
+package import RaftPOSIX
+internal import RaftCommandLine
+
+/// An address that moves with the leader: `ADDRESS[/PREFIX][%INTERFACE]`.
+package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
+    /// The address, without a port and without a scope.
+    package let address: SocketAddress
+
+    /// The length of its network's prefix, which counts only if the interface lacks that network.
+    package let prefix: Int?
+
+    /// The name of its interface; `nil` for the one whose network contains the address.
+    package let interface: String?
+
+    /// The rights to add an address and to announce it, as systemd writes them.
+    package static let capabilities = "CAP_NET_ADMIN CAP_NET_RAW"
+
+    /// Where an address belongs on this machine.
+    package struct Placement: Hashable, Sendable {
+        package let interface: NetworkInterface
+        package let prefix: Int
+
+        /// Why clients cannot reach the address there; `nil` if they can.
+        package var problem: String? {
+            guard interface.isUp else { return "\(interface.name.printable) is down" }
+            return interface.hasCarrier ? nil : "\(interface.name.printable) has no carrier"
+        }
+    }
+
+    /// Parses an address; `nil` for a name, and for an address that no single machine can have.
+    package init?(_ text: String) {
+        let named = text.split(separator: "%", omittingEmptySubsequences: false)
+        let parts = named[0].split(separator: "/", omittingEmptySubsequences: false)
+        guard named.count <= 2, parts.count <= 2,
+            let address = SocketAddress(host: String(parts[0]), port: 0), !address.isWildcard,
+            !address.isMulticast, !address.isBroadcast
+        else { return nil }
+        self.address = address
+        prefix = parts.count == 2 ? UInt8(parts[1]).map(Int.init) ?? 0 : nil
+        interface = named.count == 2 ? String(named[1]) : nil
+        guard (1...bits).contains(prefix ?? bits), interface?.isInterfaceName ?? true else {
+            return nil
+        }
+    }
+
+    package var description: String {
+        host + (prefix.map { "/\($0)" } ?? "") + (interface.map { "%\($0)" } ?? "")
+    }
+
+    /// The address alone, in its shortest form.
+    package var host: String { address.hostText }
+
+    private var bits: Int { address.family == .ipv4 ? 32 : 128 }
+
+    /// Finds the interface for the address.
+    ///
+    /// - Throws: ``ResourceProblem``, if this machine lacks the interface or the network.
+    package func place() throws(ResourceProblem) -> Placement {
+        let routing = try ResourceProblem.calling(for: host, RoutingSocket.init)
+        return try place(among: present(routing), routing)
+    }
+
+    /// Why this machine cannot serve at the address at present; `nil` if it can.
+    package var problem: String? {
+        do { return try place().problem } catch { return "\(error)" }
+    }
+
+    /// The addresses of this machine that are of the same family.
+    func present(_ routing: RoutingSocket) throws(ResourceProblem) -> [InterfaceAddress] {
+        try ResourceProblem.calling(for: host) { () throws(SystemError) in
+            try routing.addresses(address.family)
+        }
+    }
+
+    func place(
+        among present: [InterfaceAddress], _ routing: RoutingSocket
+    ) throws(ResourceProblem) -> Placement {
+        let networks = present.filter { $0.address != address && $0.networkContains(address) }
+        let nearest = networks.max { $0.prefix < $1.prefix }
+        guard interface != nil || nearest != nil else {
+            throw ResourceProblem("no interface has a network that contains \(host)")
+        }
+        let found = try ResourceProblem.calling(for: host) { () throws(SystemError) in
+            try routing.interface(
+                named: interface, index: interface == nil ? nearest?.interface ?? 0 : 0)
+        }
+        guard let found else {
+            throw ResourceProblem("there is no interface \((interface ?? "for \(host)").printable)")
+        }
+        // With the network's own prefix, it could become the primary address. It would then be the
+        // source of outgoing traffic, and its removal would take the machine's own address along.
+        let hasNetwork = networks.contains { $0.interface == found.index }
+        return Placement(interface: found, prefix: hasNetwork ? bits : prefix ?? bits)
+    }
+}
+
+extension String {
+    /// Whether Linux allows this name for an interface.
+    fileprivate var isInterfaceName: Bool {
+        (1...15).contains(systemBytes.count)
+            && !contains { $0 == "/" || $0 == ":" || $0.isWhitespace }
+    }
+}

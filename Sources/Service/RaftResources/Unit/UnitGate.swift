@@ -1,0 +1,92 @@
+/// The name of a systemd service, with its suffix.
+package struct UnitName: Hashable, Sendable, CustomStringConvertible {
+    package let description: String
+
+    private static let otherKinds = [
+        "socket", "timer", "target", "mount", "automount", "swap", "path", "slice", "scope",
+        "device",
+    ]
+
+    /// Parses `nginx` or `nginx.service`; `nil` for a template, and for another kind of unit.
+    package init?(_ text: String) {
+        description = text.hasSuffix(".service") ? text : text + ".service"
+        let stem = description.dropLast(".service".count)
+        guard description.utf8.count <= 255, !stem.isEmpty, stem.first != "@", stem.last != "@",
+            stem.utf8.allSatisfy({ $0.isPlain || ":\\@".utf8.contains($0) }),
+            !Self.otherKinds.contains(where: { text.hasSuffix(".\($0)") })
+        else { return nil }
+    }
+}
+
+/// Keeps a unit from starting on a machine without the lease.
+///
+/// A drop-in makes each start of the unit depend on a file, which the guard creates and removes.
+package struct UnitGate: Hashable, Sendable {
+    package let unit: UnitName
+    private let cluster: String
+
+    package init(_ unit: UnitName, cluster: String) {
+        (self.unit, self.cluster) = (unit, cluster.plain)
+    }
+
+    /// The runtime directory of `raftd@CLUSTER`, which systemd removes when that unit ends.
+    var directory: String { "/run/raft/\(cluster)" }
+
+    /// The file that exists while the unit may start.
+    var path: String { "\(directory)/\(unit.description.plain).gate" }
+
+    /// The file with the variables of the unit, which exists until the unit has ended.
+    var environmentPath: String { "\(directory)/\(unit.description.plain).env" }
+
+    package var dropInPath: String { "/etc/systemd/system/\(unit).d/raft-\(cluster).conf" }
+
+    /// The text of the drop-in.
+    ///
+    /// systemd skips `ConditionPathExists=` at a restart. The `+` lifts the unit's sandbox, which
+    /// may forbid every other program.
+    package var dropIn: String {
+        """
+        [Service]
+        ExecCondition=+/usr/bin/test -e \(path)
+        EnvironmentFile=-\(environmentPath)
+
+        """
+    }
+
+    /// The lines for `[Service]` of `raftd@NAME` with these units.
+    ///
+    /// They let `raftd` end the units, and let systemd do so if `raftd` and its guard are both dead
+    /// or frozen.
+    package static func supervision(of gates: [UnitGate]) -> [String] {
+        ["User=root", "WatchdogSec=2500ms", "WatchdogSignal=SIGKILL"] + gates.map(\.lastResort)
+    }
+
+    private var lastResort: String {
+        let name = unit.description.split(separator: "\\", omittingEmptySubsequences: false)
+            .joined(separator: "\\\\")
+        let script =
+            #"[ -e \#(environmentPath) ] || exit 0; rm -f \#(path); "#
+            + #"systemctl stop --no-block -- "$$0"; systemctl kill --signal=KILL -- "$$0""#
+        return "ExecStopPost=-/bin/sh -c '\(script)' \(name)"
+    }
+}
+
+extension UInt8 {
+    var isLetterOrDigit: Bool {
+        let character = Character(Unicode.Scalar(self))
+        return character.isASCII && (character.isLetter || character.isNumber)
+    }
+
+    /// Whether the byte means nothing special to systemd, to a shell, or in a path.
+    fileprivate var isPlain: Bool { isLetterOrDigit || "-_.".utf8.contains(self) }
+}
+
+extension String {
+    /// The text as a part of a path: each special byte becomes `+` and two digits.
+    fileprivate var plain: String {
+        let areDots = allSatisfy { $0 == "." }
+        return utf8.map { byte in
+            byte.isPlain && !areDots ? String(Unicode.Scalar(byte)) : "+\(byte.hexadecimal)"
+        }.joined()
+    }
+}

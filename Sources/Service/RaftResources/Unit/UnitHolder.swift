@@ -1,0 +1,184 @@
+internal import Raft
+internal import RaftCommandLine
+package import RaftGuard
+package import RaftPOSIX
+
+/// Performs what a `UnitKeeper` (of RaftGuard) decides: at the gates, in the control groups, and
+/// with systemd.
+///
+/// Nothing here blocks or starts a process.
+package final class UnitHolder {
+    private let gates: [UnitGate]
+    private let variables: String
+
+    /// The control group of each unit; a reload of systemd may move it to another slice.
+    private var groups: [String]
+
+    private var connection: SystemdConnection?
+
+    /// The calls of the request that is under way, and their replies so far.
+    private var calls: [BusCall] = [], replies: [BusMessage] = []
+
+    /// Holds units for the peer with this id in this cluster.
+    package init(_ units: [InstalledUnit], cluster: String, id: String) {
+        gates = units.map { UnitGate($0.name, cluster: cluster) }
+        groups = units.map(\.controlGroup)
+        let quoted = cluster.map { "\\\"$`".contains($0) ? "\\\($0)" : "\($0)" }.joined()
+        variables = "RAFT_CLUSTER=\"\(quoted)\"\nRAFT_ID=\(id)\n"
+    }
+
+    /// The descriptor to wait on before ``receive()``; `nil` while there is no connection.
+    package var descriptor: CInt? { connection?.descriptor }
+
+    /// Whether an earlier run has started the units, and has not seen their end.
+    package var wereAbandoned: Bool { gates.contains { WholeFile.exists($0.environmentPath) } }
+
+    /// Performs an action, and returns its immediate results.
+    package func perform(_ action: UnitAction) -> [UnitEvent] {
+        switch action {
+        case .openGate(let term):
+            do { try openGates(in: term) } catch { return [.refused("\(error)")] }
+        case .shutGate: _ = shutGates()
+        case .kill:
+            let areShut = shutGates()
+            return [.killed(isEmpty: groups.map(Self.kill).allSatisfy(\.self) && areShut)]
+        case .ask(let request): return ask(request)
+        case .finish:
+            disconnect()
+            for gate in gates { try? WholeFile.remove(gate.environmentPath) }
+        }
+        return []
+    }
+
+    private func openGates(in term: Term) throws(SystemError) {
+        for gate in gates {
+            try WholeFile.makeReadableDirectory("/run/raft")
+            try WholeFile.makeReadableDirectory(gate.directory)
+            try WholeFile.write(variables + "RAFT_TERM=\(term)\n", to: gate.environmentPath)
+            try WholeFile.write("", to: gate.path)
+        }
+    }
+
+    /// Returns whether all gates are shut.
+    private func shutGates() -> Bool {
+        gates.map { try? WholeFile.remove($0.path) }.allSatisfy { $0 != nil }
+    }
+
+    /// Kills the processes of a control group, and returns whether none was left.
+    private static func kill(_ group: String) -> Bool {
+        do throws(SystemError) {
+            let events = try WholeFile.read("\(group)/cgroup.events", atMost: 256)
+            if events.starts(with: "populated 0".utf8) { return true }
+            try WholeFile.write("1", to: "\(group)/cgroup.kill")
+            return false
+        } catch {
+            return error.number == .notFound || error.number == .noSuchDevice
+        }
+    }
+
+    /// The processes in the units, without those in groups below theirs.
+    package var processes: [ProcessID] {
+        groups.flatMap { (try? WholeFile.read("\($0)/cgroup.procs", atMost: .max)) ?? [] }
+            .split(separator: UInt8(ascii: "\n"))
+            .compactMap {
+                CInt(String(decoding: $0, as: UTF8.self)).flatMap(ProcessID.init(rawValue:))
+            }
+    }
+}
+
+// The conversation with systemd.
+extension UnitHolder {
+    private var units: [UnitName] { gates.map(\.unit) }
+
+    private func ask(_ request: UnitRequest) -> [UnitEvent] {
+        guard let connection = connection ?? (try? SystemdConnection()) else {
+            return [.disconnected]
+        }
+        (self.connection, calls, replies) = (connection, calls(for: request), [])
+        connection.queue(calls)
+        return receive()
+    }
+
+    private func disconnect() { (connection, calls, replies) = (nil, [], []) }
+
+    private func calls(for request: UnitRequest) -> [BusCall] {
+        func properties(_ names: String...) -> [BusCall] {
+            units.flatMap { unit in names.map { .property($0, of: unit) } }
+        }
+        // A kill counts as a failure, and a few quick starts would hit the unit's start limit.
+        let reset = units.map { BusCall.manager("ResetFailedUnit", "\($0)") }
+        switch request {
+        case .start:
+            return reset + units.map { .manager("StartUnit", "\($0)", "replace") }
+                + calls(for: .watch)
+        case .watch:
+            // In this order, a restart between two calls is not counted twice.
+            return properties("NRestarts") + [.list(units), .property("SystemState")]
+                + properties("MainPID", "Result", "ExecMainCode", "ExecMainStatus", "ControlGroup")
+        case .stop(let resets):
+            return units.map { .manager("StopUnit", "\($0)", "replace") }
+                + properties("ControlGroup")
+                + calls(for: .awaitEnd(resets: resets))
+        case .awaitEnd(let resets): return [.list(units)] + (resets ? reset : [])
+        }
+    }
+
+    /// Reads what systemd has sent.
+    package func receive() -> [UnitEvent] {
+        guard let connection else { return [] }
+        guard let messages = try? connection.exchange() else {
+            disconnect()
+            return [.disconnected]
+        }
+        replies += messages.filter { $0.kind != .signal }
+        let paths = messages.isEmpty ? [] : units.map(\.objectPath)
+        let hasChanged = messages.contains { paths.contains($0.path) || $0.member == "JobRemoved" }
+        let isAnswered = !calls.isEmpty && replies.count >= calls.count
+        return (isAnswered ? takeAnswer() : []) + (hasChanged ? [.changed] : [])
+    }
+
+    private func takeAnswer() -> [UnitEvent] {
+        let answers = Array(zip(calls, replies))
+        (calls, replies) = ([], [])
+        func value(_ call: BusCall) -> BusValue {
+            answers.first { $0 == call && $1.kind == .reply }?.1.body[0] ?? .list([])
+        }
+        let entries = value(.list(units)).list
+        guard entries.count == units.count else {
+            disconnect()
+            return [.disconnected]
+        }
+        for (index, unit) in units.enumerated() {
+            let group = value(.property("ControlGroup", of: unit)).text
+            if !group.isEmpty { groups[index] = InstalledUnit.hierarchy + group }
+        }
+        let statuses = zip(units, entries).map { unit, entry in
+            UnitStatus(unit, entry) { value(.property($0, of: unit)) }
+        }
+        let isShuttingDown = value(.property("SystemState")).text == "stopping"
+        let refusal = answers.first { $0.member == "StartUnit" && $1.kind == .error }
+        let refused = isShuttingDown ? nil : refusal?.1.body[0].text
+        return (refused.map { [.refused($0.printable)] } ?? [])
+            + [.answered(statuses, isShuttingDown: isShuttingDown)]
+    }
+}
+
+extension UnitStatus {
+    /// Reads an entry of `ListUnitsByNames`, and the properties of its unit.
+    init(_ unit: UnitName, _ entry: BusValue, property: (String) -> BusValue) {
+        let state: State =
+            switch entry[3].text {
+            case "inactive", "failed": .inactive
+            case "active", "reloading", "refreshing": .active
+            case _: entry[4].text == "auto-restart" ? .awaitingRestart : .changing
+            }
+        self.init("\(unit)", state, hasJob: entry[7].number != 0)
+        process = UInt32(truncatingIfNeeded: property("MainPID").number)
+        restarts = UInt32(truncatingIfNeeded: property("NRestarts").number)
+        let result = property("Result").text
+        failure = ["", "success"].contains(result) ? nil : result
+        // The code is 1 after an exit, and higher after a signal (`waitid(2)`).
+        let value = UInt32(truncatingIfNeeded: property("ExecMainStatus").number)
+        exit = property("ExecMainCode").number > 1 ? .signal(value) : .status(value)
+    }
+}

@@ -1,0 +1,156 @@
+internal import Raft
+internal import RaftGuard
+internal import RaftServer
+
+/// Records how the command's runs have ended, and decides what follows.
+struct CommandAttempts: Hashable, Sendable {
+    private let settings: CommandSettings
+
+    /// How often the command has ended by itself.
+    private(set) var exits: UInt64 = 0
+
+    /// How many of these ends came before the answer, and whether the last end did.
+    private(set) var standbyExits: UInt64 = 0
+    private(set) var wasStandby = false
+
+    /// How many runs in a row have failed, and how long a run must last to end that series.
+    private var failures: UInt64 = 0
+    private var probation = Duration.zero
+
+    /// The last exit status, as a shell reports it.
+    private(set) var lastStatus: UInt32?
+
+    /// Advice on how to start the command, if its last end suggests any.
+    private(set) var advice: String?
+
+    private(set) var pauseEnd = Instant.zero
+
+    /// Each pause is twice as long as the last, until a run was long enough to be healthy.
+    private var nextPause = CommandAttempts.pauses.lowerBound
+
+    /// The leadership that renewed its lease too late: once is an accident, but twice is not.
+    private var lateTerm: Term?
+
+    /// Why the last start failed; each reason is logged once.
+    private var loggedFailure: StartFailure?
+
+    /// The pauses before the command restarts, or its clean-up is repeated: the first and the longest.
+    static let pauses = Duration.milliseconds(100)...Duration.seconds(10)
+
+    /// How long no leader hands over to this peer after a resignation, as a multiple of the pause
+    /// before a restart: from 10 s to 1,000 s.
+    private static let resignation = 100
+
+    /// After a run of this length, the next pause is the shortest again.
+    private static let healthyAfter = Duration.seconds(60)
+
+    /// A command no longer counts as failing once it has run for twice as long as the last time,
+    /// within these limits.
+    private static let probations = Duration.seconds(5)...healthyAfter
+
+    /// The peer's reaction if its command has ended by itself, or cannot be started.
+    enum Consequence: Hashable, Sendable {
+        case restart(after: Duration)
+        /// Hand over. During this span, no leader hands over to this peer for its priority alone.
+        case resign(for: Duration)
+        case exit(status: Int32)
+    }
+
+    init(_ settings: CommandSettings) { self.settings = settings }
+
+    /// Notes the end of a run, and returns the consequence.
+    ///
+    /// Without one, the next start comes at once: the server ordered the end, or a lease was about
+    /// to end for the first time.
+    mutating func finish(
+        _ run: CommandRun, _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy,
+        _ turn: inout ServiceTurn
+    ) -> Consequence? {
+        let length = turn.now - run.ordered
+        if length >= Self.healthyAfter { (nextPause, failures) = (Self.pauses.lowerBound, 0) }
+        let exitsBefore = exits
+        let next = run.isStopping ? nil : consequence(of: end, in: run.term, policy, at: turn.now)
+        count(runOf: length, hasFailed: exits > exitsBefore)
+        wasStandby = run.isStandby
+        if wasStandby { standbyExits += exits - exitsBefore }
+        lateTerm = end.reason == .lease ? run.term : nil
+        lastStatus = end.exit?.statusOfShell
+        advice =
+            end.isInBackground ? "it goes into the background; start it in the foreground" : nil
+        if !end.cause.isEmpty { advice = "it \(end.cause)" }
+        loggedFailure = nil
+        // Of an address alone, the log has said already that it is removed.
+        guard settings.plan.service != .nothing || end.reason != .ordered else { return next }
+        turn.note(.commandEnded(settings, end, then: next))
+        return next
+    }
+
+    private mutating func count(runOf length: Duration, hasFailed: Bool) {
+        if hasFailed {
+            failures += 1
+            probation = min(max(length * 2, Self.probations.lowerBound), Self.probations.upperBound)
+        } else if length >= probation {
+            failures = 0
+        }
+    }
+
+    /// How often in a row the command has failed; `nil` unless it keeps failing, although its
+    /// present run has lasted this long.
+    func failures(despiteRunOf length: Duration) -> UInt64? {
+        failures > 1 && length < probation ? failures : nil
+    }
+
+    private mutating func consequence(
+        of end: CommandEnd, in term: Term, _ policy: CommandSettings.ExitPolicy, at now: Instant
+    ) -> Consequence? {
+        switch end.reason {
+        case .itself, .check:
+            exits += 1
+            return pause(policy, status: end.statusOfDaemon, at: now)
+        // The machine is to blame, so a restart on it would not help.
+        case .address, .shutdown: return pause(.resign, status: 0, at: now)
+        case .lease where lateTerm == term:
+            // The network is to blame and not the command, so the pause does not grow.
+            pauseEnd = now + Self.pauses.lowerBound
+            return .restart(after: Self.pauses.lowerBound)
+        case .lease, .ordered: return nil
+        }
+    }
+
+    /// Notes that the command cannot be started, which counts as an end.
+    mutating func fail(
+        _ failure: StartFailure, wasStopping: Bool, _ turn: inout ServiceTurn
+    ) -> Consequence? {
+        if failure != loggedFailure { turn.note(.commandCannotStart(settings.name, failure)) }
+        loggedFailure = wasStopping ? nil : failure
+        let policy = settings.isStandby ? .restart : settings.exitPolicy
+        let next = pause(policy, status: 127, at: turn.now)
+        return wasStopping ? nil : next
+    }
+
+    private mutating func pause(
+        _ policy: CommandSettings.ExitPolicy, status: UInt32, at now: Instant
+    ) -> Consequence {
+        let pause = nextPause
+        pauseEnd = now + pause
+        nextPause = min(pause * 2, Self.pauses.upperBound)
+        return switch policy {
+        case .restart: .restart(after: pause)
+        case .resign: .resign(for: pause * Self.resignation)
+        case .exit: .exit(status: Int32(clamping: status))
+        }
+    }
+
+    mutating func endPause() { (pauseEnd, nextPause) = (.zero, Self.pauses.lowerBound) }
+}
+
+extension CommandEnd {
+    /// The exit status of `raftd` if it has to exit with its command.
+    ///
+    /// A command whose check failed may exit with status 0, and then a service manager would not
+    /// start the peer again.
+    fileprivate var statusOfDaemon: UInt32 {
+        let status = exit?.statusOfShell ?? 1
+        return reason == .check ? max(status, 1) : status
+    }
+}

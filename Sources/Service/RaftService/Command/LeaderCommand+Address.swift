@@ -1,0 +1,67 @@
+internal import Raft
+internal import RaftGuard
+internal import RaftServer
+internal import RaftWire
+
+// The floating addresses, which the guard holds beside the command.
+extension LeaderCommand {
+    /// Notes whether the interfaces allow this machine to serve at the addresses.
+    mutating func noteNetwork(problem: String?, _ turn: inout ServiceTurn) {
+        guard problem != networkProblem else { return }
+        networkProblem = problem
+        turn.note(problem.map { .addressUnusable($0) } ?? .addressUsable)
+    }
+
+    /// Notes whether this machine has the addresses; a renewal is no news.
+    mutating func noteAddress(isHeld: Bool, _ turn: inout ServiceTurn) {
+        guard isHeld != holdsAddress else { return }
+        holdsAddress = isHeld
+        let addresses = settings.addresses.joined(separator: ", ")
+        turn.note(isHeld ? .addressAdded(addresses) : .addressRemoved(addresses))
+    }
+
+    func addAddresses(to report: inout CommandReport) {
+        guard settings.plan.holdsAddress else { return }
+        report.addresses = CommandReport.summary(ofAddresses: settings.addresses)
+        report.holdsAddresses = holdsAddress
+        guard let networkProblem else { return }
+        (report.isUnfit, report.reason) = (true, networkProblem)
+        if run == nil { report.state = .cannotStart }
+    }
+
+    func addAddressMetrics(to text: inout PrometheusText) {
+        guard settings.plan.holdsAddress else { return }
+        text.gauge(
+            "raft_floating_ip_held", "Whether this machine has the floating addresses.",
+            holdsAddress ? "1" : "0")
+        text.gauge(
+            "raft_floating_ip_usable",
+            "Whether this machine has the interface, the network and the carrier for them.",
+            networkProblem == nil ? "1" : "0")
+    }
+}
+
+extension LogLine {
+    static func addressAdded(_ addresses: String) -> LogLine {
+        LogLine(
+            .info, "floatingIPAdded", [.text("addresses", addresses)],
+            "added \(addresses) to this machine")
+    }
+
+    static func addressRemoved(_ addresses: String) -> LogLine {
+        LogLine(
+            .info, "floatingIPRemoved", [.text("addresses", addresses)],
+            "removed \(addresses) from this machine")
+    }
+
+    static func addressUnusable(_ problem: String) -> LogLine {
+        LogLine(
+            .warning, "floatingIPUnusable", [.detail(problem)],
+            "votes, but does not lead, because \(problem); check the network, and --floating-ip")
+    }
+
+    static var addressUsable: LogLine {
+        LogLine(
+            .info, "floatingIPUsable", [], "can lead again: the floating address has its network")
+    }
+}

@@ -1,0 +1,172 @@
+internal import Raft
+internal import RaftGuard
+internal import RaftServer
+
+extension LogLine {
+    static func commandStarted(_ name: String, _ process: UInt32, _ term: Term) -> LogLine {
+        LogLine(
+            .info, "commandStarted",
+            [.term(term), .text("command", name), .number("pid", UInt64(process))],
+            "started \(name) (pid \(process)): holds the lease of term \(term)")
+    }
+
+    static func standbyStarted(_ name: String, _ process: UInt32) -> LogLine {
+        LogLine(
+            .info, "standbyStarted", [.text("command", name), .number("pid", UInt64(process))],
+            "started \(name) (pid \(process)) as a standby")
+    }
+
+    static func standbyReady(_ name: String, after span: Duration) -> LogLine {
+        LogLine(
+            .info, "standbyReady", [.text("command", name), .span("warming", span)],
+            "\(name) asks to lead, \(span.milliseconds) ms after its start")
+    }
+
+    static func standbySlow(_ name: String, _ span: Duration) -> LogLine {
+        LogLine(
+            .warning, "standbySlow", [.text("command", name), .span("warming", span)],
+            "\(name) has not asked to lead within \(span.milliseconds / 1_000) s; with --standby, "
+                + "it must run raftctl lead or send POST /lead")
+    }
+
+    static func commandMissing(_ name: String, _ problem: String) -> LogLine {
+        LogLine(
+            .warning, "commandMissing", [.text("command", name), .detail(problem)],
+            "will not be able to start \(name) if this peer leads: \(problem)")
+    }
+
+    static func commandCannotStart(_ name: String, _ failure: StartFailure) -> LogLine {
+        LogLine(
+            .error, "commandCannotStart", [.text("command", name), .detail("\(failure)")],
+            "cannot start \(name): \(failure); retrying, at most every 10 s")
+    }
+
+    static func commandCannotEnd(_ name: String, _ process: UInt32, _ reason: String) -> LogLine {
+        LogLine(
+            .error, "commandCannotEnd", [.text("command", name), .number("pid", UInt64(process))],
+            "cannot end process \(process) of \(name): \(reason)")
+    }
+
+    static func commandLingers(_ name: String, _ reason: String) -> LogLine {
+        LogLine(
+            .error, "commandLingers",
+            [.text("command", name)] + (reason.isEmpty ? [] : [.detail(reason)]),
+            "\(name) was killed, but \(CommandRun.remainder(reason)); hands over, and starts nothing "
+                + "here until that is gone")
+    }
+
+    static func commandStopped(_ name: String, _ process: UInt32) -> LogLine {
+        LogLine(
+            .warning, "commandStopped", [.text("command", name), .number("pid", UInt64(process))],
+            "a signal has stopped process \(process) of \(name); to let it continue, type "
+                + "kill -CONT \(process)")
+    }
+
+    static func commandResumed(_ name: String) -> LogLine {
+        LogLine(.info, "commandResumed", [.text("command", name)], "\(name) continues")
+    }
+
+    static func commandEnded(
+        _ settings: CommandSettings, _ end: CommandEnd, then next: CommandAttempts.Consequence?
+    ) -> LogLine {
+        let consequence =
+            switch next {
+            case nil: ""
+            case .restart(let pause): "; restarting in \(pause.milliseconds) ms"
+            case .resign: "; hands over the leadership"
+            case .exit: "; stops raftd as well"
+            }
+        var fields = [LogField.text("command", settings.name), .reason(end.reason.rawValue)]
+        if let status = end.exit?.statusOfShell { fields.append(.number("status", UInt64(status))) }
+        return LogLine(
+            next == nil || end.reason == .shutdown ? .info : .warning, "commandEnded", fields,
+            "\(settings.name) \(end.description(under: settings.plan))\(consequence)")
+    }
+
+    static func commandChecked(_ name: String, _ result: CheckResult) -> LogLine {
+        switch result {
+        case .passing:
+            LogLine(
+                .info, "commandHealthy", [.text("command", name)], "the check of \(name) passes")
+        case .failing(let count, let failure, let output):
+            LogLine(
+                .warning, "commandUnhealthy",
+                [.text("command", name), .number("failures", UInt64(count))]
+                    + (output.isEmpty ? [] : [.text("output", output)]),
+                "the check of \(name) \(text(failure)), \(count) times in a row"
+                    + (output.isEmpty ? "" : ": \(output)"))
+        }
+    }
+
+    static func text(_ failure: TaskFailure) -> String {
+        switch failure {
+        case .ended(let end): "\(end)"
+        case .tookTooLong: "took too long"
+        case .couldNotStart(let number):
+            "could not be started: \(StartFailure.refused(errno: number))"
+        }
+    }
+
+    static func cleanupFailed(_ problem: String) -> LogLine {
+        LogLine(.error, "cleanupFailed", [], "the clean-up \(problem)")
+    }
+
+    static func signalReceived(_ signal: ServerSignal, hasKeys: Bool) -> LogLine {
+        let consequence =
+            switch signal {
+            case .terminate, .interrupt: "stopping"
+            case .hangUp where hasKeys: "reading the configuration and the key file again"
+            case .hangUp: "reading the configuration again"
+            case .user1, .user2: "nothing to do"
+            }
+        return LogLine(
+            .info, "signalReceived", [.text("signal", signal.rawValue)],
+            "received \(signal.rawValue), \(consequence)")
+    }
+
+    static func hookFailed(_ reason: String) -> LogLine {
+        LogLine(
+            .error, "hookFailed", [.detail(reason)],
+            "cannot run the command of --on-change: \(reason)")
+    }
+
+    static var cleanupSucceeded: LogLine {
+        LogLine(.info, "cleanupSucceeded", [], "the clean-up was repeated, and has succeeded")
+    }
+
+    static func guardFailed(_ reason: String) -> LogLine {
+        LogLine(
+            .error, "guardFailed", [.detail(reason)],
+            "cannot start another guard of the command: \(reason); retrying every second")
+    }
+
+    static func guardLost(running command: String?) -> LogLine {
+        LogLine(
+            .error, "guardLost", [],
+            command.map { "the guard of \($0) has ended, and \($0) with it" }
+                ?? "the guard has ended; no command was running")
+    }
+}
+
+extension CheckResult {
+    /// Why the check failed, short enough for a reply to a client; `nil` if it passed.
+    var failure: String? {
+        guard case .failing(_, let failure, let output) = self else { return nil }
+        return LogLine.text(failure) + (output.isEmpty ? "" : ": \(output.prefix(80))")
+    }
+}
+
+extension LogLine {
+    /// The guarded command cannot reach the store.
+    static func socketFailed(_ reason: String) -> LogLine {
+        LogLine(
+            .error, "socketFailed", [.detail(reason)],
+            "the command cannot use the store: \(reason)")
+    }
+
+    static var socketRestored: LogLine {
+        LogLine(
+            .warning, "socketRestored", [],
+            "made the store's socket again, because it was gone; keep cleaning jobs away from it")
+    }
+}

@@ -1,0 +1,189 @@
+import CRaftSystem
+import Glibc
+
+/// Reads the interfaces of this machine, and changes their addresses (`rtnetlink(7)`).
+///
+/// The kernel answers within the call that sends a request, so nothing here waits.
+package final class RoutingSocket {
+    private let owner: FileDescriptor
+    private var sequence: UInt32 = 0
+
+    /// The kinds of messages: `NLMSG_ERROR`, `NLMSG_DONE`, and those that begin with `RTM_`.
+    private enum Kind: UInt16 {
+        case outcome = 2, done = 3
+        case getLink = 18, newAddress = 20, deleteAddress = 21, getAddress = 22
+    }
+
+    /// `NLM_F_REQUEST` with `NLM_F_ACK`, with `NLM_F_DUMP`, or with `NLM_F_CREATE | NLM_F_REPLACE`.
+    private enum Mode: UInt16 { case single = 0x005, all = 0x301, upsert = 0x505 }
+
+    /// The attributes of an address (`IFA_`) and of a link (`IFLA_`).
+    private enum Attribute {
+        static let address: UInt16 = 1, local: UInt16 = 2, lifetimes: UInt16 = 6
+        static let hardwareAddress: UInt16 = 1, name: UInt16 = 3
+    }
+
+    /// The flags `IFA_F_NODAD` and `IFA_F_PERMANENT` of an address.
+    private static let withoutDetection: UInt8 = 0x02, permanent: UInt8 = 0x80
+
+    /// The kernel puts at most this many bytes into one reply.
+    private static let replyBytes = 32_768
+
+    package init() throws(SystemError) {
+        owner = try FileDescriptor("socket", "AF_NETLINK") { csystem_routing_socket(false) }
+    }
+
+    /// All addresses of a family on this machine.
+    package func addresses(_ family: SocketAddress.Family) throws(SystemError) -> [InterfaceAddress]
+    {
+        let header = [UInt8(family.number), 0, 0, 0, 0, 0, 0, 0]
+        return try request(.getAddress, .all, header).compactMap { body in
+            let attributes = body.dropFirst(header.count)
+            let bytes =
+                attributes.attribute(Attribute.local) ?? attributes.attribute(Attribute.address)
+            // A kernel without IPv6 answers with the addresses of the other families.
+            guard body.first == header[0], let address = bytes.flatMap(SocketAddress.init)
+            else { return nil }
+            return InterfaceAddress(
+                address, prefix: Int(body.number(at: 1) as UInt8), on: body.number(at: 4),
+                isPermanent: body.number(at: 2) & Self.permanent != 0)
+        }
+    }
+
+    /// The interface with this name, or else with this number; `nil` if there is none.
+    package func interface(
+        named name: String?, index: UInt32 = 0
+    ) throws(SystemError) -> NetworkInterface? {
+        let header: [UInt8] = [0, 0, 0, 0] + index.hostOrder + [0, 0, 0, 0, 0, 0, 0, 0]
+        let selector = name.map { Self.attribute(Attribute.name, $0.systemBytes + [0]) } ?? []
+        let body: ArraySlice<UInt8>?
+        do {
+            body = try request(.getLink, .single, header + selector).first
+        } catch {
+            guard error.number == .noSuchDevice else { throw error }
+            return nil
+        }
+        guard let body else { return nil }
+        let (attributes, flags) = (body.dropFirst(header.count), body.number(at: 8) as UInt32)
+        let (up, noARP, lowerUp): (UInt32, UInt32, UInt32) = (0x1, 0x80, 0x1_0000)
+        let isEthernet = body.number(at: 2) == 1 as UInt16 && flags & noARP == 0
+        return NetworkInterface(
+            index: body.number(at: 4),
+            name: String(systemBytes: attributes.attribute(Attribute.name)?.dropLast() ?? []),
+            isUp: flags & up != 0, hasCarrier: flags & lowerUp != 0,
+            hardwareAddress: isEthernet
+                ? attributes.attribute(Attribute.hardwareAddress).map(Array.init) : nil)
+    }
+
+    /// Adds an address that the kernel removes after this many seconds, or renews it.
+    ///
+    /// An IPv6 address works at once, and is never preferred as the source of outgoing traffic.
+    package func add(_ address: InterfaceAddress, forSeconds lifetime: UInt32) throws(SystemError) {
+        let isIPv6 = address.address.family == .ipv6
+        let lifetimes = [isIPv6 ? 0 : lifetime, lifetime, 0, 0].flatMap(\.hostOrder)
+        let body = Self.body(of: address, flags: isIPv6 ? Self.withoutDetection : 0)
+        _ = try request(.newAddress, .upsert, body + Self.attribute(Attribute.lifetimes, lifetimes))
+    }
+
+    /// Removes an address, unless it is gone already.
+    package func remove(_ address: InterfaceAddress) throws(SystemError) {
+        do {
+            _ = try request(.deleteAddress, .single, Self.body(of: address, flags: 0))
+        } catch {
+            guard [.addressNotAvailable, .noSuchDevice].contains(error.number) else { throw error }
+        }
+    }
+
+    /// Whether this process may change addresses, which needs `CAP_NET_ADMIN`.
+    package var mayChangeAddresses: Bool {
+        // No interface has the number 0, and the kernel checks the rights first.
+        let none = InterfaceAddress(.wildcard(.ipv4, port: 0), prefix: 32, on: 0, isPermanent: true)
+        return (try? remove(none)) != nil
+    }
+
+    private static func body(of address: InterfaceAddress, flags: UInt8) -> [UInt8] {
+        let bytes = address.address.hostBytes
+        // An address of this machine alone needs the scope `RT_SCOPE_HOST`.
+        let scope: UInt8 = address.address.isLoopback ? 254 : 0
+        let header = [UInt8(address.address.family.number), UInt8(address.prefix), flags, scope]
+        return header + address.interface.hostOrder + attribute(Attribute.local, bytes)
+            + attribute(Attribute.address, bytes)
+    }
+
+    private static func attribute(_ kind: UInt16, _ value: [UInt8]) -> [UInt8] {
+        UInt16(4 + value.count).hostOrder + kind.hostOrder + value
+            + [UInt8](repeating: 0, count: -value.count & 3)
+    }
+
+    /// Sends a request, and returns the bodies of its replies.
+    private func request(
+        _ kind: Kind, _ mode: Mode, _ body: [UInt8]
+    ) throws(SystemError) -> [ArraySlice<UInt8>] {
+        sequence &+= 1
+        let header = [
+            UInt32(16 + body.count).hostOrder, kind.rawValue.hostOrder, mode.rawValue.hostOrder,
+            sequence.hostOrder, UInt32.zero.hostOrder,
+        ]
+        _ = try owner.write((header.joined() + body)[...])
+        var bodies: [ArraySlice<UInt8>] = []
+        while case .bytes(let bytes) = try owner.read(maximumBytes: Self.replyBytes) {
+            for message in bytes[...].records(UInt32.self) where message.number(at: 8) == sequence {
+                guard [.outcome, .done].contains(Kind(rawValue: message.number(at: 4))) else {
+                    bodies.append(message.dropFirst(16))
+                    continue
+                }
+                let number = ErrorNumber(rawValue: -message.number(at: 16))
+                guard number.rawValue > 0 else { return bodies }
+                throw SystemError(call: "netlink", number: number)
+            }
+        }
+        throw SystemError(call: "netlink", number: .timedOut)
+    }
+}
+
+/// Tells when an interface or an address of this machine has changed.
+package final class InterfaceWatch {
+    private let owner: FileDescriptor
+
+    /// The descriptor to wait on with ``Poll``: ready after a change.
+    package var descriptor: CInt { owner.rawValue }
+
+    package init() throws(SystemError) {
+        owner = try FileDescriptor("socket", "AF_NETLINK") { csystem_routing_socket(true) }
+    }
+
+    /// Forgets the changes so far, or a few dozen of them; an overflow is one more change.
+    package func reset() {
+        for _ in 0..<64 where (try? owner.read(maximumBytes: 16)) == .wouldBlock { return }
+    }
+}
+
+extension FixedWidthInteger {
+    /// The bytes of the number, in the order of this machine.
+    fileprivate var hostOrder: [UInt8] {
+        (0..<bitWidth / 8).map { UInt8(truncatingIfNeeded: littleEndian >> ($0 * 8)) }
+    }
+}
+
+extension ArraySlice<UInt8> {
+    /// The number at an offset, in the order of this machine; missing bytes count as zero.
+    fileprivate func number<Number: FixedWidthInteger>(at offset: Int) -> Number {
+        let bytes = dropFirst(offset).prefix(Number.bitWidth / 8).reversed()
+        return Number(littleEndian: bytes.reduce(0) { $0 << 8 | Number($1) })
+    }
+
+    /// Splits the bytes into records that begin with their length, each at a multiple of four.
+    fileprivate func records<Length: FixedWidthInteger>(_: Length.Type) -> [Self] {
+        var (records, rest) = ([Self](), self)
+        while case let length = Int(rest.number(at: 0) as Length), length >= 4 {
+            records.append(rest.prefix(length))
+            rest = rest.dropFirst((length + 3) & ~3)
+        }
+        return records
+    }
+
+    /// The value of the attribute of this kind.
+    fileprivate func attribute(_ kind: UInt16) -> Self? {
+        records(UInt16.self).first { $0.number(at: 2) == kind }?.dropFirst(4)
+    }
+}

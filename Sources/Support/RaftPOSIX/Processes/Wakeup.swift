@@ -1,0 +1,52 @@
+import Glibc
+package import Raft
+
+/// Wakes a thread that waits for nothing else; unlike a ``Bell``, it needs no file descriptor.
+@safe package final class Wakeup: @unchecked Sendable {
+    private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
+    private let condition = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
+    private var hasRung = false
+
+    package init() {
+        var attributes = pthread_condattr_t()
+        unsafe pthread_condattr_init(&attributes)
+        unsafe pthread_condattr_setclock(&attributes, SystemClock.monotonic.id)
+        unsafe pthread_cond_init(condition, &attributes)
+        unsafe pthread_condattr_destroy(&attributes)
+        unsafe pthread_mutex_init(mutex, nil)
+    }
+
+    deinit {
+        unsafe pthread_cond_destroy(condition)
+        unsafe pthread_mutex_destroy(mutex)
+        unsafe condition.deallocate()
+        unsafe mutex.deallocate()
+    }
+
+    /// Ends the present wait, or else the next one.
+    package func ring() {
+        unsafe pthread_mutex_lock(mutex)
+        hasRung = true
+        unsafe pthread_mutex_unlock(mutex)
+        unsafe pthread_cond_signal(condition)
+    }
+
+    /// Waits for ``ring()``, or for the deadline if there is one.
+    package func wait(until deadline: Instant? = nil) {
+        unsafe pthread_mutex_lock(mutex)
+        defer { unsafe pthread_mutex_unlock(mutex) }
+        while !hasRung {
+            guard let deadline else {
+                unsafe pthread_cond_wait(condition, mutex)
+                continue
+            }
+            // The system measures the wait with another clock, which may be faster than ours.
+            let left = (deadline - .now).microseconds
+            guard left > 0 else { return }
+            let end = Int(SystemClock.monotonic.nanoseconds / 1_000) + Int(left)
+            var time = timespec(tv_sec: end / 1_000_000, tv_nsec: end % 1_000_000 * 1_000)
+            unsafe pthread_cond_timedwait(condition, mutex, &time)
+        }
+        hasRung = false
+    }
+}

@@ -1,0 +1,116 @@
+import Raft
+import RaftAddress
+import RaftMembers
+
+/// The policy and the node of peer 1, whose record has the peers 1 to 3; there is no network.
+struct Bench {
+    var node: RaftNode
+    var policy: MembersPolicy
+    var file: ClusterFile
+    var misplaced: [NodeID] = []
+    private(set) var now = Instant.zero + .seconds(100)
+    private var generator = SplitMix64(seed: 1)
+
+    /// A peer whose host has the number of its id, unless it has moved.
+    static func file(_ ids: [UInt64], moved: [UInt64] = []) -> ClusterFile {
+        let peers = ids.map { id in
+            let host = moved.contains(id) ? id + 10 : id
+            return ClusterFile.Peer(id: NodeID(id), address: "host\(host):1", endpoint: nil)
+        }
+        return ClusterFile(peers: peers, isProbing: false, isPreempting: false)
+    }
+
+    static func address(_ host: UInt64) -> SocketAddress { .init(.ipv4(UInt32(host)), port: 1) }
+
+    /// A member in term 5, or an empty peer; the disk of each member has the number of its id.
+    init(_ file: ClusterFile = file([1, 2, 3]), isEmpty: Bool = false) {
+        let members = Self.file([1, 2, 3]).peers.map {
+            MembershipRecord.Member($0.id, disk: $0.id.number, address: $0.address, priority: 1)
+        }
+        let record = MembershipRecord(history: 7, version: .init(Term(4), 1), members: members)
+        let voter = DurableState(term: Term(5), vote: nil, votingRights: .unlimited)
+        self.file = file
+        node = RaftNode(
+            NodeID(1), disk: 1, file: file.membership, record: isEmpty ? nil : record,
+            timing: Timing(isProbing: false),
+            limits: ReplicationLimits(requestBytes: 526, entryBytes: 64),
+            restoring: isEmpty ? .empty : voter, log: Log(), at: now, using: &generator)
+        policy = MembersPolicy(for: node, at: now)
+    }
+
+    var circumstances: Circumstances {
+        var circumstances = Circumstances(file, file.digest(with: node.timing), at: now)
+        circumstances.misplaced = misplaced
+        return circumstances
+    }
+
+    mutating func order(_ order: Reconfiguration) {
+        _ = node.reconfigure(order, at: now, using: &generator)
+    }
+
+    mutating func pass(_ span: Duration) {
+        now = now + span
+        policy.beginTurn(at: now)
+    }
+
+    mutating func decide() -> [Decision] {
+        policy.watch(node, at: now)
+        for next in policy.orders(for: node, file, at: now) { order(next) }
+        return policy.decide(node, circumstances, using: &generator)
+    }
+
+    mutating func recover(gone: [UInt64]) -> RecoveryReply {
+        policy.recover(
+            gone: gone.map { NodeID($0) }, request: 9, node, circumstances, using: &generator)
+    }
+
+    /// Hears a peer with this one's record, by default with its first disk and this one's file.
+    mutating func hear(
+        _ message: Message, from id: UInt64, disk: UInt64? = nil, file: ClusterFile? = nil
+    ) {
+        var digest = (file ?? self.file).digest(with: node.timing)
+        digest.standing = node.standing
+        digest.standing?.disk = disk ?? id
+        _ = policy.meet(NodeID(id), with: digest, at: Self.address(id), node, now)
+        policy.note(message, from: NodeID(id), digest.standing, node, now)
+        save(
+            node.receive(
+                message, from: NodeID(id), digest.standing, sequence: node.sequence(at: now),
+                at: now, using: &generator))
+    }
+
+    private mutating func save(_ output: consuming Output) {
+        var change: DurableChange?
+        _ = output.release { change = $0 }
+        if let change { _ = node.handle(.persisted(change), at: now, using: &generator) }
+    }
+
+    /// Goes without a leader for a second, in which these disks answer; returns what is decided.
+    mutating func search(among disks: [UInt64: UInt64]) -> [Decision] {
+        let reply = Probe.Reply(
+            term: Term(5), isLeader: false, isEmpty: false, lastLog: .zero, isLeaderless: true)
+        var decisions: [Decision] = []
+        for _ in 1...10 where decisions.isEmpty {
+            for (id, disk) in disks { hear(.probeReply(reply), from: id, disk: disk) }
+            decisions = decide()
+            pass(.milliseconds(100))
+        }
+        return decisions
+    }
+
+    /// Wins term 6, and leads for three seconds, in which peers with these files answer.
+    mutating func lead(_ files: [UInt64: ClusterFile]) {
+        pass(.seconds(1))
+        _ = node.handle(.clockAdvanced, at: now, using: &generator)
+        hear(.requestVoteReply(.init(term: Term(5), isGranted: true, isPreVote: true)), from: 2)
+        hear(.requestVoteReply(.init(term: Term(6), isGranted: true)), from: 2)
+        if let record = node.record { order(.write(record)) }
+        if let record = node.record { order(.saved(record)) }
+        let reply = AppendEntries.Reply(
+            term: Term(6), isSuccess: true, isWilling: true, match: .zero)
+        for _ in 1...30 {
+            pass(.milliseconds(100))
+            for (id, file) in files { hear(.appendEntriesReply(reply), from: id, file: file) }
+        }
+    }
+}

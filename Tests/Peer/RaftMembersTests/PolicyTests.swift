@@ -1,0 +1,132 @@
+import Raft
+import RaftAddress
+import RaftMembers
+import Testing
+
+@Suite("The policy of the members")
+struct PolicyTests {
+    struct Vote {
+        /// The ids in the leader's file, the followers that have that file too, and the silent ones.
+        let wanted: [UInt64], agreeing: [UInt64]
+        var silent: [UInt64] = []
+
+        /// `nil` if the change begins.
+        var wait: String?
+    }
+
+    @Test(
+        "the files vote: a change needs a majority of the old members, and one of the new ones",
+        arguments: [
+            Vote(wanted: [1, 2], agreeing: [2]),
+            Vote(wanted: [1, 2, 3, 4], agreeing: [2, 4]),
+            Vote(
+                wanted: [1, 2], agreeing: [3],
+                wait: "peer 2 has other ids in its file than peer 1, the leader"),
+            Vote(
+                wanted: [1, 4, 5], agreeing: [4, 5],
+                wait: "peer 2 has other ids in its file than peer 1, the leader"),
+            Vote(
+                wanted: [1, 2, 4], agreeing: [2, 3], silent: [4], wait: "peer 4 does not answer"),
+            Vote(
+                wanted: [4, 5], agreeing: [2, 3, 4, 5],
+                wait: "the file keeps none of the members; change them in two steps"),
+        ])
+    func filesVote(_ vote: Vote) {
+        var bench = Bench(Bench.file(vote.wanted))
+        var files: [UInt64: ClusterFile] = [:]
+        for id in Set(vote.wanted + [2, 3]).subtracting(vote.silent + [1]) {
+            files[id] = vote.agreeing.contains(id) ? bench.file : Bench.file([1, 2, 3])
+        }
+        bench.lead(files)
+        let written = bench.decide().compactMap {
+            if case .write(let record) = $0 { record.nextIDs.map(\.number) } else { nil }
+        }
+        #expect(bench.policy.waitingFor == vote.wait)
+        #expect(written == (vote.wait == nil ? [vote.wanted] : []))
+    }
+
+    @Test("a leader whose members are as wished decides nothing, and needs no timer")
+    func atRest() {
+        var bench = Bench()
+        bench.lead([2: bench.file, 3: bench.file])
+        #expect(bench.decide() == [] && bench.policy.deadline == nil)
+        #expect(Phase(of: bench.node) == .member)
+    }
+
+    @Test("an empty peer founds nothing for 3 s after it has heard of any history")
+    func founding() {
+        var bench = Bench(isEmpty: true)
+        let elder = Standing(disk: 9, history: 8)
+        _ = bench.policy.sight(NodeID(9), at: Bench.address(9), elder, bench.node, bench.now)
+        let end = bench.now + .seconds(3)
+        while bench.now < end {
+            #expect(bench.decide() == [] && bench.node.isBarred && !bench.node.mayBootstrap)
+            bench.pass((bench.policy.deadline ?? end + .seconds(1)) - bench.now)
+        }
+        #expect(bench.now == end && bench.decide() == [] && bench.node.mayBootstrap)
+    }
+
+    @Test(
+        "a stranger matters by its disk and its history, and never stops a member",
+        arguments: [
+            (Standing(disk: 2, history: 7), Stranger.Kind.member),
+            (Standing(disk: 9, history: 7), nil),
+            (Standing(disk: 9, history: 8), .foreign),
+        ] as [(Standing, Stranger.Kind?)])
+    func strangers(_ standing: Standing, _ kind: Stranger.Kind?) {
+        var bench = Bench()
+        _ = bench.policy.sight(NodeID(2), at: Bench.address(9), standing, bench.node, bench.now)
+        #expect(bench.policy.strangers(bench.node, at: bench.now).first?.kind == kind)
+        #expect(bench.decide() == [] && bench.node.abstention == nil)
+    }
+
+    struct Loss {
+        let words: String
+        var file = Bench.file([1, 2, 3])
+
+        /// The disk that answers for each id.
+        let disks: [UInt64: UInt64]
+        var misplaced: [NodeID] = []
+        var recovers = false
+    }
+
+    @Test(
+        "peers recover by themselves only if every missing disk is accounted for",
+        arguments: [
+            Loss(words: "two new disks", disks: [2: 12, 3: 13], recovers: true),
+            Loss(words: "a majority is left", disks: [2: 2, 3: 13]),
+            Loss(words: "one is silent", disks: [2: 12]),
+            Loss(words: "the file drops two", file: Bench.file([1]), disks: [:]),
+            Loss(
+                words: "moved", file: Bench.file([1, 2, 3], moved: [2, 3]), disks: [2: 12, 3: 13]),
+            Loss(words: "the file went back", disks: [2: 12, 3: 13], misplaced: [NodeID(2)]),
+        ])
+    func unattended(_ loss: Loss) {
+        var bench = Bench(loss.file)
+        bench.misplaced = loss.misplaced
+        #expect(bench.search(among: loss.disks).count == (loss.recovers ? 1 : 0))
+    }
+
+    @Test("with bootstrap false, a peer says once that it waits for the operator")
+    func restraint() {
+        var bench = Bench()
+        bench.file.mayBootstrap = false
+        #expect(bench.search(among: [2: 12, 3: 13]) == [.report(.awaitsRecover)])
+        #expect(bench.search(among: [2: 12, 3: 13]) == [])
+    }
+
+    @Test("the time in which a process was paused does not count as listening")
+    func pause() {
+        var bench = Bench(Bench.file([1]))
+        #expect(bench.search(among: [:]) == [])
+        bench.pass(.seconds(3))
+        #expect(
+            bench.recover(gone: [2, 3]) == .refused("it has only just lost its leader, or started"))
+        #expect(bench.search(among: [:]) == [])
+        guard case .begins(let record) = bench.recover(gone: [2, 3]) else {
+            Issue.record("no recovery begins")
+            return
+        }
+        #expect(record.ancestors == [7] && record.version.term == Term(1_000_005))
+    }
+}

@@ -1,0 +1,77 @@
+import Raft
+import RaftPOSIX
+import RaftPeer
+import RaftTesting
+import Testing
+
+@Suite("A slow state machine costs no leadership", .limited)
+struct SlowMachineTests {
+    /// Proposes while `gate` is shut for longer than any election timeout, and expects that the work
+    /// goes on, the term stays, and every proposal succeeds.
+    private func expectPatience(of trio: Trio, at gate: Gate, bytes: Int) async throws {
+        let peer = try await trio.leader().peer
+        let term = try await peer.lead { term in
+            async let responses = peer.propose(64, of: one(bytes: bytes))
+            defer { gate.open() }
+            try await gate.waitForArrivals(3)
+            try await Task.sleep(for: Trio.patient.electionTimeout.upperBound + .milliseconds(300))
+            gate.open()
+            #expect(try await responses.count == 64)
+            return term
+        }
+        for peer in trio.peers.values { #expect(await peer.status.term == term) }
+    }
+
+    @Test("while apply blocks on all peers, the work goes on and the proposals wait")
+    func apply() async throws {
+        let gate = Gate()
+        try await Trio.running(timing: Trio.patient, machine: Tally(applying: gate)) { trio in
+            try await expectPatience(of: trio, at: gate, bytes: 1)
+        }
+    }
+
+    @Test("while snapshot() blocks on all peers, the work goes on and the proposals wait")
+    func snapshot() async throws {
+        let gate = Gate()
+        try await Trio.running(timing: Trio.patient, machine: Tally(saving: gate)) { trio in
+            try await expectPatience(of: trio, at: gate, bytes: 25_000)
+        }
+    }
+
+    @Test("peers that restart have a leader, and answer, while they apply their logs")
+    func restart() async throws {
+        try await Trio.running(timing: Trio.patient) { trio in
+            try await trio.leader().peer.propose(100, of: [1])
+            for id in trio.cluster.ids { try await trio.stop(id) }
+            let gate = Gate()
+            for id in trio.cluster.ids { try trio.start(id, Tally(applying: gate)) }
+            try await gate.waitForArrivals(3)
+            for (id, peer) in trio.peers {
+                try #require((1...10).contains { _ in (try? trio.members(of: id)) != nil })
+                #expect(await peer.status.leader != nil)
+            }
+            gate.open()
+            #expect(try await trio.leader().peer.read { $0.sum } == 100)
+        }
+    }
+
+    @Test("a follower whose apply blocks takes only a few megabytes, and then proposals wait")
+    func follower() async throws {
+        try await Trio.running(count: 2, timing: Trio.patient, machine: Tally(applying: Gate())) {
+            trio in
+            let (leader, peer) = try await trio.leader()
+            let term = await peer.status.term
+            trio.machines[leader]?.applying?.open()
+            let proposals = Task { try await peer.propose(38, of: one(bytes: 150_000)) }
+            try await waitUntil("4 MB") {
+                guard await peer.status.isLeader else { throw PeerError.notLeader(nil) }
+                return await peer.readLocally { $0.sum } >= 27
+            }
+            try await Task.sleep(for: .seconds(1))
+            #expect(await peer.readLocally { $0.sum } < 38)
+            trio.openGates()
+            #expect(try await proposals.value.count == 38)
+            #expect(await peer.status.term == term)
+        }
+    }
+}

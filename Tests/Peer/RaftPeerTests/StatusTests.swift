@@ -1,0 +1,51 @@
+import RaftPOSIX
+import RaftPeer
+import RaftTesting
+import Testing
+
+@Suite("A peer says whether it has caught up, and listens where it is told", .serialized, .limited)
+struct StatusTests {
+    @Test("a restarted follower has caught up only when it has applied the log")
+    func caughtUp() async throws {
+        try await Trio.running(timing: Trio.patient) { trio in
+            let (leader, peer) = try await trio.leader()
+            for peer in trio.peers.values {
+                try await waitUntil("the empty log") { await peer.status.isCaughtUp }
+            }
+            try await peer.propose(5, of: [1])
+            let id = try #require(trio.cluster.ids.first { $0 != leader })
+            try await trio.stop(id)
+            let gate = Gate(admitting: 4)
+            let follower = try trio.start(id, Tally(applying: gate))
+            try await gate.waitForArrivals(5)
+            try await peer.propose([1])
+            #expect(await !follower.status.isCaughtUp)
+            gate.open()
+            try await waitUntil("the status") { await follower.status.isCaughtUp }
+        }
+    }
+
+    @Test("a peer whose address is not this machine's advises listen:, and runs with it")
+    func listen() async throws {
+        let directory = try TemporaryDirectory()
+        // An address for documentation; a peer that is alone sends nothing.
+        try directory.write(
+            #"{"cluster":"test","peers":[{"id":1,"address":"192.0.2.1:7001"}]}"#, to: "cluster.json"
+        )
+        func make(_ listen: String?) throws -> Peer<Tally> {
+            try Peer(
+                Tally(), configuration: directory.file("cluster.json"), id: NodeID(1),
+                dataDirectory: directory.file("data"), listen: listen)
+        }
+        let error = await #expect(throws: PeerError.self) { try await make(nil).run() }
+        #expect(error?.description.hasSuffix("or use the argument listen:") == true)
+        #expect(throws: PeerError.failed(#"listen: must be "host:port", not "7001""#)) {
+            try make("7001")
+        }
+        let peer = try make("127.0.0.1:0")
+        try await peer.whileRunning {
+            try await peer.lead { _ in }
+            #expect(try await peer.propose([4]) == Array("4".utf8))
+        }
+    }
+}

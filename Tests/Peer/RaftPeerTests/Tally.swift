@@ -1,0 +1,75 @@
+import Raft
+import RaftPOSIX
+import RaftPeer
+
+/// Adds up the first byte of each command.
+struct Tally: StateMachine {
+    /// The gates that `apply` and `snapshot()` have to pass, until the state is restored.
+    var applying: Gate?
+    var saving: Gate?
+
+    /// How long `apply` takes.
+    var pause: Duration?
+
+    var sum = 0
+
+    /// The index of the last command.
+    var index = LogIndex.zero
+
+    /// The size to which snapshots are padded.
+    var padding = 0
+
+    /// Whether this state was restored from a snapshot.
+    var isRestored = false
+
+    /// With this first byte, snapshots become too large to send.
+    static let swell: UInt8 = 251
+
+    mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
+        if let pause { Poll.pause(for: pause) }
+        applying?.pass()
+        index = position.index
+        if command.first == Self.swell { padding = 1 << 26 } else { sum += Int(command.first ?? 0) }
+        return Array("\(sum)".utf8)
+    }
+
+    func snapshot() -> [UInt8] {
+        saving?.pass()
+        return Array("\(sum)".utf8) + [UInt8](repeating: 0, count: padding)
+    }
+}
+
+extension Tally {
+    init?(snapshot: [UInt8]) {
+        guard let sum = Int(String(decoding: snapshot, as: UTF8.self)) else { return nil }
+        self.init(sum: sum, isRestored: true)
+    }
+}
+
+/// Blocks threads while a test keeps it shut.
+final class Gate: Hashable, Sendable {
+    private let state: Locked<(admitted: Int, arrivals: Int)>
+
+    /// A gate that lets this many calls pass.
+    init(admitting count: Int = 0) { state = Locked((count, 0)) }
+
+    /// How many calls have come to the gate, including those that wait.
+    var arrivals: Int { state.withLock { $0.arrivals } }
+
+    func open() { state.withLock { $0.admitted = .max } }
+
+    func shut() { state.withLock { $0.admitted = 0 } }
+
+    func pass() {
+        state.withLock { $0.arrivals += 1 }
+        while !state.withLock({ $0.arrivals <= $0.admitted }) { Poll.pause(for: .milliseconds(2)) }
+    }
+
+    func waitForArrivals(_ count: Int) async throws {
+        try await waitUntil("\(count) calls at the gate") { arrivals >= count }
+    }
+
+    static func == (one: Gate, other: Gate) -> Bool { one === other }
+
+    func hash(into hasher: inout Hasher) {}
+}

@@ -1,0 +1,194 @@
+import Raft
+import RaftWire
+import Testing
+
+@testable import RaftServer
+
+@Suite("A state machine with a thread of its own")
+struct DetachedMachineTests {
+    private func position(_ index: UInt64, term: UInt64 = 5) -> LogPosition {
+        LogPosition(term: Term(term), index: LogIndex(index))
+    }
+
+    /// A log of term 4 whose entries count 64 KiB each, so that four of them fill the queue.
+    private func largeLog(_ count: UInt64) -> Log {
+        Log(DetachedRig.entries(1...count, term: 4, bytes: (1 << 16) - 24))
+    }
+
+    private func settings(alone: Bool = false, leastLogBytes: Int = .max) -> ServerSettings {
+        var settings = DetachedRig.settings(peers: alone ? 1 : 3)
+        settings.leastLogBytes = leastLogBytes
+        return settings
+    }
+
+    @Test(
+        "the log grows by four times a small snapshot, but only by the size of a large one",
+        arguments: [(1, 4), (20, 48), (50, 50)])
+    func longestLog(snapshotMebibytes: Int, logMebibytes: Int) {
+        let data = [UInt8](repeating: 0, count: snapshotMebibytes << 20)
+        let last = Snapshot(last: position(1), data: data)
+        let begins = [0, 1].map { excess in
+            var (schedule, cursor) = (SnapshotSchedule(), ApplyCursor(after: position(1)))
+            cursor.bytes = logMebibytes << 20 + excess
+            return schedule.begins(&cursor, after: last, leastBytes: 1 << 20, at: .zero)
+        }
+        #expect(begins == [false, true])
+    }
+
+    /// A leader with its lease, whose state machine has done nothing yet.
+    private func leader(_ settings: ServerSettings, log: Log = Log()) -> DetachedRig {
+        var leader = DetachedRig(settings, log: log)
+        leader.run { $0.node.lease(at: $0.now) != nil }
+        return leader
+    }
+
+    @Test("the queue holds 256 KiB, the loop rests meanwhile, and every command comes once")
+    func capacity() {
+        var peer = leader(settings(alone: true), log: largeLog(10))
+        peer.run(for: .milliseconds(500))
+        #expect(peer.queue.commands == [1, 2, 3, 4])
+        #expect(peer.server.deadline > peer.now + .milliseconds(1))
+        peer.work()
+        #expect(peer.done.commands == Array(1...10))
+    }
+
+    @Test("a proposal is answered only when its command has room in the queue")
+    func proposal() {
+        var peer = leader(settings(alone: true), log: largeLog(4))
+        peer.take(.command([1], ticket: 1))
+        #expect(peer.node.commitIndex == LogIndex(6) && peer.answers == [])
+        peer.work()
+        #expect(peer.answers.map(\.outcome) == [.applied(position(6), response: [])])
+    }
+
+    @Test("a command is not queued before it can be confirmed, while an earlier lease may run")
+    func earlierLease() throws {
+        var peer = DetachedRig()
+        peer.run { $0.node.isLeader }
+        try #require(try #require(peer.node.leaseFreeFrom) > peer.now)
+        peer.take(.command([1], ticket: 1))
+        peer.oblige()
+        #expect(peer.node.commitIndex == LogIndex(1) && peer.queue == [])
+        peer.run { !$0.queue.isEmpty }
+        #expect(peer.now == peer.node.leaseFreeFrom)
+        #expect(peer.queue.commands == [1] && peer.answers.count == 1)
+    }
+
+    @Test("a read waits for the commands before it, but not for later ones")
+    func read() {
+        var peer = leader(settings(alone: true), log: largeLog(6))
+        peer.take(.read(ticket: 1))
+        for ticket in 2...9 as ClosedRange<UInt64> {
+            peer.take(.command([UInt8](repeating: 1, count: 1 << 16), ticket: ticket))
+        }
+        #expect(peer.answers == [])
+        peer.work {
+            $0 == .apply([UInt8](repeating: 0, count: (1 << 16) - 25), at: position(5, term: 4))
+        }
+        #expect(peer.answers.filter { $0.outcome == .readable }.count == 1)
+        #expect(peer.server.peer.replica?.isCurrent == false)
+    }
+
+    @Test("the work starts only when the commands of earlier terms are applied")
+    func work() {
+        var peer = leader(settings(alone: true), log: Log(DetachedRig.entries(1...3, term: 4)))
+        peer.take(.workWaits)
+        peer.work { [$0].commands == [3] }
+        peer.run(for: .seconds(1))
+        #expect(peer.orders == [] && !peer.server.peer.hasCaughtUp)
+        peer.work()
+        #expect(peer.orders.count == 1 && peer.server.peer.hasCaughtUp)
+    }
+
+    @Test("a follower that is 4 MiB behind answers, but acknowledges no new entry until it is not")
+    func behind() {
+        var peer = DetachedRig(settings(), log: largeLog(69))
+        #expect(peer.follow(commit: 68) == LogIndex(69))
+        #expect(peer.follow(DetachedRig.entries(70...70, term: 5), commit: 68) == LogIndex(70))
+        #expect(peer.follow(commit: 69) == LogIndex(70))
+        #expect(peer.follow(DetachedRig.entries(71...71, term: 5), commit: 69) == LogIndex(70))
+        #expect(peer.follow(commit: 71) == LogIndex(70))
+        peer.work { [$0].commands == [3] }
+        #expect(peer.follow(commit: 71) == LogIndex(71))
+    }
+
+    @Test("a follower has caught up with what its first leader had committed, whatever follows")
+    func catchUp() {
+        var peer = DetachedRig()
+        for index in 1...4 as ClosedRange<UInt64> {
+            peer.follow(DetachedRig.entries(index...index, term: 5), commit: max(3, index))
+        }
+        peer.work { [$0].commands == [3] }
+        #expect(!peer.server.peer.hasCaughtUp)
+        peer.work { [$0].commands == [4] }
+        #expect(peer.server.peer.hasCaughtUp)
+    }
+
+    @Test("a follower has not caught up while its new leader does not know what is committed")
+    func newLeader() {
+        var peer = DetachedRig(log: Log(DetachedRig.entries(1...3, term: 4)))
+        peer.follow(commit: 0)
+        peer.work()
+        #expect(!peer.server.peer.hasCaughtUp)
+        peer.follow(DetachedRig.entries(4...4, term: 5), commit: 4)
+        peer.work()
+        #expect(peer.server.peer.hasCaughtUp)
+    }
+
+    @Test("one snapshot is taken at a time, and the next one has everything since then")
+    func oneSnapshot() {
+        var peer = leader(settings(alone: true, leastLogBytes: 1))
+        for ticket in 1...3 as ClosedRange<UInt64> { peer.take(.command([1], ticket: ticket)) }
+        #expect(peer.queue.snapshots == [1])
+        peer.work()
+        peer.take(.command([1], ticket: 4))
+        peer.work()
+        #expect(peer.done.snapshots == [1, 4] && peer.node.snapshot?.last == position(4))
+    }
+
+    @Test("a snapshot waits for a backlog until it would replace two thirds of the log")
+    func backlog() {
+        var peer = DetachedRig(settings(leastLogBytes: 1), log: largeLog(30))
+        peer.follow(commit: 30)
+        peer.work { [$0].snapshots != [] }
+        #expect(peer.queue.snapshots == [21])
+    }
+
+    @Test("of the leader's snapshots that wait for the queue, only the last is restored")
+    func restore() {
+        var peer = DetachedRig(settings(), log: largeLog(6))
+        peer.follow(commit: 6)
+        for index in [10, 20] as [UInt64] {
+            let piece = SnapshotPiece(offset: 0, total: 1, bytes: [7])
+            peer.follow(after: position(index), commit: index, piece: piece)
+        }
+        peer.follow(DetachedRig.entries(21...21, term: 5, bytes: 1), commit: 21)
+        peer.work()
+        let jobs = peer.done.filter { if case .report = $0 { false } else { true } }
+        #expect(
+            jobs.dropFirst(4) == [
+                .restore(Snapshot(last: position(20), data: [7])), .apply([], at: position(21)),
+            ])
+    }
+
+    @Test("a recovering leader appends nothing and starts no work until it has skipped ahead")
+    func recovery() {
+        var settings = settings(alone: true)
+        let member = MembershipRecord.Member(
+            NodeID(1), disk: 9, address: Rig.peer(1).address, priority: 1)
+        (settings.disk, settings.record) = (
+            9, .init(history: 8, version: .init(Term(4), 1), members: [member])
+        )
+        settings.record?.phase = .recovering
+        var peer = leader(settings, log: largeLog(6))
+        peer.take(.workWaits, .command([1], ticket: 1))
+        peer.work { [$0].snapshots != [] }
+        peer.run(for: .seconds(1))
+        #expect(peer.node.isLeader && peer.node.log.last == position(6, term: 4))
+        #expect(peer.answers.map(\.outcome) == [.busy] && peer.orders == [])
+        #expect(peer.done.commands == Array(1...6))
+        peer.work()
+        #expect(peer.node.snapshot == Snapshot(last: position(1_000_000_006), data: [7]))
+        #expect(peer.orders.count == 1)
+    }
+}

@@ -1,0 +1,135 @@
+import Raft
+import RaftWire
+
+@testable import RaftServer
+
+/// Peer 1 as the library runs it; the test plays its state machine's thread and the other peers.
+struct DetachedRig {
+    typealias Input = EmbeddedServer<DetachedMachine>.Input
+
+    var server: EmbeddedServer<DetachedMachine>
+    var now = Instant.zero + .seconds(1_000)
+    private var generator = SplitMix64(seed: 1)
+
+    /// The jobs that are not done yet, and those that are.
+    private(set) var queue: [MachineJob] = []
+    private(set) var done: [MachineJob] = []
+
+    /// Everything since the start.
+    private(set) var answers: [ClientAnswer] = []
+    private(set) var orders: [LeaseOrder] = []
+
+    /// The messages that the other peers have not seen yet.
+    private var sent: [Envelope] = []
+
+    /// The settings of a fixed cluster of this size.
+    static func settings(peers: UInt64 = 3) -> ServerSettings {
+        ServerSettings(cluster: "demo", id: NodeID(1), peers: (1...peers).map { Rig.peer($0) })
+    }
+
+    init(_ settings: ServerSettings = settings(), log: Log = Log()) {
+        server = EmbeddedServer(
+            RaftServer(
+                settings, restoring: Rig.voter, log: log, machine: DetachedMachine(), at: now,
+                using: &generator))
+    }
+
+    var node: RaftNode { server.peer.node }
+
+    /// The entries with these indexes, each a command of this size.
+    static func entries(_ indexes: ClosedRange<UInt64>, term: UInt64, bytes: Int = 400)
+        -> [LogEntry]
+    {
+        let command = [UInt8](repeating: 0, count: bytes)
+        return indexes.map { LogEntry(term: Term(term), index: LogIndex($0), command: command) }
+    }
+
+    /// Takes a step, and saves at once.
+    mutating func take(_ inputs: Input...) {
+        let output = server.handle(inputs, at: now, using: &generator)
+        queue += output.actions.jobs
+        answers += output.actions.answers
+        orders += output.actions.orders
+        sent += (output.requests + output.actions.peer.datagrams).compactMap(\.envelope)
+        if let change = output.durableChange { take(.peer(.event(.persisted(change)))) }
+        if output.actions.peer.record != nil { take(.peer(.recordSaved(failure: nil))) }
+    }
+
+    /// Does the queued jobs and those that follow, up to the first one that matches.
+    mutating func work(until isLeft: (MachineJob) -> Bool = { _ in false }) {
+        while let job = queue.first, !isLeft(job) {
+            done.append(queue.removeFirst())
+            switch job {
+            case .apply, .restore: break
+            case .report(let progress): take(.reached(progress))
+            case .takeSnapshot(let last):
+                take(.peer(.event(.snapshotTaken(Snapshot(last: last, data: [7])))))
+            }
+        }
+    }
+
+    /// Delivers a request of peer 2 in term 5, and returns the last entry that is acknowledged.
+    @discardableResult
+    mutating func follow(
+        _ entries: [LogEntry] = [], after previous: LogPosition? = nil, commit: UInt64,
+        piece: SnapshotPiece? = nil
+    ) -> LogIndex? {
+        let request = AppendEntries(
+            term: Term(5), leader: NodeID(2), previous: previous ?? node.log.last, entries: entries,
+            commit: LogIndex(commit), snapshot: piece)
+        sent = []
+        hear(.appendEntries(request), from: NodeID(2), sequence: 7)
+        guard case .appendEntriesReply(let reply)? = sent.last?.message else { return nil }
+        return reply.match
+    }
+
+    /// Lets time pass among cooperative peers, until something is true or for this span.
+    mutating func run(
+        for span: Duration = .seconds(2), until isDone: (Self) -> Bool = { _ in false }
+    ) {
+        let end = now + span
+        oblige()
+        while !isDone(self), now < end {
+            now = max(server.deadline, now + .microseconds(1))
+            take(.peer(.tick))
+            oblige()
+        }
+    }
+
+    mutating func oblige() {
+        while !sent.isEmpty {
+            let (envelope, term) = (sent.removeFirst(), node.durable.term)
+            let reply: Message
+            if case .requestVote(let request) = envelope.message {
+                reply = .requestVoteReply(
+                    .init(term: term, isGranted: true, isPreVote: request.isPreVote))
+            } else if case .appendEntries(let request) = envelope.message {
+                let last = request.entries.last?.index ?? request.previous.index
+                reply = .appendEntriesReply(.init(term: term, isSuccess: true, match: last))
+            } else {
+                continue
+            }
+            hear(reply, from: envelope.to, sequence: envelope.sequence)
+        }
+    }
+
+    private mutating func hear(_ message: Message, from peer: NodeID, sequence: UInt64) {
+        let datagram = Datagram.peer(
+            from: peer, to: NodeID(1), sequence: sequence, message,
+            configuration: server.peer.digest)
+        let bytes = (try? Rig.codec.encode(datagram, maximumBytes: .max)) ?? []
+        take(.peer(.datagram(ArrivedDatagram(bytes, from: Rig.endpoint(peer.number)))))
+    }
+}
+
+extension [MachineJob] {
+    /// The indexes of the commands.
+    var commands: [UInt64] {
+        compactMap { if case .apply(_, let position) = $0 { position.index.number } else { nil } }
+    }
+
+    /// The last indexes of the snapshots to take.
+    var snapshots: [UInt64] {
+        compactMap { if case .takeSnapshot(let last) = $0 { last.index.number } else { nil } }
+    }
+}

@@ -1,0 +1,46 @@
+import Raft
+import Testing
+
+@testable import RaftServer
+
+@Suite("The schedule of the questions to other machines")
+struct QuestionScheduleTests {
+    private typealias Question = QuestionSchedule.Question
+
+    private func at(_ milliseconds: Int) -> Instant { .zero + .milliseconds(milliseconds) }
+
+    @Test("each open question is asked at once, and then after each of its pauses")
+    func repeated() {
+        var schedule = QuestionSchedule()
+        let open = [
+            Question(topic: .logs, pause: .milliseconds(100)),
+            Question(topic: .path(NodeID(2)), pause: .milliseconds(50)),
+        ]
+        let asked = [0, 49, 50, 100].map { schedule.takeDue(of: open, at: at($0)) }
+        #expect(
+            asked == [
+                [.logs, .path(NodeID(2))], [], [.path(NodeID(2))], [.logs, .path(NodeID(2))],
+            ])
+        #expect(schedule.deadline == at(150))
+    }
+
+    @Test("a question that closes during its first pause is never asked, and needs no tick")
+    func closed() {
+        var schedule = QuestionSchedule()
+        let open = [Question(topic: .records, pause: .milliseconds(250), beginsWithPause: true)]
+        #expect(schedule.takeDue(of: open, at: at(0)) == [] && schedule.deadline == at(250))
+        #expect(schedule.takeDue(of: [], at: at(200)) == [] && schedule.deadline == nil)
+        #expect(schedule.takeDue(of: open, at: at(250)) == [] && schedule.deadline == at(500))
+    }
+
+    @Test("a shorter pause brings the next question forward, and a longer one does not delay it")
+    func changedPause() {
+        var schedule = QuestionSchedule()
+        let deadlines = [(0, 1_000), (100, 250), (200, 1_000)].map { now, pause in
+            _ = schedule.takeDue(
+                of: [Question(topic: .founders, pause: .milliseconds(pause))], at: at(now))
+            return schedule.deadline
+        }
+        #expect(deadlines == [at(1_000), at(350), at(350)])
+    }
+}

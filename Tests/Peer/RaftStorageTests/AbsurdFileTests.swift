@@ -1,0 +1,83 @@
+import FoundationEssentials
+import RaftPOSIX
+import Raft
+import Testing
+
+@testable import RaftStorage
+
+@Suite("Absurd sizes, and absurd numbers under a right checksum")
+final class AbsurdFileTests {
+    private let root = FileManager.default.temporaryDirectory
+        .appending(path: "raft-absurd-\(UInt64.random(in: 0...UInt64.max))").path
+
+    deinit { try? FileManager.default.removeItem(atPath: root) }
+
+    /// A disk with a snapshot and no entries, on which a file has the greatest number at an offset.
+    ///
+    /// Each of the `parts` gets the number, and then the checksum that follows it.
+    private func disk(_ name: String, at offset: Int, in parts: [Range<Int>]) throws
+        -> SimulatedDisk
+    {
+        let disk = SimulatedDisk()
+        _ = disk.run([
+            save(.unlimited, term: 1, vote: 0), save(snapshot(term: 1, index: 5, bytes: 9)),
+        ])
+        do {
+            var storage = try DataDirectory.open(path, of: owner, in: SimulatedFiles(disk: disk))
+            for id in [NodeID(1), NodeID(2)] { try storage.save(ClusterMemory(members: [id])) }
+        }
+        var bytes = try #require(disk.image.contents(of: "\(path)/\(name)"))
+        for part in parts {
+            var changed = Array(bytes[part])
+                .replacing(from: offset, with: [0xFE] + [UInt8](repeating: 0xFF, count: 7))
+            changed.appendChecksum()
+            bytes = bytes.replacing(from: part.lowerBound, with: changed)
+        }
+        disk.image.replace("\(path)/\(name)", with: bytes)
+        return disk
+    }
+
+    @Test("an absurd number in the state is damage", arguments: [96, 104, 112, 120, 128, 136, 144])
+    func state(offset: Int) throws {
+        let disk = try disk("state", at: offset, in: [0..<156, 2_048..<2_204])
+        #expect(throws: StorageError.damaged(file: "\(path)/state", offset: 0, .revision)) {
+            try disk.readBack()
+        }
+    }
+
+    @Test("an absurd position, term or index of the snapshot is damage", arguments: [96, 104, 112])
+    func snapshotHeader(offset: Int) throws {
+        let disk = try disk("log", at: offset, in: [0..<128])
+        #expect(throws: StorageError.damaged(file: "\(path)/log", offset: 96, .snapshot)) {
+            try disk.readBack()
+        }
+    }
+
+    @Test("an entry of an absurd term is damage")
+    func entry() {
+        let disk = SimulatedDisk()
+        _ = disk.run([save(entries: [.max], from: 1)])
+        #expect(throws: StorageError.damaged(file: "\(path)/log", offset: 132, .entries)) {
+            try disk.readBack()
+        }
+    }
+
+    @Test("a memory of the others with an absurd number is ignored", arguments: [96, 104, 136])
+    func peers(offset: Int) throws {
+        let disk = try disk("peers", at: offset, in: [0..<144, 4_096..<4_240])
+        let memory = try DataDirectory.open(path, of: owner, in: SimulatedFiles(disk: disk)).memory
+        #expect(memory == ClusterMemory())
+    }
+
+    @Test("a file of 2 GiB is damage", arguments: ["identity", "state", "log"])
+    func huge(name: String) throws {
+        do {
+            var storage = try Storage.open(root, of: owner, in: LocalFiles())
+            try storage.save(save(entries: [1], from: 1))
+        }
+        try LocalFiles().openDirectory(root).open(name)?.truncate(to: 1 << 31)
+        #expect(throws: StorageError.damaged(file: "\(root)/\(name)", offset: 0, .size(1 << 31))) {
+            try Storage.open(root, of: owner, in: LocalFiles()).state
+        }
+    }
+}

@@ -1,0 +1,59 @@
+import Raft
+import RaftClient
+import RaftCommandLine
+import RaftWire
+import Testing
+
+@testable import RaftControl
+
+@Suite("What raftctl says of a floating address")
+struct AddressViewTests {
+    /// Three peers with these addresses; the first leads, and the last `unfit` have no carrier.
+    private func view(_ addresses: [String?], unfit: Int = 0) throws -> ClusterView {
+        try changedView { reports in
+            reports[0].holdsLease = true
+            for (index, address) in addresses.enumerated() {
+                var command = CommandReport(state: index == 0 ? .running : .idle, since: .zero)
+                (command.addresses, command.holdsAddresses) = (address, index == 0)
+                if index >= addresses.count - unfit {
+                    (command.state, command.isUnfit) = (.cannotStart, true)
+                    command.reason = "eth0 has no carrier"
+                }
+                reports[index].command = command
+            }
+        }
+    }
+
+    private let same: [String?] = ["10.0.1.99", "10.0.1.99", "10.0.1.99"]
+
+    @Test("the table shows the address only at the peer that has it")
+    func table() throws {
+        let rows = try view(same).table(Paint(isOn: false)).prefix(4)
+        #expect(rows.map { $0.contains("10.0.1.99") } == [false, true, false, false])
+        #expect(try view(same).isSound)
+    }
+
+    @Test("different addresses fail the check, and hold up no rollout")
+    func different() throws {
+        let view = try view(["10.0.1.99", nil, "10.0.1.99"])
+        #expect(!view.isSound && view.obstaclesToRollout.isEmpty)
+        #expect(view.verdict.contains("differ (10.0.1.99 on peers 1 and 3; none on peer 2)"))
+    }
+
+    @Test("a follower without a carrier is a warning, and a fault if no other peer could lead")
+    func unfit() throws {
+        let one = try view(same, unfit: 1)
+        #expect(one.isSound)
+        #expect(one.verdict.contains("peer 3 cannot lead, because eth0 has no carrier"))
+        #expect(try !view(same, unfit: 2).isSound)
+    }
+
+    @Test("a long list of addresses has a short summary that ignores their order")
+    func summary() {
+        let many = (1...40).map { "10.0.1.\($0)" }
+        let summary = CommandReport.summary(ofAddresses: many)
+        #expect(summary.hasPrefix("10.0.1.1 and 39 more ("))
+        #expect(summary == CommandReport.summary(ofAddresses: many.reversed()))
+        #expect(summary != CommandReport.summary(ofAddresses: many.dropLast() + ["10.0.1.99"]))
+    }
+}

@@ -1,0 +1,225 @@
+import Raft
+import RaftConfiguration
+import RaftWire
+import Testing
+
+@testable import RaftClient
+@testable import RaftControl
+
+/// This many members that have a record and a command, which runs on peer 1, after a change of
+/// their reports.
+func servingView(of count: Int = 3, _ change: (inout [StateReport]) -> Void = { _ in }) throws
+    -> ClusterView
+{
+    let file = try cluster(of: count)
+    var reports = try view([.leads(4)] + Array(repeating: .follows(1, 4), count: count - 1)).reports
+    for index in reports.indices {
+        reports[index].configuration = file.digest
+        reports[index].configuration?.standing = Standing(
+            disk: 9, history: 7, version: .init(Term(4), 1))
+        (reports[index].members, reports[index].version) = (file.peers.map(\.id), "0.3.0")
+        reports[index].command = CommandReport(state: index == 0 ? .running : .idle, since: .zero)
+        (reports[index].mayVote, reports[index].holdsLease) = (true, index == 0)
+    }
+    change(&reports)
+    let peers = zip(file.peers, reports).map { PeerView(peer: $0, status: .answered($1)) }
+    return ClusterView(cluster: "demo", peers: peers, configuration: file.digest)
+}
+
+@Suite("The verdict says whether the service runs once, and can move")
+struct FindingTests {
+    /// Whether `raftctl check` passes, and whether `raftctl wait --ready` does.
+    private func gates(_ view: ClusterView) -> [Bool] {
+        [view.passesCheck, view.obstaclesToRollout.isEmpty]
+    }
+
+    private func standbys(_ states: CommandReport.Standby..., reason: String? = nil) throws
+        -> ClusterView
+    {
+        try servingView { reports in
+            for (index, state) in ([.answered] + states).enumerated() {
+                reports[index].command?.standby = state
+                if state == .warming { reports[index].command?.reason = reason }
+            }
+        }
+    }
+
+    @Test("a cluster without a fault has no finding, however small it is", arguments: 1...5)
+    func well(count: Int) throws { #expect(try servingView(of: count).findings == []) }
+
+    @Test("a service that is only starting, or a leader without its lease, passes neither gate")
+    func notYet() throws {
+        #expect(try gates(servingView { $0[0].command?.state = .starting }) == [false, false])
+        #expect(try gates(servingView { $0[0].holdsLease = false }) == [false, false])
+    }
+
+    @Test("a peer without the command fails the check, but a rollout goes on unless it leads")
+    func withoutCommand() throws {
+        let view = try servingView { $0[2].command = nil }
+        #expect(gates(view) == [false, true])
+        #expect(
+            view.warnings == [
+                "peer 3 has no command, and cannot run the service: give raftd the same command there, or priority 0"
+            ])
+        #expect(try gates(servingView { $0[0].command = nil }) == [false, false])
+        #expect(
+            try gates(servingView { ($0[2].command, $0[2].priority) = (nil, 0) }) == [true, true])
+    }
+
+    @Test("a cut between two followers is named, and costs one spare peer")
+    func cutPath() throws {
+        let three = try servingView { $0[1].unheard = [NodeID(3)] }
+        #expect(three.spare == 0 && gates(three) == [false, false])
+        #expect(
+            three.warnings.map { $0.prefix(42) } == ["the path between peer 2 and peer 3 is cut:"])
+        let five = try servingView(of: 5) { $0[1].unheard = [NodeID(3)] }
+        #expect(five.spare == 1 && gates(five) == [true, true] && five.warnings == three.warnings)
+    }
+
+    @Test("a peer that hears no other is named once, and is not ready")
+    func shutOut() throws {
+        let view = try servingView(of: 5) { $0[2].unheard = [1, 2, 4, 5].map(NodeID.init) }
+        #expect(
+            view.pathFindings.map(\.cause) == [
+                "the path between peer 3 and peers 1, 2, 4 and 5 is cut"
+            ])
+        #expect(view.spare == 1)
+        #expect(view.obstacleToReadiness(of: view.peers[2]) == "its path to the leader is cut")
+    }
+
+    @Test("a rollout waits for paths that are still being tried")
+    func untriedPath() throws {
+        #expect(try gates(servingView { $0[1].untried = [NodeID(3)] }) == [true, false])
+    }
+
+    @Test("a peer of an earlier version counts for nothing among recorded members")
+    func earlierVersion() throws {
+        let view = try servingView { reports in
+            (reports[2].version, reports[2].members) = ("0.2.0", [])
+            reports[2].configuration?.standing = nil
+        }
+        #expect(view.spare == 0 && gates(view) == [false, false])
+        #expect(view.verdict.contains("; peer 3 runs an earlier version, which cannot join"))
+    }
+
+    @Test("the upgrade of the last peer of a fixed cluster is only an advice", arguments: 1...2)
+    func lastUpgrade(earlier: Int) throws {
+        let view = try servingView { reports in
+            for index in reports.indices {
+                reports[index].members = []
+                reports[index].configuration?.standing = index < earlier ? nil : Standing(disk: 9)
+                if index < earlier { reports[index].version = "0.2.0" }
+            }
+        }
+        #expect(gates(view) == [true, true])
+        #expect(
+            view.findings.map { $0.cause.contains("no way back") } == (earlier == 1 ? [true] : []))
+    }
+
+    @Test("a cold peer does not make up for a standby that is warming")
+    func warmingBesideCold() throws {
+        let view = try servingView { $0[1].command?.standby = .warming }
+        #expect(view.withoutSuccessor?.peers == [NodeID(2)] && !view.passesCheck)
+    }
+
+    @Test("the check needs one ready standby, and a rollout all of them")
+    func warming() throws {
+        #expect(try gates(standbys(.ready, .ready)) == [true, true])
+        #expect(try gates(standbys(.ready, .warming)) == [true, false])
+        #expect(try gates(standbys(.warming, .warming)) == [false, false])
+        let broken = try standbys(.warming, .warming, reason: "the standby exited with status 1")
+        #expect(
+            broken.withoutSuccessor?.remedy == "they keep failing; see the logs of peers 2 and 3")
+        #expect(broken.obstacleToReadiness(of: broken.peers[1]) == "its standby keeps failing")
+    }
+
+    @Test("a drain is a warning, and holds up a rollout only if no other peer would lead")
+    func drained() throws {
+        func view(draining indices: Int...) throws -> ClusterView {
+            try servingView { reports in
+                for index in indices {
+                    reports[index].isDrained = true
+                    reports[index].command?.standby = .warming
+                }
+            }
+        }
+        #expect(try gates(view(draining: 1)) == [true, true])
+        #expect(try gates(view(draining: 1, 2)) == [true, false])
+    }
+
+    @Test("a peer without a vote fails the check only if no other one can be lost")
+    func withoutVote() throws {
+        #expect(try gates(servingView { $0[2].mayVote = false }) == [false, false])
+        #expect(try gates(servingView(of: 5) { $0[2].mayVote = false }) == [true, false])
+    }
+
+    @Test("a peer that cannot write is not ready")
+    func cannotWrite() throws {
+        let view = try servingView { $0[1].isDiskFull = true }
+        #expect(view.obstacleToReadiness(of: view.peers[1]) == "its disk takes no writes")
+    }
+
+    @Test("a change of the members holds up a rollout")
+    func changing() throws {
+        #expect(try gates(servingView { $0[0].isChanging = true }) == [true, false])
+    }
+
+    @Test("a refused reload is a fault with its reason, and one that needs a restart a warning")
+    func reloads() throws {
+        let refused = try servingView { for index in 0...1 { $0[index].refusal = "line 2: bad" } }
+        #expect(gates(refused) == [false, false])
+        #expect(
+            refused.warnings == [
+                "peers 1 and 2 have refused a reload (line 2: bad): correct the file, and reload"
+            ])
+        let pending = try servingView { $0[2].restartKeys = "keyFile" }
+        #expect(gates(pending) == [true, true])
+        #expect(pending.warnings == ["peer 3 needs a restart to use the reloaded keyFile"])
+    }
+
+    @Test("after a lost majority, the verdict names recover")
+    func lostMajority() throws {
+        var view = try servingView()
+        for index in 1...2 { view.peers[index].status = .unreachable(.refused) }
+        #expect(view.verdict.hasSuffix(", or see raftctl recover if they are gone for good"))
+    }
+
+    @Test("a second cluster at an unknown address fails both gates, but leaves the agreed leader")
+    func secondCluster() throws {
+        let view = try servingView {
+            $0[1].stranger = Stranger(.foreign, id: NodeID(1), at: "10.0.0.9:7001")
+        }
+        #expect(gates(view) == [false, false] && view.hasOneLeader)
+        #expect(
+            view.warnings[0].hasPrefix(
+                "peer 2 hears peer 1 at 10.0.0.9:7001, which has another history"))
+    }
+
+    @Test("files that differ in bootstrap work together, with an advice")
+    func mixedBootstrap() throws {
+        let view = try servingView { $0[0].mayBootstrap = false }
+        #expect(gates(view) == [true, true])
+        #expect(
+            view.findings.map(\.remedy) == [
+                "add it to the cluster.json of peers 2 and 3 and of this machine, and reload"
+            ])
+    }
+
+    @Test("peers that may not bootstrap say what they wait for", arguments: [false, true])
+    func restrained(hasRecord: Bool) throws {
+        let view = try servingView { reports in
+            for index in reports.indices {
+                (reports[index].role, reports[index].leader) = (.follower, nil)
+                (reports[index].mayBootstrap, reports[index].mayVote) = (
+                    false, hasRecord && index == 0
+                )
+                guard !hasRecord else { continue }
+                (reports[index].term, reports[index].members) = (.zero, [])
+                reports[index].configuration?.standing = Standing(disk: 9)
+            }
+        }
+        let step =
+            hasRecord ? "gone for good, type raftctl recover" : "remove the key for one start"
+        #expect(view.outcome.hasSuffix(step))
+    }
+}

@@ -1,0 +1,95 @@
+import Raft
+import RaftClient
+import RaftCommandLine
+import RaftConfiguration
+import RaftWire
+import Testing
+
+@testable import RaftControl
+
+@Suite("What init concludes from its arguments and from the other machines")
+struct FoundingTests {
+    private func founding(_ line: String) throws -> Founding {
+        let words = ["init"] + line.split(separator: " ").map(String.init)
+        guard case .run(let arguments) = try Raftctl.syntax.parse(words) else {
+            throw UsageError("it prints something instead")
+        }
+        return try Founding(arguments)
+    }
+
+    private func file(_ text: String) throws -> ClusterConfiguration {
+        try ClusterConfiguration(json: Array(text.utf8), fileName: "/etc/raft/web.json")
+    }
+
+    @Test(
+        "the machines get ids in their order, and the file forbids a founding",
+        arguments: ["web db1 fd00::2 db3 --witness DB3", "web --witness db3 db1 [fd00::2]"])
+    func configuration(_ line: String) throws {
+        let file = try file(founding(line).configuration)
+        #expect(
+            file.peers.map { "\($0.id) \($0.address) \($0.priority)" }
+                == ["1 db1:7001 1", "2 [fd00::2]:7001 1", "3 db3:7001 0"])
+        #expect(!file.mayBootstrap)
+        #expect(file.keyFile == "/etc/raft/web.key")
+    }
+
+    @Test("the founder is alone in its file, and invites all others")
+    func founder() throws {
+        let founding = try founding("web db1 db2 db3 --port 7005")
+        let file = try file(founding.configuration(ofFounder: NodeID(2)))
+        #expect(file.peers.map { "\($0.id) \($0.address)" } == ["2 db2:7005"])
+        #expect(
+            founding.nextSteps(after: NodeID(2)) == [
+                "raftctl invite web | ssh db1 raftctl join",
+                "raftctl invite web | ssh db3 raftctl join", "raftctl --cluster web wait --ready",
+            ])
+    }
+
+    @Test(
+        "a service that exits moves, unless --on-exit says otherwise",
+        arguments: [
+            ("-- app --port 1", "--on-exit resign -- app --port 1"),
+            ("--on-exit restart -- app", "--on-exit restart -- app"), ("", ""),
+        ])
+    func exitPolicy(_ flags: String, _ words: String) throws {
+        #expect(try founding("web db1 \(flags)").service.words.joined(separator: " ") == words)
+    }
+
+    @Test(
+        "a bad name, machine or flag is a usage error of init",
+        arguments: [
+            "web", "../web db1", ".. db1", "web.json db1", "web db1 DB1", "web db1:7001",
+            "web root@db1", "web db1 --port 0", "web db1 --unit a -- app", "web db1 --grace soon",
+            "web db1 --data-dir here", "web db1 --",
+        ])
+    func mistakes(_ line: String) {
+        #expect(#expect(throws: UsageError.self) { try founding(line) }?.command == "init")
+    }
+
+    @Test(
+        "only refusals let init go on; --force overrides silence, but no peer that answers",
+        arguments: [
+            (Saying.refuses, true, true), (.nothing, false, true), (.follows(nil, 0), false, false),
+        ])
+    func others(_ saying: Saying, _ goesOn: Bool, _ goesOnIfForced: Bool) throws {
+        let others = try view([.refuses, saying]).peers
+        #expect((Founding.objection(after: others, isForced: false) == nil) == goesOn)
+        #expect((Founding.objection(after: others, isForced: true) == nil) == goesOnIfForced)
+    }
+
+    @Test("init returns when the service has run for a moment, or has failed")
+    func firstStart() {
+        func start(_ command: CommandReport?) -> FirstStart {
+            var report = report(NodeID(1), .leader, 1, leader: NodeID(1))
+            report.command = command
+            return FirstStart(report)
+        }
+        #expect(start(nil) == .pending)
+        #expect(start(.init(state: .starting, since: .seconds(9))) == .pending)
+        #expect(start(.init(state: .running, since: .milliseconds(499))) == .pending)
+        #expect(start(.init(state: .running, since: .milliseconds(500))) == .done)
+        #expect(
+            start(.init(state: .idle, since: .zero, exits: 1, lastStatus: 3))
+                == .failed("exited with status 3"))
+    }
+}

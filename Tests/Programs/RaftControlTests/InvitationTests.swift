@@ -1,0 +1,135 @@
+import Raft
+import RaftPOSIX
+import RaftWire
+import Testing
+
+@testable import RaftControl
+
+@Suite("Invitations, and what a machine concludes from its traces of a cluster")
+struct InvitationTests {
+    private let paths = SetupPaths(name: "web")
+    private let invitation: Invitation
+
+    init() throws {
+        let files = SharedFiles(
+            configuration: "{ \"é\" }\n", keys: "0123\n",
+            service: try Service(["--", "app", String(systemBytes: [0xff, 0x0a])]))
+        invitation = Invitation(
+            name: "web", files: files, histories: [5, 7], age: .init(changed: 100, issued: 200))
+    }
+
+    /// A machine that has taken the invitation, as peer 1 of so many.
+    private func member(of count: UInt64 = 3, histories: [UInt64] = [5, 7]) -> Traces {
+        var record = MembershipRecord(
+            history: histories.last ?? 0, version: .init(Term(1), 1),
+            members: (1...count).map { .init(NodeID($0), disk: $0, address: "", priority: 1) })
+        record.ancestors = histories.dropLast()
+        var note = SetupNote(taking: invitation)
+        note.unfinished = nil
+        return Traces(
+            paths: paths, note: note, hasConfiguration: true, hasNewKey: true, hasDropIn: true,
+            owner: NodeID(1), record: record)
+    }
+
+    @Test("an invitation and a note are read as they were written")
+    func roundTrip() throws {
+        #expect(try Invitation(Array(invitation.text.utf8)) == invitation)
+        let note = SetupNote(taking: invitation)
+        #expect(SetupNote(Array(note.text.utf8)) == note)
+    }
+
+    @Test("an invitation that is cut or has any other byte is refused, and never quoted")
+    func damaged() {
+        let bytes = Array(invitation.text.utf8.dropLast())
+        for index in bytes.indices {
+            var altered = bytes
+            altered[index] ^= 1
+            for input in [Array(bytes[..<index]), altered] {
+                let error = #expect(throws: CommandError.self) { try Invitation(input) }
+                #expect(error?.description.contains("0123") == false)
+            }
+        }
+    }
+
+    @Test("a name cannot lead out of /etc/raft")
+    func name() {
+        var other = invitation
+        other.name = "../web"
+        #expect(throws: CommandError.self) { try Invitation(Array(other.text.utf8)) }
+    }
+
+    @Test(
+        "a machine takes its own history and one that continues it, and no other",
+        arguments: [
+            ([5, 7], true), ([5], true), ([5, 7, 8], false), ([5, 6], false), ([9], false),
+        ])
+    func histories(_ own: [UInt64], _ isTaken: Bool) {
+        #expect((member(histories: own).objection(to: invitation) == nil) == isTaken)
+    }
+
+    @Test("a machine that has not heard the cluster is bound to its invitation until it leaves")
+    func withoutRecord() {
+        var (traces, other) = (member(), invitation)
+        (traces.record, other.histories, other.age) = (nil, [9], .init())
+        #expect(traces.objection(to: other)?.contains("another history") == true)
+        traces.hasDropIn = false
+        #expect(traces.objection(to: other) == nil)
+    }
+
+    @Test(
+        "an invitation with older files is refused, and so is an older one with the same files",
+        arguments: [(100, 200, true), (100, 199, false), (99, 300, false), (101, 150, true)])
+    func age(_ changed: UInt64, _ issued: UInt64, _ isTaken: Bool) {
+        var other = invitation
+        other.age = .init(changed: changed, issued: issued)
+        #expect((member().objection(to: other) == nil) == isTaken)
+    }
+
+    @Test("files keep their age until they change, even back, and whatever the clock says")
+    func issuing() {
+        var (note, edited) = (SetupNote(taking: invitation), invitation.files)
+        edited.keys = "4567\n"
+        #expect(note.issue(invitation.files, at: 300) == .init(changed: 100, issued: 300))
+        #expect(note.issue(edited, at: 50) == .init(changed: 101, issued: 201))
+        #expect(note.issue(edited, at: 400) == .init(changed: 101, issued: 400))
+        #expect(note.issue(invitation.files, at: 500) == .init(changed: 500, issued: 500))
+    }
+
+    @Test("init runs on a machine without a trace, or finishes its own work")
+    func initializing() {
+        #expect(Traces(paths: paths).objectionToInit == nil)
+        #expect(Traces(paths: paths, hasConfiguration: true).objectionToInit != nil)
+        #expect(Traces(paths: paths, hasNewKey: true).objectionToInit != nil)
+        #expect(Traces(paths: paths, owner: NodeID(1)).objectionToInit != nil)
+        var traces = member()
+        for unfinished in [nil, SetupNote.Unfinished.joining, .founding] {
+            traces.note?.unfinished = unfinished
+            #expect((traces.objectionToInit == nil) == (unfinished == .founding))
+            #expect((traces.objectionToInvite == nil) == (unfinished == nil))
+        }
+    }
+
+    @Test(
+        "leave says what the other machines need",
+        arguments: [
+            (1, "the only member"), (2, "recover --gone 1"), (3, "invite the others again"),
+        ])
+    func leaving(_ count: UInt64, _ words: String) {
+        var traces = member(of: count)
+        #expect(traces.adviceAfterLeaving.contains(words))
+        traces.record?.members[0].part = .removed
+        #expect(traces.adviceAfterLeaving.contains("need nothing"))
+    }
+
+    @Test("join asks for a restart only if the peer ran before, and a restart would help")
+    func restart() {
+        var outcome = JoinOutcome(
+            paths: paths, id: NodeID(2), restartKeys: ["keyFile"], isServiceOutdated: true)
+        #expect(outcome.sentences == ["This machine has started peer 2 of web."])
+        outcome.hasReloaded = true
+        #expect(
+            outcome.sentences[1].hasPrefix("The change of keyFile and the service needs a restart"))
+        (outcome.restartKeys, outcome.isOverridden) = ([], true)
+        #expect(!outcome.sentences.contains { $0.contains("restart") })
+    }
+}

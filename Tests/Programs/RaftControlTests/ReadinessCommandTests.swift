@@ -1,0 +1,64 @@
+import Raft
+import RaftPOSIX
+import RaftWire
+import Testing
+
+@testable import RaftControl
+
+@Suite("The commands that a rollout relies on")
+struct ReadinessCommandTests {
+    private func with(_ body: (FakePeers) throws -> Void) throws {
+        let peers = try FakePeers()
+        defer { peers.end() }
+        try body(peers)
+    }
+
+    @Test(
+        "wait --ready prints the leader if the cluster can lose a peer, and otherwise what is missing"
+    )
+    func waitUntilReady() throws {
+        try with { peers in
+            let ready = peers.run("wait --ready")
+            #expect(ready.status == .done && ready.text.hasPrefix("1 127.0.0.1:"))
+            peers.change { $0.fullDisks = [3] }
+            let late = peers.run("wait --ready --timeout 2s")
+            #expect(late.status == .no)
+            #expect(late.error.hasSuffix("peer 3 is not ready, because its disk takes no writes"))
+            #expect(peers.run("wait --ready --not 2").status == .usage)
+        }
+    }
+
+    @Test("drain --all stops nothing while no other standby is warm")
+    func drainWithoutWarmSuccessor() throws {
+        try with { peers in
+            var standby = CommandReport(state: .running, since: .zero)
+            standby.standby = .warming
+            peers.change { [standby] world in
+                (world.command, world.standby) = (
+                    CommandReport(state: .running, since: .zero), standby
+                )
+            }
+            let context = try peers.context("drain 1 --timeout 2s", on: Paper())
+            let error = #expect(throws: CommandError.self) {
+                try context.drain([NodeID(1)], context.connect())
+            }
+            #expect(
+                error.map { "\($0)" }
+                    == "nothing was drained, because no standby is ready to take over")
+            #expect(!peers.asked(of: 1).contains(.drain))
+        }
+    }
+
+    @Test("check fails, and says why, while the service does not run")
+    func check() throws {
+        try with { peers in
+            peers.change { $0.command = CommandReport(state: .idle, since: .zero) }
+            let outcome = peers.run("check --timeout 10s")
+            #expect(outcome.status == .no)
+            #expect(outcome.text.contains("✗ the service does not run on peer 1 at present\n"))
+            #expect(
+                peers.run("metrics --timeout 10s").text.contains(
+                    "\nraft_healthy{cluster=\"demo\"} 0\n"))
+        }
+    }
+}

@@ -1,0 +1,107 @@
+import RaftCommandLine
+import RaftPOSIX
+import RaftResources
+import Testing
+
+@testable import RaftControl
+
+@Suite("The drop-in that init and join write, and that invite reads")
+struct StartLineTests {
+    private static let template = """
+        # /usr/lib/systemd/system/raftd@.service
+        [Service]
+        ExecStart=/usr/bin/raftd --data-dir %S/raft/%i
+
+        """
+
+    private func dropIn(_ words: [String], gates: [UnitGate] = []) throws -> [String] {
+        let line = try #require(StartLine(unit: Self.template))
+        return try Service(words).dropIn(startedLike: line, gates: gates).split(separator: "\n")
+            .dropFirst(3).map(String.init)
+    }
+
+    private func service(in dropIn: String) throws -> [String] {
+        try Service(#require(StartLine(unit: Self.template + dropIn))).words
+    }
+
+    @Test(
+        "systemd replaces nothing in an argument",
+        arguments: [
+            ("/bin/app", "/bin/app"), ("", #""""#), ("a b", #""a b""#), (";", #"";""#),
+            ("10.0.1.9%eth0", "10.0.1.9%%eth0"), ("${HOME}", #""$${HOME}""#),
+            (#"'"\"#, #""'\"\\""#), ("é\n", #""\xc3\xa9\x0a""#),
+        ])
+    func spelling(_ argument: String, _ spelling: String) { #expect(argument.inUnit == spelling) }
+
+    @Test("every pair of bytes comes back from a drop-in as it went in")
+    func roundTrip() throws {
+        let partners = Array("%$\\\"'{ x".utf8)
+        let command = (1...UInt8.max).flatMap { byte in
+            partners.flatMap {
+                [String(systemBytes: [byte, $0]), String(systemBytes: [$0, byte])]
+            }
+        }
+        let words = ["--cleanup", "echo \"$A\" 100%\n", "--", "app"] + command
+        let read = try service(in: dropIn(words).joined(separator: "\n"))
+        #expect(read.map(\.systemBytes) == words.map(\.systemBytes))
+    }
+
+    @Test("a drop-in that a person wrote is read as systemd reads it")
+    func handWritten() throws {
+        let text = #"""
+            [Service]
+            ExecStart=
+            ExecStart = raftd --log-level debug \
+            # ExecStart=raftd --standby
+              --check-command 'curl "a b"' --grace=5s --watch-config -- app\sone\101\u00e9 --id a$b
+            """#
+        #expect(
+            try service(in: text) == [
+                "--grace", "5s", "--check-command", "curl \"a b\"", "--", "app oneAé", "--id",
+                "a$b",
+            ])
+        #expect(
+            StartLine(unit: text)?.value(with: ["--standby"])
+                == "raftd --log-level debug --watch-config --standby")
+    }
+
+    @Test(
+        "a word in which systemd inserts something is no value", arguments: ["%i", "$A", "a${A}"])
+    func inserted(_ word: String) {
+        #expect(throws: UsageError.self) { try service(in: "ExecStart=raftd -- app \(word)") }
+    }
+
+    @Test("a unit that starts another program has no start line")
+    func otherProgram() {
+        #expect(StartLine(unit: Self.template + "ExecStart=/bin/sh -c raftd") == nil)
+        #expect(StartLine(unit: Self.template + "ExecStart=") == nil)
+    }
+
+    @Test("a command gets no rights, an address two capabilities, and only a unit gets root")
+    func rights() throws {
+        let start = "ExecStart=/usr/bin/raftd --data-dir %S/raft/%i"
+        #expect(try dropIn(["--", "app"]) == ["\(start) -- app"])
+        #expect(
+            try dropIn(["--floating-ip", "10.0.1.99"]) == [
+                "\(start) --floating-ip 10.0.1.99", "AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW",
+                "CapabilityBoundingSet=CAP_NET_ADMIN CAP_NET_RAW",
+            ])
+        let gates = [UnitGate(try #require(UnitName("nginx")), cluster: "web")]
+        #expect(
+            try dropIn(["--unit", "nginx"], gates: gates)
+                == ["\(start) --unit nginx"] + UnitGate.supervision(of: gates))
+    }
+
+    @Test("systemd waits for a long grace")
+    func grace() throws {
+        #expect(try dropIn(["--grace", "10s", "--", "app"]).count == 1)
+        #expect(try dropIn(["--grace", "2m", "--", "app"]).last == "TimeoutStopSec=170")
+    }
+
+    @Test("a witness runs nothing of the service")
+    func witness() throws {
+        let service = try Service(["--unit", "nginx"])
+        #expect(try service.part(ofPriority: 0).words == [])
+        #expect(try service.part(ofPriority: 1) == service)
+    }
+}

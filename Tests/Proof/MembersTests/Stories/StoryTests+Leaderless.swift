@@ -1,0 +1,92 @@
+import Raft
+import RaftServer
+import RaftWire
+import Testing
+
+@testable import RaftSimulation
+
+// A majority that is well has a leader.
+extension StoryTests {
+    @Test("a change to a drained peer does not begin, so the previous file undoes it")
+    func noWayBack() throws {
+        try begin(three)
+        try lead(by: 1)
+        world.ask(world[3], .drain)
+        world.run(for: .milliseconds(300))
+        change(to: file([3]))
+        world.run(for: .seconds(4))
+        #expect(
+            world[1].lines.contains { $0.event == "membersWait" && $0.message.contains("undrain") })
+        change(to: three)
+        try settle(on: three)
+        world.crash(world[1])
+        world.start(world[1])
+        expectWrites()
+    }
+
+    @Test("a leaving peer stands if all peers that stay are drained, and the leader has restarted")
+    func leavingPeerAsLastResort() throws {
+        try begin(three)
+        try lead(by: 1)
+        world.ask(world[3], .drain)
+        world.install(file(3...4), on: 4).directory.isDrained = true
+        change(to: file(3...4))
+        world.ask(world[4], .drain)
+        try #require(world.run { world[2].record?.phase == .joint }, "\(world.story)")
+        world.crash(world[1])
+        world.start(world[1])
+        expectWrites()
+    }
+
+    @Test("a follower refuses a file that gives another follower's address to a different id")
+    func shiftedFollower() throws {
+        try begin(three)
+        try lead(by: 2)
+        world.run(for: .seconds(2))
+        for machine in world.machines { world.reload(machine, with: [1: 1, 2: 3]) }
+        world.run(for: .seconds(2))
+        #expect(world[1].logged("configurationRefused"))
+        world.crash(world[2])
+        expectWrites()
+    }
+
+    @Test("an only member that restarts as a witness of the new file still leads the change")
+    func onlyWitnessLeft() throws {
+        try begin(one)
+        world.crash(world[1])
+        for id in 1...3 { world.install(three, on: id).file.priorities = [1: 0] }
+        world.start(1...3, with: three)
+        try settle(on: three)
+        #expect(world.run { world.working.map { $0.id != 1 } == [true] }, "\(world.story)")
+    }
+
+    @Test("a peer that has dropped its log does not go on alone, and gets the store back")
+    func stuckRegrouping() throws {
+        let two = file(1...2)
+        try begin(two)
+        try lead(by: 2)
+        expectWrites()
+        world.crash(world[1])
+        world.drops = { _, _, bytes in bytes.contains(text: "AppendEntries") }
+        world.start(world[1], logDamage: "a bit has flipped")
+        try #require(world.run { world[1].logged("logReplaced") })
+        world.crash(world[2])
+        world.drops = { _, _, _ in false }
+        world.reload(world[1], with: one)
+        world.run(for: .seconds(3))
+        change(to: two)
+        try settle(on: two)
+        expectWrites()
+    }
+
+    @Test("a reload that gives the peers' addresses to other ids is refused")
+    func shiftedIDs() throws {
+        try begin(three)
+        try lead(by: 2)
+        let starts = world.starts
+        for machine in world.machines { world.reload(machine, with: [1: 2, 2: 3]) }
+        world.run(for: .seconds(4))
+        #expect(world[2].logged("configurationRefused") && world[3].logged("configurationRefused"))
+        #expect(world[2].isWorking && world.starts == starts)
+    }
+}

@@ -1,0 +1,88 @@
+import Raft
+import RaftServer
+import RaftService
+import RaftWire
+import Testing
+
+@testable import RaftSimulation
+
+// What the peers do and report, so that a verdict can be true.
+extension StoryTests {
+    @Test("a follower tries its paths only when a client asks, and names the one that is cut")
+    func pathBetweenFollowers() throws {
+        try begin(three, isWriting: false)
+        try lead(by: 1)
+        world.run(for: .seconds(2))
+        var sent = 0
+        world.drops = { from, to, _ in
+            guard from + to == 5 else { return false }
+            sent += 1
+            return true
+        }
+        world.run(for: .seconds(5))
+        #expect(sent == 0 && state(2)?.unheard == [])
+        world.ask(world[2], .paths)
+        #expect(state(2)?.untried == [NodeID(3)])
+        world.run(for: .seconds(5))
+        #expect(state(2)?.unheard == [NodeID(3)] && state(2)?.untried == [])
+        #expect(sent <= 8)
+        world.drops = { _, _, _ in false }
+        world.ask(world[2], .paths)
+        world.run(for: .milliseconds(10))
+        #expect(state(2)?.unheard == [])
+    }
+
+    @Test("a follower names the cut path to a member whose previous disk it has heard last")
+    func pathToNewDisk() throws {
+        try begin(three, isWriting: false)
+        try lead(by: 1)
+        world.drops = { from, to, _ in from == 3 && to == 2 }
+        world.wipe(world[3])
+        world.start(world[3])
+        try settle(on: three)
+        world.ask(world[2], .paths)
+        world.run(for: .seconds(2))
+        #expect(state(2)?.unheard == [NodeID(3)])
+    }
+
+    @Test("a peer without the command is not chosen, and hands over if it leads all the same")
+    func peerWithoutCommand() throws {
+        try begin(three) { $0.commandless = [3] }
+        change(to: file(1...4))
+        try settle(on: file(1...4))
+        for _ in 0..<6 {
+            let leader = try #require(world.leader)
+            world.ask(leader, .transfer(to: nil))
+            try #require(world.run { world.leader !== leader && world.leader?.isWorking == true })
+        }
+        #expect(!world[4].logged("commandLacking"))
+        world.ask(try #require(world.leader), .transfer(to: NodeID(4)))
+        #expect(world.run { world[4].logged("commandLacking") }, "\(world.story)")
+        #expect(world.run { world.leader?.isWorking == true })
+    }
+
+    @Test("a replaced machine ends its standby")
+    func standbyOfReplacedMachine() throws {
+        try begin(three) { $0.command?.isStandby = true }
+        try lead(by: 1)
+        #expect(world[3].peer.command?.standby != nil)
+        let next = [1: 1, 2: 2, 3: 13]
+        world.crash(world[3])
+        for id in 1...2 { world.reload(world[id], with: next) }
+        world.start([3], with: next)
+        try settle(on: next)
+        world.start(world[3])
+        world.run(for: .seconds(8))
+        #expect(world[3].peer.command == nil, "\(world.story)")
+        #expect(world[13].peer.command?.standby != nil)
+    }
+
+    @Test("a peer reports a refused reload until it has taken a file")
+    func refusedReload() throws {
+        try begin(three)
+        world.reload(world[1], with: file(4...6))
+        #expect(state(1)?.refusal != nil && state(2)?.refusal == nil)
+        world.reload(world[1], with: three)
+        #expect(state(1)?.refusal == nil)
+    }
+}

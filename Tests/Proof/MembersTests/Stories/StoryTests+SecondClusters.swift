@@ -1,0 +1,209 @@
+import Raft
+import RaftServer
+import RaftWire
+import Testing
+
+@testable import RaftSimulation
+
+// No second cluster, and no recovery, beside members that can be heard.
+extension StoryTests {
+    enum Novelty: CaseIterable { case keys, optionalKeys, timingWithKeys }
+
+    @Test(
+        "newcomers whose file also has other keys or another timing wait for the member's restart",
+        arguments: Novelty.allCases)
+    func growWithNewSettings(novelty: Novelty) throws {
+        try begin(one, hasKeys: novelty == .timingWithKeys)
+        for id in 2...3 { world.install(three, on: id) }
+        for machine in world.machines {
+            machine.file.keys = novelty == .optionalKeys ? .optional : .required
+            guard novelty == .timingWithKeys else { continue }
+            machine.file.timing = Timing(electionTimeout: .milliseconds(500) ... .seconds(1))
+        }
+        if novelty != .optionalKeys { world.reload(world[1], with: three) }
+        world.start([2, 3], with: three)
+        world.run(for: .seconds(4))
+        #expect(world.starts == 1 && world[2].logged("foundingHeld"))
+        world.crash(world[1])
+        world.start([1], with: three)
+        try settle(on: three)
+        expectWrites()
+    }
+
+    @Test("newcomers found no cluster while members that their file omits talk to them")
+    func newcomersBesideMembers() throws {
+        try begin(three)
+        try lead(by: 1)
+        let next = file(3...5)
+        world.crash(world[3])
+        for machine in world.machines { world.reload(machine, with: next) }
+        world.run(for: .milliseconds(500))
+        world.start([4, 5], with: next)
+        world.run(for: .seconds(5))
+        #expect(world.starts == 1 && world.working.map(\.id) == [1])
+        world.start(world[3])
+        try settle(on: next)
+        expectWrites()
+    }
+
+    @Test("new machines for all ids found no cluster while the old ones talk to them")
+    func blueGreen() throws {
+        try begin(three)
+        let green = [1: 11, 2: 12, 3: 13]
+        for machine in world.machines { world.reload(machine, with: green) }
+        world.run(for: .milliseconds(1_500))
+        world.start(1...3, with: green)
+        world.run(for: .seconds(6))
+        let history = world[1].record?.history
+        #expect(world.working.map { $0.record?.history } == [history], "\(world.story)")
+    }
+
+    @Test("names that move to new machines cause no recovery beside the old majority")
+    func movedNames() throws {
+        try begin(three, usesNames: true)
+        try lead(by: 2)
+        for id in [2, 3] { world.start(world.moveName(of: id, to: 10 + id, with: three)) }
+        world.run(for: .seconds(2))
+        world.crash(world[1])
+        world.start(world[1])
+        world.run(for: .seconds(6))
+        #expect(world.machines.allSatisfy { $0.record?.ancestors ?? [] == [] })
+        #expect(world.working.count == 1)
+    }
+
+    @Test(
+        "a survivor that has just started agrees to no recovery before it could hear the old leader",
+        arguments: [0, 20, 40, 60, 80])
+    func survivorListensFirst(delay: Int) throws {
+        try begin(three, usesNames: true)
+        try lead(by: 1)
+        world.crash(world[3])
+        for id in [1, 2] { world.start(world.moveName(of: id, to: 10 + id, with: three)) }
+        world.run(for: .milliseconds(2_000 + delay))
+        // The old leader's first heartbeats come late.
+        world[1].lateUntil = world.now + .milliseconds(250)
+        world.start(world[3])
+        world.run(for: .seconds(4))
+        #expect(world.machines.allSatisfy { $0.record?.ancestors ?? [] == [] }, "\(world.story)")
+    }
+
+    @Test("the next leader does not take a replaced machine back from its name's previous address")
+    func staleNameAtNextLeader() throws {
+        try begin(three, usesNames: true)
+        try lead(by: 1)
+        world.run(for: .seconds(8))
+        world.pause(world[3])
+        let successor = world.moveName(of: 3, to: 13, with: three)
+        world.start(successor)
+        func isMember() -> Bool {
+            world[2].record?.counts(NodeID(3), disk: successor.directory.id) == true
+        }
+        try #require(world.run { isMember() && world[2].record?.phase == .settled })
+        try lead(by: 2)
+        world.resume(world[3])
+        #expect(!world.run(upTo: .seconds(3)) { !isMember() }, "\(world.story)")
+    }
+
+    @Test("newcomers found no cluster while only a follower has their file")
+    func newcomersBesideFollower() throws {
+        try begin(three)
+        try lead(by: 1)
+        world.crash(world[3])
+        world.reload(world[2], with: file(3...5))
+        world.run(for: .seconds(1))
+        world.start([4, 5], with: file(3...5))
+        world.run(for: .seconds(5))
+        #expect(world.working.map(\.id) == [1], "\(world.story)")
+    }
+
+    @Test(
+        "lost machines stop within 3 s of reaching a member, although others have their ids",
+        arguments: [false, true])
+    func lostReturn(hasKeys: Bool) throws {
+        try begin(three, hasKeys: hasKeys)
+        for id in [2, 3] { world.crash(world[id]) }
+        try goOnAlone(1, without: [2, 3])
+        let next = [1: 1, 2: 12, 3: 13]
+        world.start(1...3, with: next)
+        try settle(on: next)
+        for id in [2, 3] { world.start(world[id]) }
+        world.run(for: .seconds(3))
+        #expect(world.working.map(\.host) == [1], "\(world.story)")
+        #expect(world[2].record?.history == world[1].record?.history)
+    }
+
+    @Test(
+        "two survivors that go on in turn get different tokens, and do not say that nothing is lost",
+        arguments: [2, 3])
+    func halvesInTurn(peers: Int) throws {
+        try begin(file(1...peers))
+        for machine in world.machines { world.crash(machine) }
+        var tokens: [Term] = []
+        for id in [1, 2] {
+            try goOnAlone(id, without: (1...peers).filter { $0 != id })
+            expectWrites()
+            tokens.append(world[id].directory.state.term)
+            world.crash(world[id])
+        }
+        #expect(tokens[0] < tokens[1])
+    }
+
+    @Test("volumes that were missing at a boot keep the change that the third peer had missed")
+    func volumesMissing() throws {
+        try begin(three)
+        world.crash(world[1])
+        world.run(for: .seconds(1))
+        expectWrites()
+        world.isWriting = false
+        world.run(for: .milliseconds(200))
+        let volumes = [2, 3].map { world[$0].directory }
+        for id in [2, 3] { world.wipe(world[id]) }
+        world.start(1...3, with: three)
+        try settle(on: three)
+        for (id, volume) in zip([2, 3], volumes) {
+            world.crash(world[id])
+            world[id].directory = volume
+        }
+        world.start(1...3, with: three)
+        world.run(for: .seconds(1))
+        try settle(on: three)
+        #expect([2, 3].map { world[$0].directory.logsAside } == volumes.map { [$0.log.last] })
+    }
+
+    @Test("without bootstrap, newcomers that reach no member found nothing, and join later")
+    func newcomersWithoutBootstrap() throws {
+        try begin(one)
+        for id in 1...3 { world.install(three, on: id).file.mayBootstrap = false }
+        world.crash(world[1])
+        world.start([2, 3], with: three)
+        world.run(for: .seconds(4))
+        #expect(world[2].directory.state.isEmpty && world[3].directory.state.isEmpty)
+        world.start(world[1])
+        try settle(on: three)
+        expectWrites()
+    }
+
+    @Test("without bootstrap, a lost disk of two peers waits for recover")
+    func lostDiskWithoutBootstrap() throws {
+        let two = file(1...2)
+        try begin(two)
+        for machine in world.machines { machine.file.mayBootstrap = false }
+        world.wipe(world[2])
+        change(to: two)
+        world.run(for: .seconds(4))
+        #expect(world.leader == nil && world[1].record?.ancestors == [])
+        world.ask(world[1], .recover(gone: []))
+        try settle(on: two)
+        expectWrites()
+    }
+
+    /// Gives a peer a file of its own, and asks it to recover unless it goes on by itself.
+    private func goOnAlone(_ id: Int, without gone: [Int]) throws {
+        world.start([id], with: file([id]))
+        world.run(for: .seconds(2))
+        if !world.hasSettled(on: file([id])) {
+            world.ask(world[id], .recover(gone: gone.map { NodeID($0) }))
+        }
+        try settle(on: file([id]))
+    }
+}

@@ -1,0 +1,89 @@
+import Raft
+@testable import RaftTesting
+import RaftWire
+import Testing
+
+@Suite("Checking the history of real processes")
+struct TrafficCheckerTests {
+    private let one = NodeID(1)
+    private let two = NodeID(2)
+
+    private func instant(_ milliseconds: Int64) -> Instant { .zero + .milliseconds(milliseconds) }
+
+    private func datagram(_ message: Message, from: NodeID, to: NodeID, at time: Int64)
+        -> CapturedDatagram
+    {
+        CapturedDatagram(
+            at: instant(time), route: Route(from: from, to: to), bytes: [], sequence: 1,
+            message: message,
+            isForwarded: true)
+    }
+
+    private func heartbeat(_ term: UInt64, of leader: NodeID) -> Message {
+        .appendEntries(
+            AppendEntries(term: Term(term), leader: leader, previous: .zero, commit: .zero))
+    }
+
+    private func report(
+        of id: NodeID, _ term: UInt64, vote: NodeID? = nil, leads: Bool = false
+    ) -> StateReport {
+        StateReport(
+            id: id, role: leads ? .leader : .follower, term: Term(term), leader: nil,
+            votedFor: vote, commitIndex: .zero, lastLog: .zero)
+    }
+
+    @Test("two leaders in a term are a violation, whether seen in heartbeats or in reports")
+    func leaders() {
+        var traffic = TrafficChecker()
+        traffic.note(datagram(heartbeat(3, of: one), from: one, to: two, at: 1))
+        traffic.note(report(of: two, 3, vote: two, leads: true), askedAt: instant(2))
+        traffic.note(report(of: two, 3, vote: two, leads: true), askedAt: instant(3))
+        #expect(traffic.violations == ["two leaders in term 3: peers 1 and 2"], "said once")
+        #expect(traffic.voteCount == 2 && traffic.leaderCount == 1)
+        #expect(traffic.lastTerm == Term(3))
+    }
+
+    @Test("a second vote in a term is a violation, but a pre-vote or a refusal is not")
+    func votes() {
+        var traffic = TrafficChecker()
+        for (isGranted, isPreVote) in [(false, false), (true, true), (true, false)] {
+            let reply = RequestVote.Reply(
+                term: Term(2), isGranted: isGranted, isPreVote: isPreVote)
+            traffic.note(datagram(.requestVoteReply(reply), from: one, to: two, at: 1))
+        }
+        #expect(traffic.violations == [] && traffic.vote(of: one, in: Term(2)) == two)
+        traffic.note(report(of: one, 2, vote: one), askedAt: instant(2))
+        #expect(
+            traffic.violations == ["peer 1 votes twice in term 2: for peer 2 and for peer 1"])
+    }
+
+    @Test("a missing vote is a violation only if the peer was asked after the vote was seen")
+    func forgottenVote() {
+        var traffic = TrafficChecker()
+        let granted = RequestVote.Reply(term: Term(2), isGranted: true)
+        traffic.note(datagram(.requestVoteReply(granted), from: one, to: two, at: 10))
+        traffic.note(report(of: one, 2), askedAt: instant(9))
+        traffic.note(report(of: two, 2), askedAt: instant(11))
+        #expect(traffic.violations == [])
+        traffic.note(report(of: one, 2), askedAt: instant(11))
+        #expect(traffic.violations == ["peer 1 forgot its vote for 2 in term 2"])
+    }
+
+    @Test("a term that goes down is a violation, except on a wiped peer or in a probe")
+    func terms() {
+        var traffic = TrafficChecker()
+        let question = Message.probe(Probe(term: Term(1)))
+        traffic.note(datagram(heartbeat(3, of: one), from: one, to: two, at: 1))
+        traffic.note(datagram(question, from: one, to: two, at: 2))
+        traffic.note(report(of: one, 5), askedAt: instant(2))
+        #expect(traffic.violations == [])
+        traffic.mayForgetTerms = [two]
+        traffic.note(report(of: two, 5), askedAt: instant(3))
+        traffic.note(report(of: two, 4), askedAt: instant(4))
+        #expect(traffic.violations == [])
+        traffic.note(report(of: one, 4), askedAt: instant(5))
+        traffic.note(datagram(heartbeat(2, of: one), from: one, to: two, at: 6))
+        #expect(
+            traffic.violations == ["peer 1 told term 4 after 5", "peer 1 sent term 2 after 3"])
+    }
+}

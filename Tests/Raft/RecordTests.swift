@@ -1,0 +1,281 @@
+import Raft
+import Testing
+
+@Suite("§6 The rules of a change of the members")
+struct RecordTests {
+    private let first = MembershipRecord.of()
+
+    /// Peer 0, which stands for election in term 6 under a record.
+    private func candidate(under record: MembershipRecord = .of()) -> Scenario {
+        var peer = Scenario(under: record)
+        peer.waitForDeadline()
+        for other in peer.node.others { peer.hear(.preVoted(true, 5), from: other) }
+        #expect(peer.node.state == .candidate)
+        return peer
+    }
+
+    /// Peer 0, which has just won term 6.
+    private func leader(under record: MembershipRecord = .of()) -> Scenario {
+        var peer = candidate(under: record)
+        for other in peer.node.others { peer.hear(.voted(true, 6), from: other) }
+        #expect(peer.node.isLeader)
+        return peer
+    }
+
+    /// Has a leader write and save a record, and lets the earlier leases end.
+    private func write(_ record: MembershipRecord, by leader: inout Scenario) throws {
+        leader.reconfigure(.write(record))
+        leader.reconfigure(.saved(try #require(leader.node.record)))
+        leader.now = leader.now + leader.node.timing.electionTimeout.lowerBound * 11 / 10
+    }
+
+    private func reply(match: LogIndex = .zero) -> Message {
+        .appendEntriesReply(.init(term: 6, isSuccess: true, isWilling: true, match: match))
+    }
+
+    // MARK: Votes
+
+    @Test(
+        "rule 1: a request for a vote under another version gets no reply, and changes no term",
+        arguments: [MembershipRecord.of(term: 3), .of(term: 4, number: 2)])
+    func otherVersion(_ theirs: MembershipRecord) {
+        var voter = Scenario(under: first)
+        #expect(voter.hear(.vote(6, for: 2), from: 2, theirs.standing(of: 2)) == .nothing)
+        #expect(voter.hear(.vote(6, for: 2), from: 2).messages(to: 2) == [.voted(true, 6)])
+    }
+
+    @Test("rule 1: a peer that gets a record enters its term, as soon as it can save")
+    func entersTerm() {
+        var peer = Scenario(under: first)
+        peer.reconfigure(.storage(.unwritable))
+        peer.reconfigure(.take(.of(term: 8)))
+        #expect(peer.disk.term == 5 && peer.node.abstention == .unwritableDisk)
+        peer.reconfigure(.storage(.writable))
+        #expect(peer.disk.term == 8 && peer.node.abstention == nil)
+    }
+
+    @Test("rule 5: a vote is repeated under its record, but not under the next one")
+    func repeatedVote() {
+        var voter = Scenario(under: first)
+        for _ in 1...2 {
+            #expect(voter.hear(.vote(6, for: 2), from: 2).messages(to: 2) == [.voted(true, 6)])
+        }
+        voter.reconfigure(.take(.of(term: 5)))
+        let outcome = voter.hear(.vote(6, for: 2), from: 2)
+        #expect(outcome.observations == [.voteRefused(2, 6, .alreadyVoted(for: 2))])
+    }
+
+    @Test("rule 5: a vote from before the start is not repeated")
+    func voteBeforeStart() {
+        var voter = Scenario(under: first, restoring: .remembering(6, vote: 2))
+        #expect(voter.hear(.vote(6, for: 2), from: 2).messages(to: 2) == [.voted(false, 6)])
+    }
+
+    @Test("rule 5: the vote of another disk under a member's id does not count")
+    func voteOfTwin() {
+        var (peer, twin) = (candidate(), first.standing(of: 1))
+        twin.disk = 999
+        peer.hear(.voted(true, 6), from: 1, twin)
+        #expect(!peer.node.isLeader && peer.node.vacancies == [1])
+    }
+
+    @Test("rule 6: a peer grants no vote in the term of its record, even if it has cast none")
+    func termOfRecord() {
+        var voter = Scenario(under: .of(term: 5))
+        let outcome = voter.hear(.vote(5, for: 1), from: 1)
+        #expect(outcome.observations == [.voteRefused(1, 5, .noVotingRights)])
+        #expect(voter.disk == .remembering(5))
+    }
+
+    @Test("rule 6: a peer that has not entered the term of its record does not stand for election")
+    func standsOnlyAbove() {
+        var peer = Scenario(under: .of(term: 6))
+        for _ in 1...3 { #expect(peer.waitForDeadline() == .nothing) }
+    }
+
+    @Test("rule 6: another record ends a campaign, even with the same members")
+    func campaignEnds() {
+        var peer = candidate()
+        #expect(peer.reconfigure(.take(.of(term: 5))).observations == [.electionLost(6)])
+        peer.hear(.voted(true, 6), from: 1)
+        #expect(peer.node.state == .follower)
+    }
+
+    @Test("rule 7: a leader that cannot save commits nothing with the quorums of another's record")
+    func leaderStepsDown() {
+        var peer = leader()
+        peer.step(.proposed(command: [7]))
+        peer.reconfigure(.storage(.unwritable))
+        let outcome = peer.reconfigure(.take(.of([0], term: 7, number: 3)))
+        #expect(outcome == Outcome(observations: [.leadershipLost(6, .lostQuorum)]))
+    }
+
+    @Test("a candidate that its file makes a witness gives up")
+    func newWitness() {
+        var peer = candidate()
+        let outcome = peer.reconfigure(.file(Membership([0, 1, 2], priorities: [0: 0])))
+        #expect(outcome.observations == [.electionLost(6)])
+    }
+
+    @Test("a disk that is no member, or has not saved its first record, says why it does not vote")
+    func newDisk() {
+        var peer = Scenario(disk: 999, under: nil, restoring: .empty)
+        peer.reconfigure(.take(first))
+        #expect(peer.node.abstention == .joining && peer.hear(.probe(5), from: 1) == .nothing)
+        peer.reconfigure(.saved(first))
+        #expect(peer.node.abstention == .notMember && peer.disk.term == 4)
+        #expect(peer.hear(.vote(6, for: 1), from: 1).messages(to: 1) == [.voted(false, 6)])
+    }
+
+    @Test("a newcomer that was stopped after its first record saves its term only when it starts")
+    func stoppedNewcomer() {
+        var peer = Scenario(disk: 999, under: first, restoring: .empty)
+        for order in [Reconfiguration.bootstrap(false), .barred(true), .storage(.damaged)] {
+            #expect(peer.reconfigure(order) == .nothing && peer.node.isJoining)
+        }
+        peer.reconfigure(.storage(.writable))
+        #expect(peer.disk == .remembering(4) && !peer.node.isJoining)
+    }
+
+    @Test("a peer that can no longer write stops asking for pre-votes")
+    func unwritable() {
+        var peer = Scenario(under: first)
+        peer.waitForDeadline()
+        peer.reconfigure(.storage(.unwritable))
+        for _ in 1...3 { #expect(peer.waitForDeadline() == .nothing) }
+    }
+
+    // MARK: Changes
+
+    @Test("rule 2: a leader replaces a record only when it has written it, and a majority saved it")
+    func savedByMajority() throws {
+        var peer = leader()
+        peer.now = peer.now + .milliseconds(400)
+        peer.hear(reply(), from: 1)
+        peer.reconfigure(.write(first.changing(to: [0, 1])))
+        #expect(peer.node.record == first)
+        try write(first, by: &peer)
+        let own = try #require(peer.node.record)
+        var unsaved = own.standing(of: 1)
+        unsaved.isUnsaved = true
+        for standing in [first.standing(of: 1), unsaved] {
+            peer.hear(reply(), from: 1, standing)
+            #expect(!peer.node.mayReplaceRecord(at: peer.now))
+        }
+        peer.hear(reply(), from: 1)
+        peer.reconfigure(.write(own.changing(to: [0, 1])))
+        #expect(peer.node.record?.version == .init(6, 2) && peer.node.record?.nextIDs == [0, 1])
+    }
+
+    @Test("rule 3: that majority must have the log")
+    func logOfMajority() throws {
+        var peer = leader()
+        peer.step(.proposed(command: [7]))
+        try write(first, by: &peer)
+        peer.hear(reply(), from: 1)
+        #expect(!peer.node.mayReplaceRecord(at: peer.now))
+        peer.hear(reply(match: peer.node.log.last.index), from: 1)
+        #expect(peer.node.mayReplaceRecord(at: peer.now))
+    }
+
+    @Test("rule 4: the leases of earlier leaders must be over")
+    func earlierLeases() throws {
+        var peer = leader()
+        let victory = peer.now
+        try write(first, by: &peer)
+        let later = peer.now
+        peer.now = victory
+        peer.hear(reply(), from: 1)
+        #expect(!peer.node.mayReplaceRecord(at: victory) && peer.node.mayReplaceRecord(at: later))
+    }
+
+    @Test("rule 4: both halves must have answered a round that began after the joint record")
+    func laterRound() throws {
+        let joint = first.changing(to: [0, 2])
+        var peer = leader(under: joint)
+        let victory = peer.now
+        peer.now = victory + .milliseconds(1)
+        try write(joint, by: &peer)
+        peer.hear(reply(), from: 2, asked: victory)
+        peer.hear(reply(), from: 1)
+        #expect(!peer.node.mayReplaceRecord(at: peer.now))
+        peer.hear(reply(), from: 2)
+        #expect(peer.node.mayReplaceRecord(at: peer.now))
+    }
+
+    @Test("a leader refuses to change ids or disks without a joint consensus")
+    func noJump() throws {
+        var peer = leader()
+        try write(first, by: &peer)
+        peer.hear(reply(), from: 1)
+        let own = try #require(peer.node.record)
+        var (fewer, otherDisk) = (own, own)
+        fewer.members.removeLast()
+        otherDisk.members[2].disk = 999
+        for next in [fewer, otherDisk] {
+            peer.reconfigure(.write(next))
+            #expect(peer.node.record == own && peer.node.mayReplaceRecord(at: peer.now))
+        }
+    }
+
+    @Test("every quorum of a record shares a disk with every quorum of its neighbours")
+    func quorumsOverlap() {
+        func quorums(of record: MembershipRecord) -> [Set<UInt64>] {
+            (0..<32).compactMap { (mask: Int) -> Set<UInt64>? in
+                let members = record.members.filter { $0.votes && mask >> $0.id.number & 1 == 1 }
+                let isQuorum = record.membership().isQuorum { id in members.contains { $0.id == id }
+                }
+                return isQuorum ? Set(members.map(\.disk)) : nil
+            }
+        }
+        var replacing = first
+        replacing.replaceDisk(of: 2, by: 999)
+        let wishes: [[NodeID]] = [[0], [2, 3], [0, 1, 2, 3, 4], [2, 3, 4]]
+        for joint in wishes.map(first.changing) + [replacing] {
+            for (old, new) in [(first, joint), (joint, joint.settled(keepingNew: true))] {
+                #expect(old.isNeighbour(of: new) && !quorums(of: new).isEmpty)
+                for one in quorums(of: old) {
+                    #expect(quorums(of: new).allSatisfy { !$0.isDisjoint(with: one) })
+                }
+            }
+        }
+    }
+
+    // MARK: Histories
+
+    @Test("a peer takes no older record, and with entries none of a history that it had no part in")
+    func refusedRecords() {
+        var member = Scenario(under: first)
+        member.reconfigure(.take(.of(term: 3, number: 9)))
+        #expect(member.node.record == first)
+        var fixed = Scenario(
+            disk: 999, under: nil, log: Log(LogEntry.of([5], after: .zero), after: .zero))
+        fixed.reconfigure(.take(first))
+        #expect(fixed.node.record == nil)
+    }
+
+    @Test("a leader of another history is ignored")
+    func otherHistory() {
+        var (peer, foreign) = (Scenario(under: first), first.standing(of: 1))
+        foreign.history = 8
+        #expect(peer.hear(.append(9, by: 1), from: 1, foreign) == .nothing)
+    }
+
+    @Test("a recovery needs the vote of every member", arguments: [false, true])
+    func unanimous(isLossless: Bool) {
+        var record = first
+        record.phase = isLossless ? .regrouping : .recovering
+        var peer = candidate(under: record)
+        peer.hear(.voted(true, 6), from: 1)
+        #expect(!peer.node.isLeader)
+        peer.hear(.voted(true, 6), from: 2)
+        #expect(peer.node.isLeader)
+    }
+
+    @Test("only the leader of a recovery commits entries that no majority has")
+    func commitsOnlyInRecovery() {
+        var peer = leader()
+        peer.step(.proposed(command: [7]))
+        #expect(peer.reconfigure(.commitWholeLog) == .nothing)
+    }
+}

@@ -1,0 +1,81 @@
+import RaftPOSIX
+import Raft
+import Testing
+
+@testable import RaftHost
+@testable import RaftServer
+
+@Suite("A path that drops joined datagrams")
+struct SegmentWatchTests {
+    /// The requests with the entries after these indexes.
+    static func batch(
+        _ indexes: Range<UInt64>, bytes: Int = 1_200, to address: SocketAddress
+    ) -> [OutgoingDatagram] {
+        indexes.map { index in
+            let request = AppendEntries(
+                term: Term(1), leader: NodeID(1),
+                previous: LogPosition(term: Term(1), index: LogIndex(index)),
+                entries: [LogEntry(term: Term(1), index: LogIndex(index + 1), command: [1])],
+                commit: .zero)
+            return OutgoingDatagram(
+                bytes: [UInt8](repeating: 1, count: bytes), destination: address,
+                envelope: Envelope(to: NodeID(2), sequence: 1, message: .appendEntries(request)))
+        }
+    }
+
+    /// Whether the watch gives up after a leader has sent these batches.
+    private func givesUp(_ batches: [Range<UInt64>], bytes: Int = 1_200, isHeard: Bool = true)
+        -> Bool
+    {
+        var (watch, now) = (SegmentWatch(), Instant.zero)
+        for indexes in batches {
+            now = now + .milliseconds(10)
+            let batch = Self.batch(indexes, bytes: bytes, to: .loopback(.ipv4, port: 0))
+            watch.note(batch[...], heard: isHeard ? now : .zero, at: now)
+        }
+        return watch.areSegmentsLost
+    }
+
+    /// Each round sends one datagram alone, which arrives, and four joined ones, which do not.
+    private func rounds(_ numbers: Range<UInt64>) -> [Range<UInt64>] {
+        numbers.flatMap { [$0..<($0 + 1), ($0 + 1)..<($0 + 5)] }
+    }
+
+    @Test("the sender gives up after five lost packets in a row, and not after four")
+    func lost() {
+        #expect(givesUp(rounds(0..<6)))
+        #expect(!givesUp(rounds(0..<5)))
+    }
+
+    @Test("the count begins anew if the first of the joined datagrams has arrived")
+    func sometimes() {
+        #expect(!givesUp(rounds(0..<5) + rounds(6..<11) + rounds(12..<17)))
+    }
+
+    @Test("a silent peer, short packets and a stream without losses prove nothing")
+    func noEvidence() {
+        #expect(!givesUp(rounds(0..<20), isHeard: false))
+        #expect(!givesUp(rounds(0..<20), bytes: 300))
+        #expect(!givesUp((0..<20).map { ($0 * 4)..<($0 * 4 + 4) }))
+    }
+}
+
+extension PeerSocketsTests {
+    @Test("after five lost packets, datagrams leave one by one, and the log says so once")
+    func unjoined() throws {
+        let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
+        let address = common.localAddress
+        var sockets = PeerSockets(common)
+        var records: [[String]] = []
+        _ = sockets.send(datagram(to: other.localAddress))
+        for _ in 0..<8 {
+            _ = sockets.send(SegmentWatchTests.batch(0..<2, to: other.localAddress))
+            records.append(sockets.takeLines().map(\.event))
+            // The clock counts microseconds, and the answer must come after the packet.
+            Poll.pause(for: .milliseconds(1))
+            _ = other.send([3], to: address)
+            _ = try sources(&sockets, atMost: 1)
+        }
+        #expect(records == [[], [], [], [], [], ["segmentsDropped"], [], []])
+    }
+}

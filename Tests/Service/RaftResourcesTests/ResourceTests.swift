@@ -1,0 +1,75 @@
+import RaftCommandLine
+import RaftGuard
+import RaftPOSIX
+import Testing
+
+@testable import RaftResources
+
+@Suite struct ResourceTests {
+    private func options(_ words: String) throws -> ServiceOptions? {
+        let syntax = ProgramSyntax(
+            "raftd", "", explanation: "", flags: ServiceOptions.flags, rest: .init("COMMAND", ""),
+            sections: [], examples: [])
+        guard
+            case .run(let arguments) = try syntax.parse(
+                words.split(separator: " ").map(String.init))
+        else { return nil }
+        return try ServiceOptions(arguments)
+    }
+
+    @Test(arguments: ["10.0.1.99", "10.0.1.99/24", "10.0.1.99%eth0", "fd00::9/64%bond0.7"])
+    func anAddressIsWrittenAsItIsRead(text: String) {
+        #expect(FloatingAddress(text)?.description == text)
+    }
+
+    @Test(arguments: [
+        "--floating-ip db1", "--floating-ip 0.0.0.0", "--floating-ip 224.0.0.1",
+        "--floating-ip 10.0.1.99/33", "--floating-ip 10.0.1.99/", "--floating-ip 10.0.1.99%",
+        "--floating-ip 10.0.1.99%eth0/24", "--floating-ip fe80::9",
+        "--floating-ip 10.0.1.99 --floating-ip 10.0.1.99/24", "--unit a.socket", "--unit a@",
+        "--unit a/b", "--unit a -- sleep", "--unit a --standby", "--unit a --stop-signal QUIT",
+    ])
+    func aMistakeIsAUsageError(words: String) {
+        #expect(throws: UsageError.self) { try options(words) }
+    }
+
+    @Test func aUnitGetsItsSuffixAndResignsByDefault() throws {
+        let service = try options("--unit php8.2-fpm --unit a@b.service --unit php8.2-fpm.service")
+        #expect(service?.units.map(\.description) == ["php8.2-fpm.service", "a@b.service"])
+        #expect(service?.exitPolicy == .resign)
+    }
+
+    @Test func theNamesInAGateMeanNothingToSystemd() throws {
+        let gate = UnitGate(try #require(UnitName(#"a@x\x2d"#)), cluster: "../%i $b")
+        #expect(gate.path == "/run/raft/..+2f+25i+20+24b/a+40x+5cx2d.service.gate")
+    }
+
+    @Test func theGroupOfAUnitLiesInAllItsSlices() throws {
+        let group = InstalledUnit.group(of: try #require(UnitName("cpu")), in: "system-db.slice")
+        #expect(group == "/system.slice/system-db.slice/_cpu.service")
+    }
+
+    @Test(arguments: ["10.0.1.99", "fd00::99"])
+    func onlyTheClaimOfAnotherMachineCountsAsAHolder(host: String) throws {
+        let address = try #require(SocketAddress(host: host, port: 0))
+        let own = NeighbourFrames(about: address, from: [2, 0, 0, 0, 0, 1])
+        let other = NeighbourFrames(about: address, from: [2, 0, 0, 0, 0, 2])
+        #expect(own.holder(in: other.announcement(isRouter: false)) == [2, 0, 0, 0, 0, 2])
+        #expect(own.holder(in: own.announcement(isRouter: false)) == nil)
+        #expect(own.holder(in: other.probe) == nil)
+    }
+
+    @Test func aMessageOfTheBusIsReadOnlyWhenItIsComplete() throws {
+        let names = try ["a", "nginx"].map { try #require(UnitName($0)) }
+        let bytes = BusCall.list(names).bytes(serial: 1)
+        for count in 0..<bytes.count {
+            var part = bytes.prefix(count)
+            #expect(BusMessage(from: &part) == nil)
+        }
+        var twice = (bytes + bytes)[...]
+        for _ in 0..<2 {
+            let message = BusMessage(from: &twice)
+            #expect(message?.body[0] == .list([.text("a.service"), .text("nginx.service")]))
+        }
+    }
+}

@@ -1,0 +1,143 @@
+import Raft
+import RaftGuard
+import RaftWire
+import Testing
+
+@testable import RaftServer
+@testable import RaftService
+
+@Suite("A leader ends its command before it hands over")
+struct HandOverTests {
+    private func leader(
+        _ peers: [ClusterFile.Peer] = [Rig.peer(1), Rig.peer(2), Rig.peer(3)],
+        isPreempting: Bool = false
+    ) -> Rig {
+        var settings = Rig.settings(peers: peers)
+        settings.isPreempting = isPreempting
+        var rig = Rig(settings, command: CommandSettings(name: "./svc", exitPolicy: .restart))
+        rig.lead()
+        rig.take(.guardReport(.started(Term(5), process: 812)))
+        return rig
+    }
+
+    private func isTimeoutNow(_ message: Message) -> Bool {
+        if case .timeoutNow = message { true } else { false }
+    }
+
+    @Test("a request that is shorter than its reply is refused, and changes nothing")
+    func short() {
+        for query in [Query.drain, .undrain, .vouch, .transfer(to: NodeID(2))] {
+            var rig = leader()
+            if query == .undrain { rig.take(.event(.willingness(false))) }
+            let before = rig.server
+            #expect(rig.ask(query, bytes: 80) == nil)
+            #expect(rig.dropped(.shortQuery) == "1")
+            #expect(rig.actions == ServiceActions())
+            #expect(rig.server.node == before.node)
+            #expect(rig.server.peer.lifecycle == before.peer.lifecycle)
+            #expect(rig.server.command == before.command)
+            #expect(rig.ask(query) != nil)
+            #expect(rig.server != before)
+        }
+    }
+
+    @Test("a drained leader ends its command, and hands over only then")
+    func drainedLeader() {
+        var rig = leader()
+        #expect(rig.steer()?.isAccepted == true)
+        #expect(rig.orders.last == .stop(by: rig.now + .seconds(10)))
+        #expect(rig.messages(of: "givesWay") == ["hands over to peer 2: this peer is drained"])
+        #expect(!rig.sent.contains { isTimeoutNow($0.message) })
+        rig.take(.guardReport(.ended(Term(5), CommandEnd(.status(0), because: .ordered))))
+        #expect(rig.sent.map(\.to) == [2])
+        #expect(rig.sent.allSatisfy { isTimeoutNow($0.message) })
+    }
+
+    @Test("a leader that is handing over accepts a Transfer only to the same peer")
+    func directedWhileGivingWay() {
+        var rig = leader()
+        _ = rig.steer()
+        for (peer, isAccepted) in [(UInt64(2), true), (3, false)] {
+            guard case .transfer(let report)? = rig.ask(.transfer(to: NodeID(peer))) else {
+                Issue.record("no answer")
+                return
+            }
+            #expect(report.isAccepted == isAccepted)
+        }
+    }
+
+    @Test("a leader that is undrained before its command ends keeps leading and restarts it")
+    func undrainedLeader() {
+        var rig = leader()
+        _ = rig.steer()
+        _ = rig.steer(.undrain)
+        rig.take(.guardReport(.ended(Term(5), CommandEnd(.status(0), because: .ordered))))
+        #expect(!rig.sent.contains { isTimeoutNow($0.message) })
+        rig.leadOn(for: .milliseconds(200))
+        #expect(rig.state()?.command?.state == .starting)
+    }
+
+    @Test("a deaf leader hands over only after its command has ended with the lease")
+    func deafLeader() {
+        var rig = leader()
+        rig.leadOn(for: .milliseconds(300))
+        var messages: [Message] = []
+        rig.run(for: .milliseconds(400)) { rig in messages += rig.sent.map(\.message) }
+        #expect(
+            rig.messages(of: "givesWay")
+                == ["hands over to peer 2: no peer answers this one any longer"])
+        #expect(!messages.contains(where: isTimeoutNow))
+        rig.take(.guardReport(.ended(Term(5), CommandEnd(.status(0), because: .lease))))
+        #expect(rig.sent.filter { isTimeoutNow($0.message) }.map(\.to) == [2])
+    }
+
+    @Test("a drained leader keeps leading and running its command while no follower is willing")
+    func nobodyElse() {
+        var rig = leader()
+        rig.isWillingToLead = false
+        rig.leadOn(for: .milliseconds(300))
+        #expect(rig.steer()?.isAccepted == true)
+        rig.leadOn(for: .seconds(2))
+        #expect(rig.server.node.isLeader)
+        #expect(!rig.orders.contains { if case .stop = $0 { true } else { false } })
+        rig.isWillingToLead = true
+        rig.leadOn(for: .milliseconds(300))
+        #expect(rig.messages(of: "givesWay").count == 1)
+    }
+
+    @Test("with preemption on, a leader hands over to a stable, higher-priority peer after 30 s")
+    func preemption() {
+        for isPreempting in [false, true] {
+            var rig = leader(Rig.peers(1, 1, 2), isPreempting: isPreempting)
+            rig.leadOn(for: .seconds(29))
+            #expect(rig.messages(of: "givesWay").isEmpty)
+            rig.leadOn(for: .seconds(3))
+            let words = ["hands over to peer 3: that peer has a higher priority"]
+            #expect(rig.messages(of: "givesWay") == (isPreempting ? words : []))
+            let stops = rig.orders.count { if case .stop = $0 { true } else { false } }
+            #expect(stops == (isPreempting ? 1 : 0))
+        }
+    }
+
+    @Test("the time for which a peer reports a failed command doubles with each failure")
+    func failsAgain() {
+        var rig = Rig.running(.resign)
+        var spans: [Duration] = []
+        for _ in 1...3 {
+            let end = CommandEnd(.status(1), because: .itself)
+            rig.take(.guardReport(.ended(rig.server.node.durable.term, end)))
+            spans.append(rig.server.peer.unpreferred(at: rig.now))
+            rig.heartbeat(from: 2, term: rig.server.node.durable.term.number + 1)
+            guard case .appendEntriesReply(let reply)? = rig.sent.last?.message else {
+                Issue.record("\(rig.sent)")
+                return
+            }
+            #expect(reply.hasFailedLately)
+            rig.take(.refused(by: Rig.endpoint(2)))
+            rig.now = rig.now + .seconds(11)
+            rig.lead()
+            rig.take(.guardReport(.started(rig.server.node.durable.term, process: 812)))
+        }
+        #expect(spans == [.seconds(10), .seconds(20), .seconds(40)])
+    }
+}

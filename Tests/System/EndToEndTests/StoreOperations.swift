@@ -1,0 +1,190 @@
+import Foundation
+import RaftStoreClient
+import RaftPOSIX
+import Raft
+import RaftClient
+import RaftConfiguration
+import RaftStore
+import RaftTesting
+import RaftSafetyChecker
+import Synchronization
+
+/// The requests and results of store clients, each of which runs on its own thread.
+final class StoreOperations: Sendable {
+    private struct State {
+        var operations: [String: [KeyOperation]] = [:]
+        /// Each read of ``token``: its start, its end, and the term that it returned.
+        var terms: [(start: Int64, end: Int64, term: Int)] = []
+        var clients: Set<String> = []
+        var unconfirmed: Set<String> = []
+        var isEnding = false
+    }
+
+    private let state = Mutex(State())
+
+    /// The key that only guarded commands write; its values begin with their terms.
+    static let token = "token"
+
+    var operations: [String: [KeyOperation]] { state.withLock { $0.operations } }
+
+    /// From now on ``isConfirmed`` waits for another confirmed change of each client.
+    func expectMore() { state.withLock { $0.unconfirmed = $0.clients } }
+
+    var isConfirmed: Bool { state.withLock { $0.unconfirmed.isEmpty } }
+
+    /// Asks the clients to end.
+    func end() { state.withLock { $0.isEnding = true } }
+
+    /// Whether all clients have finished.
+    var isOver: Bool { state.withLock { $0.clients.isEmpty } }
+
+    /// The terms returned by reads that began after a later term had been seen.
+    var termsThatWentBack: [Int] {
+        let terms = state.withLock { $0.terms }
+        return terms.filter { read in
+            terms.contains { $0.end < read.start && $0.term > read.term }
+        }.map(\.term)
+    }
+
+    /// Starts a client, which reads a key and then writes it, again and again.
+    func add(_ name: String, _ makeDoor: @escaping @Sendable () throws -> any StoreDoor) {
+        state.withLock { _ = $0.clients.insert(name) }
+        Thread.detachNewThread { [self] in
+            defer { state.withLock { _ = $0.clients.remove(name) } }
+            guard let door = try? makeDoor() else { return }
+            var count = 0
+            while !state.withLock({ $0.isEnding }) {
+                count += 1
+                use(door, name, count)
+            }
+        }
+    }
+
+    private func use(_ door: any StoreDoor, _ name: String, _ count: Int) {
+        guard let key = door.keys.randomElement() else { return }
+        var start = Self.now
+        let found = door.read(key)
+        if case .value(let value) = found {
+            let end = Self.now
+            note(.read(value, from: start, to: end), of: key)
+            if key == Self.token, let term = value?.split(separator: ".").first,
+                let term = Int(term)
+            {
+                state.withLock { $0.terms.append((start, end, term)) }
+            }
+        }
+        guard key != Self.token || door.term != nil else { return }
+        let value = "\(door.term ?? "0").\(name).\(count)"
+        start = Self.now
+        var expected: KeyOperation.Condition = .anything
+        if case .value(let value) = found, door.canCompare, Bool.random() {
+            expected = .value(value)
+        }
+        switch door.write(value, to: key, ifUnchanged: expected != .anything) {
+        case .done:
+            note(.write(value, if: expected, from: start, to: Self.now), of: key)
+            state.withLock { _ = $0.unconfirmed.remove(name) }
+        case .conflict:
+            guard case .value(let value) = expected else { return }
+            note(.conflict(with: value, from: start, to: Self.now), of: key)
+        case .value, .unknown: note(.write(value, if: expected, from: start, to: nil), of: key)
+        }
+    }
+
+    private func note(_ operation: KeyOperation, of key: String) {
+        state.withLock { $0.operations[key, default: []].append(operation) }
+    }
+
+    private static var now: Int64 { Int64(Instant.now.microseconds) }
+}
+
+/// An interface through which a client reaches the store.
+protocol StoreDoor: AnyObject {
+    /// The keys to read and write; only a door with a term writes the token.
+    var keys: [String] { get }
+
+    /// The term that the door belongs to; `nil` if it leads to any leader.
+    var term: String? { get }
+
+    /// Whether a write can depend on what the last read has found.
+    var canCompare: Bool { get }
+
+    func read(_ key: String) -> StoreDoorAnswer
+    func write(_ value: String, to key: String, ifUnchanged: Bool) -> StoreDoorAnswer
+}
+
+enum StoreDoorAnswer {
+    /// The result of a read; `nil` if the key is missing.
+    case value(String?)
+    case done
+    case conflict
+    /// There is no answer: a change may have taken effect, or may do so later.
+    case unknown
+}
+
+/// Reaches the store by datagrams, like a client on any machine.
+final class OutsideDoor: StoreDoor {
+    let keys = ["a", "b", StoreOperations.token]
+    let term: String? = nil
+    let canCompare = true
+    private var client: StoreClient
+    private var found = LogIndex.zero
+
+    init(_ configuration: ClusterConfiguration) throws {
+        client = StoreClient(try ClusterClient(configuration), patience: .seconds(2))
+    }
+
+    func read(_ key: String) -> StoreDoorAnswer {
+        guard let key = StoreKey(Array(key.utf8)),
+            case .value(let entry)? = try? client.ask(.value(key, unless: nil))
+        else { return .unknown }
+        found = entry?.revision ?? .zero
+        return .value(entry.map { String(decoding: $0.value, as: UTF8.self) })
+    }
+
+    func write(_ value: String, to key: String, ifUnchanged: Bool) -> StoreDoorAnswer {
+        guard let key = StoreKey(Array(key.utf8)) else { return .unknown }
+        let conditions = ifUnchanged ? [StoreCondition(key, .revision(found))] : []
+        let change = StoreChange.put(key, value: Array(value.utf8))
+        return switch try? client.change(in: nil, if: conditions, [change]) {
+        case .outcome(.done)?: .done
+        case .outcome(.conflict)?: .conflict
+        case _: .unknown
+        }
+    }
+}
+
+/// Reaches the store like the guarded command: by `raftctl` and the leadership's socket.
+final class InsideDoor: StoreDoor {
+    let keys = ["a", StoreOperations.token]
+    let canCompare = false
+    private(set) var term: String?
+    private var socket = ""
+
+    /// The file in which the latest command has written its term and its socket.
+    private let file: String
+
+    init(_ file: String) { self.file = file }
+
+    func read(_ key: String) -> StoreDoorAnswer {
+        let text = (try? WholeFile.read(file, atMost: 1_000)) ?? []
+        let words = String(decoding: text, as: UTF8.self).split(whereSeparator: \.isWhitespace)
+        guard words.count == 2 else { return .unknown }
+        (term, socket) = (String(words[0]), String(words[1]))
+        guard let run = raftctl("get", key) else { return .unknown }
+        return switch run.exit {
+        case .status(0): .value(run.output)
+        case .status(1): .value(nil)
+        case _: .unknown
+        }
+    }
+
+    func write(_ value: String, to key: String, ifUnchanged: Bool) -> StoreDoorAnswer {
+        raftctl("put", key, value)?.exit == .status(0) ? .done : .unknown
+    }
+
+    private func raftctl(_ words: String...) -> ProgramRun? {
+        try? ProgramRun(
+            "/usr/bin/env", ["RAFT_SOCKET=\(socket)", EndToEndTests.raftctl] + words)
+    }
+}

@@ -1,0 +1,149 @@
+#!/usr/bin/env python3
+"""raftctl init, invite, join and leave with bad input and with interruptions, on three machines with a real systemd.
+
+usage: setup.py BIN    (a directory with raftd, raftctl and raftsim, or a Debian package of them)
+
+Skipped, with a message, if such machines cannot be made.
+"""
+
+import json
+import shlex
+import sys
+
+from hosts import Host, Manual, run_steps
+from systemd import check, wait
+
+# Everything that systemd or a shell would like to replace.
+WORDS = ["two words", "", ";", "'", '"', "\\", "%i", "100%", "$HOME", "${HOME}", "$$", "a\nb", "é", "--grace"]
+
+# The service: it notes its arguments and its rights, and fails if it is told to.
+SERVICE = """\
+#!/bin/sh
+[ ! -e /srv/broken ] || exit 3
+{ id -un; grep CapEff /proc/self/status; printf '%s\\0' "$@"; } >/srv/app/new
+mv /srv/app/new /srv/app/seen
+exec sleep infinity
+"""
+
+INIT = shlex.join(["raftctl", "init", "jobs", "db1", "db2", "--witness", "db3", "--port", "7002",
+                   "--floating-ip", "10.0.1.98%eth0", "--", "/srv/my service", *WORDS])
+
+
+class Setup:
+    def __init__(self, place, package):
+        self.manual = Manual(lambda *_: False)
+        self.hosts = [Host(place, number) for number in (1, 2, 3)]
+        for host in self.hosts:
+            host.boot()
+            host.copy(package, "raft.deb")
+            host.begin("dpkg -i raft.deb && install -d -o raft /srv/app && umask 077")
+        for host in self.hosts:
+            host.result("dpkg")
+        self.first, self.second, self.witness = self.hosts
+        self.first.write("/srv/my service", SERVICE, 0o755)
+
+    def invitation(self, host=None):
+        return (host or self.first).enter("raftctl", "invite", "jobs").stdout
+
+    def history(self):
+        return json.loads(self.first.type("raftctl --timeout 30s members --json; true"))["peers"][0]["history"]
+
+
+def files(host):
+    return host.type("find /etc/raft /etc/systemd/system -printf '%p %T@\\n'; ls /var/lib/raft; true")
+
+
+def refuses(host, line, words, status=1, given=""):
+    """Checks that a line fails with these words, and changes nothing."""
+    before = files(host)
+    done = host.enter("sh", "-c", line, given=given)
+    check(done.returncode == status and words in done.stdout, f"{line}: status {done.returncode}: {done.stdout}")
+    check(files(host) == before, f"{line} has changed files")
+
+
+def joins(host, invitation):
+    done = host.enter("sh", "-c", "umask 077; raftctl join", given=invitation)
+    check(done.returncode == 0, done.stdout)
+    return done.stdout
+
+
+def runs_as_typed(host):
+    seen = wait(lambda: host.read("/srv/app/seen"), f"the service runs on {host.name}", 60)
+    check(seen == "raft\nCapEff:\t0000000000000000\n" + "\0".join(WORDS) + "\0", repr(seen))
+
+
+def init_checks_first(setup):
+    first, second = setup.first, setup.second
+    refuses(first, "raftctl init jobs db2 db3", "this machine is none of db2 and db3")
+    refuses(first, "raftctl init jobs db1 db2 -- /nowhere", "/nowhere: not found", 78)
+    refuses(first, "raftctl init jobs db1 db2 --unit nowhere", "nowhere.service", 78)
+    refuses(first, "raftctl init jobs db1 db2 --floating-ip 10.9.9.9", "10.9.9.9", 78)
+    refuses(first, "raftctl init jobs db1 db2 --floating-ip 10.0.1.13", "another machine has 10.0.1.13")
+    first.write("/root/private", SERVICE, 0o700)
+    refuses(first, "raftctl init jobs db1 db2 -- /root/private", "the unit cannot run it", 78)
+    second.ip("link", "set", "eth0", "down")
+    refuses(first, INIT, "no refusal from db2:7002")
+    second.ip("link", "set", "eth0", "up")
+    first.ip("neighbour", "flush", "dev", "eth0")
+
+
+def init_is_finished_by_typing_it_again(setup):
+    first = setup.first
+    first.write("/srv/broken", "")
+    first.write("/root/init", f"exec {INIT}\n")
+    first.type("sh init & until [ -e /etc/raft/jobs.key ]; do :; done; kill -9 $!; wait")
+    key = first.read("/etc/raft/jobs.key")
+    refuses(first, "raftctl invite jobs", "init has not finished")
+    check("status 3" in first.type("sh init", status=1), "it says why the service fails")
+    history = setup.history()
+    first.type("rm /srv/broken; sh init")
+    runs_as_typed(first)
+    check((first.read("/etc/raft/jobs.key"), setup.history()) == (key, history), "one key, and one founding")
+    refuses(first, INIT, "init runs once")
+    check(key.strip() not in first.type("raftctl invite jobs", status=1), "a terminal does not get the key")
+
+
+def join_checks_first(setup):
+    second, invitation = setup.second, setup.invitation()
+    refuses(second, "raftctl join", "cut or altered", given=invitation[:-9])
+    refuses(second, "raftctl join", "cut or altered", given=invitation.replace("7002", "7003"))
+    refuses(second, "raftctl join", "/srv/my service", 78, given=invitation)
+
+
+def a_witness_runs_nothing_and_passes_the_service_on(setup):
+    joins(setup.witness, setup.invitation())
+    check("CAP_" not in setup.witness.type("systemctl cat raftd@jobs"), "a witness needs no rights")
+    setup.second.write("/srv/my service", SERVICE, 0o755)
+    joins(setup.second, setup.invitation(setup.witness))
+    setup.first.type("raftctl wait --ready && raftctl --timeout 30s transfer --to 2")
+    runs_as_typed(setup.second)
+    refuses(setup.second, INIT, "init runs once")
+
+
+def join_updates(setup):
+    first, second, old = setup.first, setup.second, setup.invitation()
+    file = json.loads(first.read("/etc/raft/jobs.json"))
+    first.write("/etc/raft/jobs.json", json.dumps({**file, "unsigned": "accepted"}))
+    process = second.type("systemctl show -p MainPID raftd@jobs")
+    said = joins(second, setup.invitation())
+    check("The change of unsigned needs a restart" in said, said)
+    check(second.type("systemctl show -p MainPID raftd@jobs") == process, "join only reloads")
+    refuses(second, "raftctl join", "is older", given=old)
+    refuses(second, "raftctl join", "is older", given=setup.invitation(setup.witness))
+
+
+def leave_keeps_the_data(setup):
+    witness = setup.witness
+    said = witness.type("raftctl leave jobs && ls /var/lib/raft/jobs/identity")
+    check("remove peer 3 from /etc/raft/jobs.json" in said, said)
+    check(not witness.type("find /etc/systemd/system -name '*raft*'").strip(), "no drop-in is left")
+    refuses(witness, "raftctl leave other", "no cluster other")
+    witness.type("rm -r /etc/raft/* /var/lib/raft/jobs; raftctl init jobs db3 --port 7003")
+    refuses(witness, "raftctl join", "another history", given=setup.invitation())
+
+
+STEPS = [init_checks_first, init_is_finished_by_typing_it_again, join_checks_first,
+         a_witness_runs_nothing_and_passes_the_service_on, join_updates, leave_keeps_the_data]
+
+if __name__ == "__main__":
+    sys.exit(run_steps(Setup, STEPS))

@@ -1,0 +1,334 @@
+#!/usr/bin/env python3
+"""Types "Get started" on machines with a real systemd and Debian's nginx, and takes the cluster through every fault.
+
+All the while, a client on another machine asks the floating address, and neither nginx nor the address may be on
+two machines.
+
+usage: start.py BIN DEB...    (a directory with raftd, raftctl and raftsim, or a Debian package of them; and the
+                               packages from apt-get download nginx nginx-common)
+
+Skipped, with a message, if such machines cannot be made.
+"""
+
+import itertools
+import json
+import os
+import re
+import socket
+import statistics
+import sys
+import threading
+import time
+
+from hosts import Host, Manual, call, read, run_steps
+from systemd import check, wait
+
+ADDRESS = "10.0.1.99"
+CONFIG = "/etc/raft/web.json"
+DROP_IN = "/etc/systemd/system/raftd@web.service.d/50-raftctl.conf"
+NIGHTLY = "Run a job once a night"
+
+# How often a hand-over and a crash are repeated, for steadier figures.
+ROUNDS = int(os.environ.get("ROUNDS", "1"))
+
+
+class Client(threading.Thread):
+    """Asks an address again and again, and notes when which machine has answered."""
+
+    def __init__(self, address):
+        super().__init__(daemon=True)
+        self.address, self.answers, self.is_asking = address, [], True
+        self.start()
+
+    def run(self):
+        while self.is_asking:
+            try:
+                # A lost SYN would be repeated only after a second.
+                with socket.create_connection((self.address, 80), timeout=0.01) as connection:
+                    connection.settimeout(0.05)
+                    connection.sendall(b"GET /name HTTP/1.0\r\n\r\n")
+                    if found := re.search(rb"\r\n\r\n(db\d)", connection.recv(4096)):
+                        self.answers.append((time.monotonic(), found[1].decode()))
+            except OSError:
+                pass
+            time.sleep(0.002)
+
+    def hears(self, is_wanted, words):
+        """Waits for a new answer from a machine whose name is wanted, and returns its time."""
+        count = len(self.answers)
+        return wait(lambda: next((at for at, name in self.answers[count:] if is_wanted(name)), None), words, 60)
+
+    def gap(self, begin, end):
+        """The longest time without an answer, in milliseconds."""
+        times = [at for at, _ in self.answers if begin <= at <= end]
+        return 1000 * max(later - earlier for earlier, later in itertools.pairwise(times))
+
+
+def runs_nginx(host):
+    processes = read(f"{host.process.group}/system.slice/nginx.service/cgroup.procs").split()
+    return any(read(f"/proc/{process}/comm") == "nginx\n" for process in processes)
+
+
+def has_address(host):
+    return f"-- {ADDRESS}\n" in read(f"/proc/{host.init}/net/fib_trie")
+
+
+class Watch(threading.Thread):
+    """Looks at the members again and again, and notes what it finds on two of them."""
+
+    def __init__(self):
+        super().__init__(daemon=True)
+        self.hosts, self.doubles, self.looks = [], set(), 0
+        self.start()
+
+    def run(self):
+        while True:
+            for has in (runs_nginx, has_address):
+                found = [host for host in list(self.hosts) if has(host)]
+                # A move between two readings looks like two holders, unless the first one is read again.
+                if len(found) > 1 and has(found[0]):
+                    self.doubles.add(f"{has.__name__}: {[host.name for host in found]}")
+            self.looks += 1
+            time.sleep(0.004)
+
+
+class Start:
+    """The machines, the client and the watch."""
+
+    def __init__(self, place, package, *nginx):
+        self.manual = Manual(lambda page, title: page == "Start.md" or title == NIGHTLY)
+        self.place, self.package, self.nginx = place, package, nginx
+        self.hosts, self.client, self.watch = [], None, Watch()
+
+    def install(self, *numbers):
+        """Boots new machines, and installs both packages; Debian starts nginx then."""
+        hosts = [Host(self.place, number) for number in numbers]
+        for host in hosts:
+            host.boot()
+            host.copy(self.package, "raft_1_all.deb")
+            for path in self.nginx:
+                host.copy(path, os.path.basename(path))
+            host.write("/var/www/html/name", host.name)
+        for line in ["dpkg -i nginx*.deb", *self.manual.commands("Put the package on each machine")]:
+            for host in hosts:
+                host.begin(line)
+            for host in hosts:
+                host.result(line)
+        check(all(map(runs_nginx, hosts)), "Debian has started nginx")
+        self.hosts = sorted(self.hosts + hosts, key=lambda host: host.number)
+
+    def host(self, name):
+        return next(host for host in self.hosts if host.name == name)
+
+    def type(self, host, section, holding=""):
+        return "".join(self.type_line(host, line) for line in self.manual.commands(section, holding))
+
+    def type_line(self, host, line):
+        """Types a line; the test takes the part of ssh."""
+        if loop := re.fullmatch(r"for m in (.*); do (.*); done", line):
+            return "".join(self.type_line(host, loop[2].replace("$m", name)) for name in loop[1].split())
+        if not (remote := re.fullmatch(r"(?:(.*) \| )?ssh (\S+) (.*)", line)):
+            # The default timeouts are too short for a machine that is building beside this test.
+            return host.type(re.sub(r"^raftctl (transfer|state|history)", r"\g<0> --timeout 30s", line))
+        given = host.enter("sh", "-c", remote[1]).stdout if remote[1] else ""
+        other = self.host(remote[2])
+        done = other.enter("sh", "-c", remote[3], given=given)
+        check(done.returncode == 0, f"{line}: status {done.returncode}: {done.stdout}")
+        if other not in self.watch.hosts:
+            self.watch.hosts.append(other)
+        return done.stdout
+
+    def settles(self):
+        """Waits until the cluster can lose any machine, and returns the only one that serves."""
+        def serving():
+            leader = self.host(self.hosts[0].type("raftctl wait --ready").split()[1].removesuffix(":7001"))
+            self.client.hears(bool, "a machine answers the client")
+            holders = [[host for host in self.hosts if has(host)] for has in (runs_nginx, has_address)]
+            return holders == [[leader]] * 2 and self.client.answers[-1][1] == leader.name and leader
+        # A machine that stalls loses its lease, so the leader may change at any time.
+        leader = wait(serving, "only the leader has nginx and the address", 60)
+        check(not self.watch.doubles, f"on two machines at once: {self.watch.doubles}")
+        return leader
+
+    def follower(self):
+        leader = self.settles()
+        return next(host for host in reversed(self.hosts) if host is not leader)
+
+    def moves(self, fault):
+        """Lets a fault hit the leader, and returns that machine and the client's gap."""
+        leader = self.settles()
+        begin = self.client.answers[-1][0]
+        fault(leader)
+        end = self.client.hears(lambda name: name != leader.name, "another machine answers")
+        return leader, self.client.gap(begin, end)
+
+    def edit_peers(self, change):
+        file = json.loads(self.hosts[0].read(CONFIG))
+        self.hosts[0].write(CONFIG, json.dumps({**file, "peers": change(file["peers"])}))
+
+
+def median(gaps):
+    return f"{statistics.median(gaps):.0f} ms" + (f" ({min(gaps):.0f} to {max(gaps):.0f})" if gaps[1:] else "")
+
+
+def install(start):
+    start.install(1, 2, 3)
+
+
+def restart_nginx_alone(start):
+    """Measures what no cluster can beat: nginx's own stop and start, as a client sees them."""
+    host = start.hosts[0]
+    client, gaps = Client(host.address), []
+    for _ in range(ROUNDS):
+        begin = client.hears(bool, "nginx answers")
+        host.type("systemctl reset-failed nginx; systemctl restart nginx")
+        gaps.append(client.gap(begin, client.hears(bool, "nginx answers again")))
+    client.is_asking = False
+    return f"the client's gap in systemctl restart nginx is {median(gaps)}"
+
+
+def three_commands(start):
+    start.client = Client(ADDRESS)
+    start.watch.hosts.append(start.hosts[0])
+    said = start.type(start.hosts[0], "Start the cluster on three machines")
+    for words in ("  raftctl invite web | ssh db3 raftctl join\n", "waits: peer 3 does not answer"):
+        check(words in said, f"{words}: {said}")
+    start.settles()
+    key = start.hosts[0].read("/etc/raft/web.key").strip()
+    for host in start.hosts:
+        check(key not in said + host.type("journalctl --no-pager; systemctl cat raftd@web"), "the key stays secret")
+    start.hosts[0].type("raftctl --timeout 30s check")
+
+
+def transfer(start):
+    gaps = [start.moves(lambda _: start.type(start.hosts[0], "Try a failover", "transfer"))[1] for _ in range(ROUNDS)]
+    return f"the client's gap is {median(gaps)}"
+
+
+def crash(start):
+    gaps = [start.moves(lambda leader: start.type(leader, "Try a failover", "KILL"))[1] for _ in range(ROUNDS)]
+    return f"the client's gap is {median(gaps)}"
+
+
+def freeze(start):
+    leader, gap = start.moves(lambda leader: leader.type("systemctl kill --kill-who=main --signal=STOP raftd@web"))
+    # The watchdog may have killed it by now.
+    leader.enter("systemctl", "kill", "--kill-who=main", "--signal=CONT", "raftd@web")
+    return f"the client's gap is {gap:.0f} ms"
+
+
+def cut(start):
+    """Cuts the leader off behind its switch, so that it keeps its carrier."""
+    leader, gap = start.moves(lambda leader: call("ip", "link", "set", leader.port, "nomaster"))
+    call("ip", "link", "set", leader.port, "master", "net")
+    return f"the client's gap is {gap:.0f} ms"
+
+
+def power_cut(start):
+    leader, gap = start.moves(Host.cut_power)
+    leader.switch_on()
+    leader.boot()
+    return f"the client's gap is {gap:.0f} ms"
+
+
+def reboot_a_follower(start):
+    host = start.follower()
+    check(host.type("systemctl is-enabled nginx").strip() == "enabled", "nginx is enabled")
+    host.shut_down()
+    host.switch_on()
+    host.boot()
+    host.type("systemctl start nginx")
+
+
+def upgrade_nginx(start):
+    """On a follower, the upgrade must start nothing; on the leader, nginx replaces its own processes."""
+    start.follower().type("dpkg -i nginx*.deb")
+    leader = start.settles()
+    leader.type("dpkg -i nginx*.deb")
+    return "the service has " + ("stayed" if start.settles() is leader else "moved")
+
+
+def break_the_configuration(start):
+    good = start.hosts[0].read("/etc/nginx/nginx.conf")
+
+    def fault(leader):
+        leader.write("/etc/nginx/nginx.conf", good + "nonsense\n")
+        leader.enter("systemctl", "restart", "nginx")
+    leader, gap = start.moves(fault)
+    leader.write("/etc/nginx/nginx.conf", good)
+    return f"the client's gap is {gap:.0f} ms"
+
+
+def run_a_job_once(start):
+    """The night comes on all machines at once, while the leader is frozen."""
+    leader = start.settles()
+    for host in start.hosts:
+        host.write("/usr/local/bin/backup", "#!/bin/sh\necho done >>/root/backups\n", 0o755)
+        for kind, holding in ("service", "[Service]"), ("timer", "[Timer]"):
+            host.write(f"/etc/systemd/system/backup.{kind}", start.manual.block(NIGHTLY, "ini", holding))
+        start.type(host, NIGHTLY)
+        check(host.type("systemctl show --value -p Triggers backup.timer").strip() == "backup.service", "the timer")
+    leader.type("systemctl kill --kill-who=main --signal=STOP raftd@web")
+    for host in start.hosts:
+        host.begin("systemctl start backup")
+    for host in start.hosts:
+        host.result("systemctl start backup")
+    leader.enter("systemctl", "kill", "--kill-who=main", "--signal=CONT", "raftd@web")
+    runs = "".join(host.read("/root/backups") for host in start.hosts).count("done")
+    nights = leader.type("raftctl --timeout 30s keys backup/").split()
+    # There are two nights if midnight has passed meanwhile.
+    check(runs == len(nights) > 0, f"the job ran {runs} times in the nights {nights}")
+
+
+def grow_to_five(start):
+    start.settles()
+    start.install(4, 5)
+    start.edit_peers(lambda peers: peers + json.loads(f"[{start.manual.block('Add machines', 'json')}]"))
+    start.type(start.hosts[0], "Add machines")
+    check("the members are 1, 2, 3, 4, 5," in start.hosts[0].type("raftctl members --wait"), "five members")
+
+
+def replace_a_machine(start):
+    start.settles()
+    lost = start.host("db3")
+    lost.cut_power()
+    start.hosts.remove(lost)
+    start.watch.hosts.remove(lost)
+    start.install(3)
+    said = start.host("db3").type("raftctl init web db1 db2 db3 --unit nginx --force", status=1)
+    check("runs at db1:7001 already" in said, said)
+    start.type(start.host("db2"), "Replace a machine")
+
+
+def remove_a_machine(start):
+    start.settles()
+    start.edit_peers(lambda peers: peers[:-1])
+    said = start.type(start.hosts[0], "Remove a machine")
+    check("type here: raftctl leave web" in said, said)
+    gone = start.hosts.pop()
+    check(gone.type("systemctl is-enabled raftd@web nginx", status=1).split() == ["disabled"] * 2, "both are disabled")
+    check(not gone.type("find /etc/systemd/system -name '*raft*'").strip(), "no drop-in is left")
+
+
+def change_the_service(start):
+    start.settles()
+    first = start.hosts[0]
+    first.write(DROP_IN, first.read(DROP_IN).replace("--unit nginx", "--unit nginx --grace 20s"))
+    said = start.type(first, "Change the service", "invite")
+    check(said.count("needs a restart") == 4, said)
+    start.type(start.hosts[1], "Change the service", "restart")
+    start.settles()
+    return f"in {start.watch.looks} looks, neither nginx nor the address was on two machines"
+
+
+def remove_the_package(start):
+    said = start.follower().type("dpkg -r raft")
+    check("nginx.service cannot start while its gate /etc/systemd/system/nginx.service.d/raft-web.conf" in said, said)
+
+
+STEPS = [install, restart_nginx_alone, three_commands, transfer, crash, freeze, cut, power_cut, reboot_a_follower,
+         upgrade_nginx, break_the_configuration, run_a_job_once, grow_to_five, replace_a_machine, remove_a_machine,
+         change_the_service, remove_the_package]
+
+if __name__ == "__main__":
+    sys.exit(run_steps(Start, STEPS))

@@ -1,0 +1,205 @@
+#!/usr/bin/env python3
+"""raftd --unit under a real systemd: Debian's nginx and Redis as they ship, and units that misbehave.
+
+usage: unit.py BIN DEBS    (a directory with the programs, or a package of them; one with Debian's packages)
+
+Skipped, with a message, if such a machine cannot be made.
+"""
+
+import glob
+import json
+import os
+import re
+import signal
+import subprocess
+import sys
+import time
+
+from systemd import call, check, show, write
+from systemd import wait as wait_for
+
+CONFIG = "/etc/raft/test.json"
+UNITS = {
+    "deaf": "ExecStart=/bin/sh -c 'trap \"\" TERM; setsid sleep 1000 & exec sleep 1000'\nUser=nobody\nRestart=always",
+    "looping": "ExecStart=/bin/sh -c 'sleep 0.1; exit 3'\nRestart=always\nStartLimitInterval=0",
+    # A start that has passed the gate goes on after a kill.
+    "slow": "ExecStartPre=-/bin/sleep 1000\nExecStart=/bin/sleep 1000",
+}
+
+
+def wait(act, words):
+    return wait_for(act, words, 40)
+
+
+def attempt(*arguments):
+    done = subprocess.run(arguments, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    return done.returncode, done.stdout
+
+
+def processes(unit):
+    try:
+        with open(f"/sys/fs/cgroup/system.slice/{unit}.service/cgroup.procs", encoding="ascii") as file:
+            return file.read().split()
+    except OSError:
+        return []
+
+
+def is_gone(unit):
+    return show("ActiveState", unit) in ("inactive", "failed") and not processes(unit)
+
+
+def command():
+    """The state of the service, as raftctl shows it."""
+    output = attempt("raftctl", "--config", CONFIG, "state", "--json", "--timeout", "5s")[1]
+    return json.loads(output)[0].get("command", {}) if output.startswith("[") else {}
+
+
+def runs(unit):
+    def is_running():
+        state = command()
+        return state.get("state") == "running" and str(state["pid"]) == show("MainPID", unit) and state
+    return wait(is_running, f"{unit} runs")
+
+
+def log():
+    return attempt("cat", "/test/log")[1]
+
+
+def hold(*units, flags=""):
+    """Starts a peer for the units, with the drop-ins that raftd prints and those of the manual."""
+    call("systemctl", "stop", "raftd@test")
+    names = [word for unit in units for word in ("--unit", unit)]
+    status, output = attempt("raftd", "--config", CONFIG, *names, "--data-dir", "/tmp/unused")
+    gates = re.findall(r"^# (\S+)\n([^#]*)", output, re.MULTILINE)
+    check(status == 78 and len(gates) == len(units), f"without a gate, raftd prints it: {status}: {output}")
+    for path, text in gates:
+        write(path, text)
+    with open("/test/UnitAndAddress.md", encoding="utf-8") as file:
+        user, watchdog, kill, last_resort = re.search(r"User=root\n[^`]*", file.read())[0].splitlines()
+    lines = [last_resort.replace("/web/", "/test/").replace("nginx.service", show("Id", unit)) for unit in units]
+    write("/run/systemd/system/raftd@test.service.d/test.conf", "\n".join([
+        "[Service]", "ExecStart=", f"ExecStart=raftd {' '.join(names)} {flags}", user, watchdog, kill, *lines,
+        "Restart=no", "StandardError=append:/test/log", ""]))
+    call("systemctl", "daemon-reload")
+    start()
+
+
+def start():
+    call("systemctl", "start", "raftd@test")
+
+
+def peer():
+    """The processes of raftd and of its guard."""
+    daemon = show("MainPID")
+    return [int(daemon), *map(int, call("pgrep", "-P", daemon, "raftd-guard").split())]
+
+
+def strike(victims, *signals):
+    for number in signals:
+        for victim in victims:
+            os.kill(victim, number)
+
+
+def holds_nginx_and_redis():
+    call("systemctl", "start", "nginx", "redis-server")
+    earlier = show("MainPID", "nginx")
+    hold("nginx", "redis", flags="--on-exit restart")
+    check(str(runs("nginx")["pid"]) != earlier, "raftd has ended the copy that ran before")
+    check(call("redis-cli", "ping") == "PONG\n", "Redis answers")
+    for verb in ("reload", "restart"):
+        call("systemctl", verb, "nginx")
+    call("systemctl", "daemon-reexec")
+    call("systemctl", "restart", "redis-server")
+    check(runs("nginx")["exits"] == 0, "a reload and a restart are no exits")
+    call("systemctl", "stop", "nginx")
+    wait(lambda: command().get("exits") == 1, "a stop is an exit")
+    runs("nginx")
+    strike(peer()[:1], signal.SIGKILL)
+    wait(lambda: is_gone("nginx") and is_gone("redis-server"), "a crash of raftd ends both units")
+    call("systemctl", "start", "nginx", "redis-server")
+    check(is_gone("nginx") and is_gone("redis-server"), "without the lease, nothing starts them")
+
+
+def reports_a_broken_nginx():
+    write("/etc/nginx/conf.d/broken.conf", "broken")
+    start()
+    wait(lambda: "nginx.service failed (exit-code)" in (command().get("reason") or ""), "the state says why")
+    os.remove("/etc/nginx/conf.d/broken.conf")
+    runs("nginx")
+    call("systemctl", "stop", "raftd@test")
+    check(is_gone("nginx") and is_gone("redis-server"), "a stop of raftd stops both units")
+
+
+def kills_a_deaf_unit():
+    hold("deaf", flags="--grace 300ms")
+    with open(f"/proc/{runs('deaf')['pid']}/environ", encoding="utf-8") as file:
+        variables = dict(entry.split("=", 1) for entry in file.read().split("\0") if entry)
+    check((variables["RAFT_CLUSTER"], variables["RAFT_ID"]) == ("test", "1") and int(variables["RAFT_TERM"]) > 0,
+          f"its variables: {variables}")
+    earlier = processes("deaf")
+    strike(peer()[1:], signal.SIGKILL)
+    wait(lambda: not set(earlier) & set(processes("deaf")), "raftd ends the unit of a lost guard")
+    runs("deaf")
+    call("systemctl", "stop", "raftd@test")
+    check(is_gone("deaf"), "after its grace, the unit is killed")
+    for signals in ([signal.SIGSTOP, signal.SIGKILL], [signal.SIGSTOP]):
+        start()
+        runs("deaf")
+        began = time.monotonic()
+        strike(peer(), *signals)
+        wait(lambda: is_gone("deaf"), "systemd ends the unit if raftd and its guard cannot")
+        print(f"after {signals[-1].name} for both, the unit was gone in {time.monotonic() - began:.1f} s")
+        call("systemctl", "stop", "raftd@test")
+
+
+def gives_up_a_loop():
+    hold("looping", flags="--on-exit exit")
+    wait(lambda: show("ActiveState") == "failed", "the third restart is an exit")
+    check(show("ExecMainStatus") == "3" and "ended 3 times within 60 s" in log(), "raftd says why")
+    check(is_gone("looping"), "the unit no longer loops")
+
+
+def ends_a_start():
+    hold("slow")
+    wait(lambda: show("SubState", "slow") == "start-pre", "the start has passed the gate")
+    check(command().get("state") == "starting", "the unit does not count as running")
+    strike(peer()[:1], signal.SIGKILL)
+    wait(lambda: is_gone("slow"), "the start does not survive the crash of raftd")
+
+
+def inside():
+    call("rm", "-f", "/var/lib/man-db/auto-update")
+    call("dpkg", "-i", *glob.glob("/test/*.deb"))
+    write(CONFIG, json.dumps({"cluster": "test", "peers": [{"id": 1, "address": "127.0.0.1:7001"}]}))
+    for name, lines in UNITS.items():
+        write(f"/run/systemd/system/{name}.service", f"[Service]\n{lines}\n")
+    call("systemctl", "daemon-reload")
+    status, output = attempt("raftd", "--config", CONFIG, "--unit", "absent")
+    check(status == 78 and "systemd has no unit absent.service" in output, output)
+    try:
+        for test in (holds_nginx_and_redis, reports_a_broken_nginx, kills_a_deaf_unit, gives_up_a_loop, ends_a_start):
+            test()
+            print(f"ok: {test.__name__.replace('_', ' ')}")
+    finally:
+        if sys.exc_info()[0]:
+            print(command(), log()[-3000:])
+    return 0
+
+
+def main():
+    if "--inside" in sys.argv:
+        return inside()
+    import machine
+
+    def test(package, _):
+        here = os.path.dirname(os.path.abspath(__file__))
+        files = [package, *glob.glob(f"{sys.argv[2]}/*.deb"), f"{here}/systemd.py",
+                 f"{machine.TOP}/Sources/Manual.docc/UnitAndAddress.md"]
+        status, output = machine.run(__file__, files, 300)
+        print(output, end="")
+        return 1 if status is None else status
+    return machine.with_package(test)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
