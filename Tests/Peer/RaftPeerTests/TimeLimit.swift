@@ -1,13 +1,11 @@
-import Raft
-import RaftPOSIX
 import Testing
 
 /// Ends the process if a test hangs.
 ///
 /// The trait `timeLimit` only cancels a test, which does not end a wait for a thread that is stuck.
 struct TimeLimit: SuiteTrait, TestTrait, TestScoping {
-    /// Other tests may occupy all threads for minutes.
-    private static let seconds = 420
+    /// Only the seconds count in which tasks run, because other tests may occupy all threads for long.
+    private static let seconds = 300
 
     var isRecursive: Bool { true }
 
@@ -15,15 +13,12 @@ struct TimeLimit: SuiteTrait, TestTrait, TestScoping {
         for test: Test, testCase: Test.Case?,
         performing function: @concurrent @Sendable () async throws -> Void
     ) async throws {
-        let (isOver, name) = (Locked(false), test.displayName ?? test.name)
-        defer { isOver.withLock { $0 = true } }
-        try SystemThread.startWithoutSignals {
-            for _ in 0..<Self.seconds {
-                Poll.pause(for: .seconds(1))
-                if isOver.withLock({ $0 }) { return }
-            }
+        let name = test.displayName ?? test.name
+        let limit = Task {
+            for _ in 0..<Self.seconds { try await Task.sleep(for: .seconds(1)) }
             fatalError("the test \"\(name)\" has not ended within \(Self.seconds) s")
         }
+        defer { limit.cancel() }
         try await function()
     }
 }

@@ -37,7 +37,12 @@ final class Trio {
     ) async throws {
         let trio = try Trio(count: count, keys: keys, timing: timing)
         for id in trio.cluster.ids { try trio.start(id, machine()) }
-        do { try await test(trio) } catch { Issue.record(error) }
+        do {
+            try await trio.awaitAgreement()
+            try await test(trio)
+        } catch {
+            Issue.record(error, "\(trio.lines.withLock { $0.suffix(40) }.joined(separator: "\n"))")
+        }
         trio.openGates()
         for id in trio.cluster.ids { try await trio.stop(id) }
     }
@@ -69,6 +74,15 @@ final class Trio {
         guard let run = runs.removeValue(forKey: id) else { return }
         run.cancel()
         try await run.value
+    }
+
+    /// Waits until all peers name one leader; before that, a slow rival can still depose it.
+    private func awaitAgreement() async throws {
+        try await waitUntil("one leader") {
+            var all: [PeerStatus] = []
+            for peer in peers.values { all.append(await peer.status) }
+            return all.allSatisfy { $0.leader != nil && $0.term == all[0].term }
+        }
     }
 
     /// The peer that can answer a linearizable read.

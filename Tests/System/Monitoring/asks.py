@@ -120,11 +120,9 @@ def counts(port, peers, server):
     # A peer is asked again 100 ms after its answer.
     check(all(0 < count <= took * 10 + 2 for count in one), f"for one viewer: {one}")
     # All of them begin to watch meanwhile, which must not cause another query.
-    coming = iter(range(VIEWERS))
+    coming = (Viewer(port) for _ in range(VIEWERS))
     before = processor_time(server)
-    many, took = asked(peers, 2, lambda: viewers.append(Viewer(port)) if next(coming, None)
-                       is not None else time.sleep(0.01))
-    check(len(viewers) == VIEWERS + 1, "all have come")
+    many, took = asked(peers, 2, lambda: (viewers.extend(coming), time.sleep(0.01)))
     share = (processor_time(server) - before) / took
     check(share < 0.4, f"it is at work for {100 * share:.0f} % of the time: it waits for nothing")
     check(all(0 < count <= took * 10 + 2 for count in many), f"for {VIEWERS}: {many}")
