@@ -6,7 +6,7 @@ import RaftResources
 extension Preflight {
     mutating func checkFloatingAddresses() {
         guard !run.service.addresses.isEmpty else { return }
-        if let problem = run.addressOfPeer { checklist.add(.bad, "\(problem)") }
+        if let problem = run.addressOfPeer { return checklist.add(.bad, "\(problem)") }
         do {
             _ = try AddressHolder(run.service.addresses, announces: false)
         } catch {

@@ -25,14 +25,19 @@ extension RunOptions {
     /// The problem if a floating address is that of a peer, which would lose it to the leader.
     var addressOfPeer: ResourceProblem? {
         guard !service.addresses.isEmpty else { return nil }
-        for peer in configuration.peers {
-            let own = (try? resolve(host: peer.address.host, port: peer.address.port)) ?? []
-            for floating in service.addresses
-            where own.contains(where: { $0.hostBytes == floating.address.hostBytes }) {
-                return ResourceProblem(
-                    "--floating-ip \(floating.host) is the address of peer \(peer.id): choose an "
-                        + "address that no machine has")
-            }
+        let peers = configuration.peers.flatMap { peer in
+            let found = try? resolve(host: peer.address.host, port: peer.address.port)
+            return (found ?? []).map { (id: peer.id, address: $0) }
+        }
+        for floating in service.addresses {
+            // This machine's own name may lead to 127.0.1.1.
+            let owner =
+                peers.first { $0.address.hostBytes == floating.address.hostBytes }?.id
+                ?? (floating.isNeeded(toReach: peers.map(\.address)) ? id : nil)
+            guard let owner else { continue }
+            return ResourceProblem(
+                "--floating-ip \(floating.host) is the address of peer \(owner): choose an address "
+                    + "that no machine has")
         }
         return nil
     }

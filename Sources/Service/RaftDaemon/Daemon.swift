@@ -119,6 +119,8 @@ package struct Daemon: ~Copyable {
                 cluster: configuration.cluster, peer: id,
                 level: options.logLevel(under: configuration), format: options.logFormat),
             storeDoor: storeDoor, network: network)
+        machine.gates = GateWatch(
+            options.guarding.units.map { UnitGate($0.name, cluster: configuration.cluster) })
         if options.watchesConfiguration {
             machine.reader = SettingsReader(
                 watching: SettingsFiles.Contents(

@@ -104,7 +104,8 @@ struct RestartCount: Hashable, Sendable {
         // A start by hand resets systemd's count.
         if status.restarts < reported { counted = 0 }
         reported = status.restarts
-        let count = status.restarts + (status.state == .awaitingRestart ? 1 : 0)
+        // systemd 252 counts a restart when it queues the job, and changes the state later.
+        let count = status.restarts + (status.state == .awaitingRestart && !status.hasJob ? 1 : 0)
         times.removeAll { $0 + Self.span < now }
         guard count > counted else { return }
         times += repeatElement(now, count: min(Int(count - counted), Self.limit))

@@ -89,7 +89,7 @@ struct StartLineTests {
         let gates = [UnitGate(try #require(UnitName("nginx")), cluster: "web")]
         #expect(
             try dropIn(["--unit", "nginx"], gates: gates)
-                == ["\(start) --unit nginx"] + UnitGate.supervision(of: gates))
+                == ["\(start) --unit nginx"] + UnitGate.supervision + gates.map(\.lastResort))
     }
 
     @Test("systemd waits for a long grace")

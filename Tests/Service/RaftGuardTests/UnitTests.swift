@@ -46,6 +46,12 @@ import Testing
         #expect(isStopping == isExit)
     }
 
+    @Test mutating func aRestartWhoseJobIsQueuedCountsOnce() {
+        sees(.active, restarts: 1)
+        sees(.awaitingRestart, hasJob: true, restarts: 2)
+        #expect(!isStopping)
+    }
+
     @Test mutating func aStopDuringTheShutdownIsNoExit() {
         sees(.inactive, isShuttingDown: true)
         sees(.inactive)

@@ -79,6 +79,7 @@ def init_checks_first(setup):
     refuses(first, "raftctl init jobs db1 db2 --unit nowhere", "nowhere.service", 78)
     refuses(first, "raftctl init jobs db1 db2 --floating-ip 10.9.9.9", "10.9.9.9", 78)
     refuses(first, "raftctl init jobs db1 db2 --floating-ip 10.0.1.13", "another machine has 10.0.1.13")
+    refuses(first, "raftctl init jobs db1 db2 --floating-ip 10.0.1.11/24%eth0", "is the address of peer 1", 78)
     first.write("/root/private", SERVICE, 0o700)
     refuses(first, "raftctl init jobs db1 db2 -- /root/private", "the unit cannot run it", 78)
     second.ip("link", "set", "eth0", "down")
@@ -100,6 +101,7 @@ def init_is_finished_by_typing_it_again(setup):
     runs_as_typed(first)
     check((first.read("/etc/raft/jobs.key"), setup.history()) == (key, history), "one key, and one founding")
     refuses(first, INIT, "init runs once")
+    refuses(first, "raftctl init other db1 --port 7004 --floating-ip 10.0.1.98", "this machine has 10.0.1.98 already")
     check(key.strip() not in first.type("raftctl invite jobs", status=1), "a terminal does not get the key")
 
 
@@ -142,8 +144,28 @@ def leave_keeps_the_data(setup):
     refuses(witness, "raftctl join", "another history", given=setup.invitation())
 
 
+def a_witness_stops_its_copy_of_a_unit(setup):
+    first, witness = setup.first, setup.witness
+    for host in (first, witness):
+        host.write("/etc/systemd/system/app.service", "[Service]\nExecStart=sleep infinity\n")
+        host.type("systemctl start app")
+    first.type("raftctl init app db1 --witness db3 --port 7005 --unit app --force")
+    joins(witness, first.enter("raftctl", "invite", "app").stdout)
+    witness.type("systemctl start app; systemctl is-active app", status=3)
+
+
+def a_former_unit_ends_with_its_peer(setup):
+    first = setup.first
+    first.type("sed -i 's/--unit app//; /^ExecStart=./s/$/ -- sleep infinity/' /etc/systemd/system/raftd@app*/*.conf")
+    joins(first, first.enter("raftctl", "invite", "app").stdout)
+    first.type("raftctl --cluster app wait --ready && systemctl is-active app")
+    first.type("systemctl kill --signal=STOP raftd@app; systemctl kill --signal=KILL raftd@app; true")
+    wait(lambda: first.enter("systemctl", "is-active", "app").returncode, "systemd ends the unit", 30)
+
+
 STEPS = [init_checks_first, init_is_finished_by_typing_it_again, join_checks_first,
-         a_witness_runs_nothing_and_passes_the_service_on, join_updates, leave_keeps_the_data]
+         a_witness_runs_nothing_and_passes_the_service_on, join_updates, leave_keeps_the_data,
+         a_witness_stops_its_copy_of_a_unit, a_former_unit_ends_with_its_peer]
 
 if __name__ == "__main__":
     sys.exit(run_steps(Setup, STEPS))

@@ -63,6 +63,9 @@ package struct CommandReport: Hashable, Sendable {
     /// Whether the command may start processes as another user, which the peer may not kill.
     package var mayEscape = false
 
+    /// Whether a unit has lost its drop-in, so that it could start without the lease.
+    package var lacksGate = false
+
     /// The floating addresses, as ``summary(ofAddresses:)`` writes them; `nil` if there are none.
     package var addresses: String?
 
@@ -107,6 +110,7 @@ extension CommandReport: WireObject {
         failures = try fields.numberIfPresent("failures")
         cleanup = try fields.textIfPresent("cleanup")
         mayEscape = try fields.flagIfPresent("mayEscape")
+        lacksGate = try fields.flagIfPresent("lacksGate")
         addresses = try fields.textIfPresent("ips")
         holdsAddresses = try fields.flagIfPresent("hasIPs")
         isUnfit = try fields.flagIfPresent("unfit")
@@ -124,6 +128,7 @@ extension CommandReport: WireObject {
         try fields.writeIfPresent(failures, "failures")
         fields.writeIfPresent(cleanup, "cleanup")
         fields.writeIfSet(mayEscape, "mayEscape")
+        fields.writeIfSet(lacksGate, "lacksGate")
         fields.writeIfPresent(addresses, "ips")
         fields.writeIfSet(holdsAddresses, "hasIPs")
         fields.writeIfSet(isUnfit, "unfit")

@@ -47,6 +47,12 @@ extension Command {
         let traces = machine.traces
         if let objection = traces.objectionToInit { throw CommandError(objection) }
         let (plan, id) = try founding.plan(on: machine, traces)
+        if !traces.isFounding,
+            let taken = plan.service.options.addresses.first(where: \.isLeasedHere)
+        {
+            throw CommandError(
+                "this machine has \(taken.host) already, from another cluster or DHCP")
+        }
         let reservation = try plan.askOthers(besides: id, isForced: context.arguments.has(.force))
         if !traces.isFounding { for doubt in plan.doubts { context.console.note(doubt) } }
         var note = SetupNote(unfinished: .founding, service: founding.service.words)
@@ -64,6 +70,10 @@ extension Command {
         try context.waitingByDefault(.seconds(60)).restarted.awaitService(of: id, machine.paths)
         (note.unfinished, note.histories) = (nil, machine.traces.histories)
         try machine.write(note)
+        for gate in machine.formerGates(after: plan) {
+            context.console.note(
+                "\(gate) blocks a unit that is not part of the service; remove the file")
+        }
         let subject = founding.service.words.isEmpty ? "leads" : "runs the service of"
         try context.console.write(
             lines: ["This machine \(subject) \(founding.name), as peer \(id). Next, type:", ""]

@@ -61,6 +61,11 @@ extension Installation {
             try write(keys: keys, to: path, isForRoot: isForRoot)
         }
         try install(plan)
+        // The peer of a witness has no unit, so it ends no copy that runs already.
+        let blocked =
+            plan.service.needsRoot || running?.needsRoot == true
+            ? [] : plan.units.map(\.description)
+        for unit in blocked { try systemctl("stop", unit) }
         // `systemctl reload` would run as the new drop-in's user, who may not signal the old process.
         if (try? process?.send(.hangUp)) == nil { try restart() }
         note.unfinished = nil
@@ -70,8 +75,8 @@ extension Installation {
         outcome.restartKeys = old?.keysToRestart(id, for: file) ?? []
         outcome.isServiceOutdated = running != plan.service
         outcome.isOverridden = (try? Service(startLine())) != plan.service
-        outcome.formerGates = gatedUnits(of: file.cluster).filter { !plan.units.contains($0) }
-            .map { UnitGate($0, cluster: file.cluster).dropInPath }
+        outcome.formerGates = formerGates(after: plan)
+        outcome.blockedUnits = blocked
         return outcome.sentences
     }
 }

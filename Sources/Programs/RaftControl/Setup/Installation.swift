@@ -108,6 +108,7 @@ final class Installation {
         /// The part of the service that runs here.
         let service: Service
 
+        /// The units that get a gate; on a witness, those of the service that happen to be installed.
         let units: [UnitName]
         let line: StartLine
 
@@ -127,8 +128,16 @@ final class Installation {
         }
         let line = try startLine()
         let doubts = try check(files, service, with: line.program)
-        let units = try service.options.units.map { try InstalledUnit($0).name }
-        try refuseSharedUnits(units, of: configuration.cluster)
+        var units = try service.options.units.map { try InstalledUnit($0).name }
+        // With the gates of two clusters, a unit would run only while one machine leads both.
+        for unit in units {
+            guard let other = owner(of: unit, besides: configuration.cluster) else { continue }
+            throw CommandError("\(unit) belongs to the cluster \(other) already")
+        }
+        if service != files.service {
+            units = files.service.options.units.compactMap { try? InstalledUnit($0).name }
+                .filter { owner(of: $0, besides: configuration.cluster) == nil }
+        }
         return Plan(
             files: files, configuration: configuration, service: service, units: units, line: line,
             doubts: doubts)
@@ -160,14 +169,18 @@ final class Installation {
         return lines(.doubtful)
     }
 
-    /// With the gates of two clusters, a unit would run only while one machine leads both.
-    private func refuseSharedUnits(_ units: [UnitName], of cluster: String) throws {
-        let files = WholeFile.paths(matching: "\(ClusterConfiguration.systemDirectory)/*.json")
-        for other in files.compactMap({ try? ClusterConfiguration.load($0).cluster })
-        where other != cluster {
-            guard let unit = gatedUnits(of: other).first(where: units.contains) else { continue }
-            throw CommandError("\(unit) belongs to the cluster \(other) already")
-        }
+    /// Another cluster that has a gate on the unit; `nil` if there is none.
+    private func owner(of unit: UnitName, besides cluster: String) -> String? {
+        WholeFile.paths(matching: "\(ClusterConfiguration.systemDirectory)/*.json")
+            .compactMap { try? ClusterConfiguration.load($0).cluster }
+            .first { $0 != cluster && gatedUnits(of: $0).contains(unit) }
+    }
+
+    /// The drop-ins that block units which the service no longer has.
+    func formerGates(after plan: Plan) -> [String] {
+        let cluster = plan.configuration.cluster
+        return gatedUnits(of: cluster).filter { !plan.units.contains($0) }
+            .map { UnitGate($0, cluster: cluster).dropInPath }
     }
 
     // MARK: Writing
@@ -185,8 +198,12 @@ final class Installation {
     /// Writes the file and the drop-ins, and enables the peer.
     func install(_ plan: Plan) throws {
         try write(plan.files.configuration, to: paths.configuration)
-        let gates = plan.units.map { UnitGate($0, cluster: plan.configuration.cluster) }
-        for gate in gates { try write(gate.dropIn, to: gate.dropInPath) }
+        let cluster = plan.configuration.cluster
+        for gate in plan.units.map({ UnitGate($0, cluster: cluster) }) {
+            try write(gate.dropIn, to: gate.dropInPath)
+        }
+        // Until its restart, the peer may run a unit that the service no longer has.
+        let gates = gatedUnits(of: cluster).map { UnitGate($0, cluster: cluster) }
         try write(plan.service.dropIn(startedLike: plan.line, gates: gates), to: paths.dropIn)
         try systemctl("enable", "--no-reload", paths.unit)
         try systemctl("daemon-reload")

@@ -24,6 +24,9 @@ struct JoinOutcome {
     /// The gates of units that the service no longer has; the running peer may still need them.
     var formerGates: [String] = []
 
+    /// The units of the service that this machine has installed, although it is a witness.
+    var blockedUnits: [String] = []
+
     var sentences: [String] {
         let peer = "peer \(id) of \(paths.name)"
         let done =
@@ -32,7 +35,8 @@ struct JoinOutcome {
             "\($0) blocks a unit that is no longer part of the service; after the peer's restart, "
                 + "disable that unit and remove the file."
         }
-        return [done] + [overriding, restart, leaving].compactMap(\.self) + gates
+        let blocked = blockedUnits.map { "\($0) is stopped, and cannot start on this witness." }
+        return [done] + [overriding, restart, leaving].compactMap(\.self) + blocked + gates
     }
 
     private var overriding: String? {

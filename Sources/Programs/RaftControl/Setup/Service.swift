@@ -64,7 +64,8 @@ struct Service: Equatable {
                 "\($0)=\(FloatingAddress.capabilities)"
             }
         }
-        if needsRoot { lines += UnitGate.supervision(of: gates) }
+        if needsRoot { lines += UnitGate.supervision }
+        lines += gates.map(\.lastResort)
         return (lines + timeouts).map { $0 + "\n" }.joined()
     }
 

@@ -56,6 +56,7 @@ struct LocalMachine: DaemonHost, ~Copyable {
     var lister = Jobs<ListingJob, ServiceInput> { $0.run() }
     var reader = SettingsReader()
     var network = NetworkWatch()
+    var gates = GateWatch()
     var watchdog = SystemdWatchdog()
 
     /// The deadline of the last wait; before it, only a ready descriptor has news.
@@ -89,6 +90,7 @@ struct LocalMachine: DaemonHost, ~Copyable {
         let now = now
         if let contents = reader.advance(files, at: now) { inputs += reload(contents) }
         if doors.isReady(network.descriptor) { inputs += network.look() }
+        inputs += gates.look(at: now)
         watchdog.advance(at: now)
         let isDue = now >= due
         if isDue || doors.isReady(guardDoor.descriptor) {

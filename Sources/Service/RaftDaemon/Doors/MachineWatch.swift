@@ -30,6 +30,25 @@ struct NetworkWatch {
     }
 }
 
+/// Tells the server whether a unit has lost the drop-in of its gate, as after `systemctl revert`.
+struct GateWatch {
+    private let paths: [String]
+    private var isLost = false
+    private var next = Instant.zero
+
+    /// Watches the drop-ins that have their usual names.
+    init(_ gates: [UnitGate] = []) { paths = gates.map(\.dropInPath).filter(WholeFile.exists) }
+
+    /// Looks once a second at most; it has no deadline, because only a client needs the result.
+    mutating func look(at now: Instant) -> [ServiceInput] {
+        guard !paths.isEmpty, now >= next else { return [] }
+        next = now + .seconds(1)
+        guard isLost == paths.allSatisfy(WholeFile.exists) else { return [] }
+        isLost.toggle()
+        return [.gateChanged(isLost: isLost)]
+    }
+}
+
 /// Tells systemd that the event loop turns, if the unit has `WatchdogSec=`.
 struct SystemdWatchdog {
     /// A quarter of the timeout, so that only a stall of most of it kills the peer.

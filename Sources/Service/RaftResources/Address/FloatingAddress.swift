@@ -65,6 +65,20 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
         do { return try place().problem } catch { return "\(error)" }
     }
 
+    /// Whether this machine has the address with a lifetime, as from another `raftd` or from DHCP.
+    package var isLeasedHere: Bool { present.contains { $0.address == address && !$0.isPermanent } }
+
+    /// Whether this machine has the address, and no other one with which it could reach these peers.
+    package func isNeeded(toReach peers: [SocketAddress]) -> Bool {
+        let present = present.filter { !$0.address.isLoopback }
+        guard let own = present.first(where: { $0.address == address }),
+            !present.contains(where: { $0.address != address && $0.networkContains(address) })
+        else { return false }
+        return peers.contains(where: own.networkContains) || own.isPermanent && present == [own]
+    }
+
+    private var present: [InterfaceAddress] { (try? present(RoutingSocket())) ?? [] }
+
     /// The addresses of this machine that are of the same family.
     func present(_ routing: RoutingSocket) throws(ResourceProblem) -> [InterfaceAddress] {
         try ResourceProblem.calling(for: host) { () throws(SystemError) in

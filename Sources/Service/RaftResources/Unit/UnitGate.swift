@@ -53,21 +53,17 @@ package struct UnitGate: Hashable, Sendable {
         """
     }
 
-    /// The lines for `[Service]` of `raftd@NAME` with these units.
-    ///
-    /// They let `raftd` end the units, and let systemd do so if `raftd` and its guard are both dead
-    /// or frozen.
-    package static func supervision(of gates: [UnitGate]) -> [String] {
-        ["User=root", "WatchdogSec=2500ms", "WatchdogSignal=SIGKILL"] + gates.map(\.lastResort)
-    }
+    /// The lines for `[Service]` of `raftd@NAME` that let it end units, and systemd end it if frozen.
+    package static let supervision = ["User=root", "WatchdogSec=2500ms", "WatchdogSignal=SIGKILL"]
 
-    private var lastResort: String {
+    /// The line for `raftd@NAME` that ends the unit after `raftd` and its guard, whatever their user.
+    package var lastResort: String {
         let name = unit.description.split(separator: "\\", omittingEmptySubsequences: false)
             .joined(separator: "\\\\")
         let script =
             #"[ -e \#(environmentPath) ] || exit 0; rm -f \#(path); "#
             + #"systemctl stop --no-block -- "$$0"; systemctl kill --signal=KILL -- "$$0""#
-        return "ExecStopPost=-/bin/sh -c '\(script)' \(name)"
+        return "ExecStopPost=-+/bin/sh -c '\(script)' \(name)"
     }
 }
 

@@ -27,6 +27,8 @@ struct LeaderCommand: Hashable, Sendable {
     var networkProblem: String?
     /// Whether this machine has the floating addresses, as the guard has reported.
     var holdsAddress = false
+    /// Whether a unit could start without the lease.
+    var lacksGate = false
     /// When this peer may next hand over because it has no socket.
     private var nextSocketResignation = Instant.zero
 
@@ -207,7 +209,7 @@ extension LeaderCommand {
             state: .idle, since: now - since, exits: attempts.exits,
             lastStatus: attempts.lastStatus.map { UInt64($0) }, reason: survivor)
         report.cleanup = failedCleanup?.problem
-        report.mayEscape = settings.mayEscape
+        (report.mayEscape, report.lacksGate) = (settings.mayEscape, lacksGate)
         switch phase {
         case .idle:
             guard case .impossible(let failure) = guarding else { break }

@@ -54,7 +54,8 @@ package enum ServiceNotification: Hashable, Sendable {
         switch self {
         case .ready: "READY=1"
         case .status(let status): "STATUS=\(status)"
-        case .stopping: "STOPPING=1"
+        // A stop disarms the watchdog until its next sign of life, and a unit may still run.
+        case .stopping: "STOPPING=1\nWATCHDOG=1"
         }
     }
 }

@@ -133,6 +133,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         case .networkChanged(let problem):
             command?.noteNetwork(problem: problem, &turn)
             peer.isUnfit = problem != nil
+        case .gateChanged(let isLost): command?.lacksGate = isLost
         case .hookEnded: notifier?.end()
         case .hookFailed(let reason):
             notifier?.end()
