@@ -52,7 +52,7 @@ extension ClusterView {
     /// Counts the paths as cut that have been tried in vain for several round trips.
     ///
     /// With a long election timeout, a peer would come to that result only after the deadline.
-    fileprivate mutating func giveUpPaths(of query: PeerQuery, since start: Instant) {
+    package mutating func giveUpPaths(of query: PeerQuery, since start: Instant) {
         let span = .milliseconds(200) + (query.targets.compactMap(\.roundTrip).max() ?? .zero) * 3
         for (index, target) in query.targets.enumerated() {
             guard var report = peers[index].report, let last = target.replies.last,

@@ -12,7 +12,7 @@ package final class ClusterClient {
     /// The file, and the members that the file omits, as far as the peers have named them.
     package private(set) var configuration: ClusterConfiguration
 
-    private let keys: KeyRing?
+    package private(set) var keys: KeyRing?
 
     package var isSigning: Bool { keys != nil }
 
@@ -38,6 +38,16 @@ package final class ClusterClient {
         configuration = other
         expected = here.flatMap { index(of: $0.id) }
         if let expected { transport.peerAddresses.noteHere(expected) }
+    }
+
+    /// Goes on with other keys; a query that is under way must begin again.
+    package func use(keys other: KeyRing?) throws(SystemError) {
+        let old = keys
+        keys = other
+        do { try use(configuration) } catch {
+            keys = old
+            throw error
+        }
     }
 
     /// The descriptors that are readable when `advance` has something to take.

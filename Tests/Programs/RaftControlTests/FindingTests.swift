@@ -76,6 +76,41 @@ struct FindingTests {
         #expect(five.spare == 1 && gates(five) == [true, true] && five.warnings == three.warnings)
     }
 
+    @Test("followers that could not elect a leader for their cut path are not ready")
+    func cutMajority() throws {
+        let three = try servingView { $0[1].unheard = [NodeID(3)] }
+        let reason = "its path to another follower is cut"
+        #expect(three.peers.map(three.obstacleToReadiness) == [nil, reason, reason])
+        #expect(three.obstaclesToRollout.first == three.pathFindings.first)
+        #expect(
+            three.peers.map { three.cutPath(afterLossOf: [$0.id]) != nil } == [true, false, false])
+        let five = try servingView(of: 5) { $0[1].unheard = [NodeID(3)] }
+        #expect(five.peers.compactMap(five.obstacleToReadiness) == [])
+    }
+
+    @Test("peers without the command are no successors, but a rollout goes on")
+    func onlyLeaderHasCommand() throws {
+        let view = try servingView { ($0[1].command, $0[2].command) = (nil, nil) }
+        #expect(view.withoutSuccessor?.cause == "no other peer has the command")
+        #expect(gates(view) == [false, true])
+    }
+
+    @Test("a service that has failed on every follower is a fault for 10 s, and then a warning")
+    func failedFollowers() throws {
+        func view(_ indices: Int..., status: UInt64 = 1, ago seconds: Int) throws -> ClusterView {
+            let failed = CommandReport(
+                state: .backingOff, since: .seconds(seconds), exits: 1, lastStatus: status)
+            return try servingView { for index in indices { $0[index].command = failed } }
+        }
+        #expect(try gates(view(1, 2, ago: 9)) == [false, false])
+        #expect(try gates(view(1, 2, ago: 10)) == [true, true])
+        #expect(
+            try view(1, 2, ago: 10).findings.map(\.cause) == [
+                "peers 2 and 3 have not run the service since it failed there"
+            ])
+        #expect(try view(1, ago: 0).findings + view(1, 2, status: 0, ago: 0).findings == [])
+    }
+
     @Test("a peer that hears no other is named once, and is not ready")
     func shutOut() throws {
         let view = try servingView(of: 5) { $0[2].unheard = [1, 2, 4, 5].map(NodeID.init) }
@@ -83,7 +118,7 @@ struct FindingTests {
             view.pathFindings.map(\.cause) == [
                 "the path between peer 3 and peers 1, 2, 4 and 5 is cut"
             ])
-        #expect(view.spare == 1)
+        #expect(view.spare == 1 && gates(view) == [false, false])
         #expect(view.obstacleToReadiness(of: view.peers[2]) == "its path to the leader is cut")
     }
 

@@ -49,6 +49,15 @@ struct ReadinessCommandTests {
         }
     }
 
+    @Test("check marks its verdict as a warning if a peer is drained")
+    func checkWarns() throws {
+        try with { peers in
+            peers.change { $0.drained = [3] }
+            let outcome = peers.run("check --timeout 10s")
+            #expect(outcome.text.split(separator: "\n").last?.hasPrefix("! peer 1 leads") == true)
+        }
+    }
+
     @Test("check fails, and says why, while the service does not run")
     func check() throws {
         try with { peers in

@@ -11,6 +11,7 @@ import os
 import signal
 import subprocess
 import sys
+import time
 
 from network import INSIDE, Network, command, run_inside, why_not
 
@@ -45,6 +46,11 @@ class Stage(Cluster):
         found = self.say(host, line)
         check(found[0] == status and text in found[1], f"{line} on host {host} says {status} and {text!r}: {found}")
         return found[1]
+
+    def drain_all(self, host):
+        done = subprocess.run([*self.prefix(host), self.raftctl, "drain", "--all", "--config", self.directory,
+                               "--timeout", "3s"], capture_output=True, text=True, check=False)
+        return done.stdout + done.stderr
 
     def reload(self, *ids):
         for id in ids:
@@ -87,9 +93,8 @@ def omitted_leader(stage):
     stage.finds_leader(earlier, stage.serve(1, 7081))
     stage.reload(1, 2, 3)
     stage.finds_leader(earlier, stage.serve(1, 7082))
-    done = subprocess.run([*stage.prefix(1), stage.raftctl, "drain", "--all", "--config", stage.directory,
-                           "--timeout", "3s"], capture_output=True, text=True, check=False)
-    check("peer 1 is drained" in done.stdout + done.stderr, f"drain --all drains the leader: {done}")
+    said = stage.drain_all(1)
+    check("peer 1 is drained" in said, f"drain --all drains the leader: {said}")
 
 
 def new_ports(stage):
@@ -194,12 +199,53 @@ def files_of_the_unit(stage):
         command("umount", "/etc", "/var/lib")
 
 
+def cut_followers(stage):
+    """The first request after a cut between the followers shows it, and drain --all moves nothing."""
+    get = stage.serve(2)
+    wait(lambda: 'raft_healthy{cluster="finding"} 1' in get("/metrics"), "all is well", seconds=5)
+    check(get("/ready").startswith("HTTP/1.1 200"), "the first /ready finds this machine's peer")
+    rule = ("to", "10.77.0.3", "sport", "7001", "dport", "7001", "blackhole")
+    command(*stage.prefix(2), "ip", "rule", "add", *rule)
+    # A path counts as open for a second after its last datagram.
+    time.sleep(1.2)
+    check('raft_healthy{cluster="finding"} 0' in get("/metrics"), "the first scrape shows the cut")
+    check("its path to another follower is cut" in get("/ready"), "/ready names the cut")
+    said = stage.drain_all(1)
+    check("nothing was drained, because the path between peer 2 and peer 3 is cut" in said, said)
+    command(*stage.prefix(2), "ip", "rule", "delete", *rule)
+    wait(lambda: get("/ready").startswith("HTTP/1.1 200"), "the path is open again", seconds=5)
+
+
+def refused_reload(stage):
+    """If a peer has refused a reload, members says so, although the members are those of the file."""
+    stage.write("cluster.json", "{")
+    stage.peers[2].send_signal(signal.SIGHUP)
+    wait(lambda: "configuration refused" in stage.log(2), "peer 2 refuses the file")
+    stage.configure()
+    stage.expect(1, "members", "peer 2 has refused its new file")
+
+
+def rotated_keys(stage):
+    """A server that signs its questions follows a rotation of the keys."""
+    old, new = (subprocess.check_output([stage.raftctl, "keygen"], text=True) for _ in range(2))
+    stage.configure(keyFile="key")
+    get = None
+    for key in (old, new):
+        stage.write("key", key, mode=0o600)
+        for id in (1, 2, 3):
+            stage.stop(id)
+            stage.start_peer(id)
+        stage.expect(2, "wait --ready")
+        get = get or stage.serve(2)
+        wait(lambda get=get: get("/ready").startswith("HTTP/1.1 200"), "the server is answered", seconds=10)
+
+
 def inside(raftd, raftctl, *names):
     network = Network()
     for host in HOSTS:
         network.add(host)
     for test in (named_peer, omitted_leader, new_ports, removed_peer, old_machines, drained_successor, missing_right,
-                 files_of_the_unit):
+                 files_of_the_unit, cut_followers, refused_reload, rotated_keys):
         if test.__name__ in names or not names:
             with Stage((raftd, raftctl), network) as stage:
                 test(stage)

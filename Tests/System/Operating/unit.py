@@ -21,6 +21,8 @@ from systemd import wait as wait_for
 CONFIG = "/etc/raft/test.json"
 UNITS = {
     "deaf": "ExecStart=/bin/sh -c 'trap \"\" TERM; setsid sleep 1000 & exec sleep 1000'\nUser=nobody\nRestart=always",
+    "stubborn": "ExecStart=/bin/sleep 1000\nKillSignal=SIGCONT",
+    "plain": "ExecStart=/bin/sleep 1000",
     "looping": "ExecStart=/bin/sh -c 'sleep 0.1; exit 3'\nRestart=always\nStartLimitInterval=0",
     # A start that has passed the gate goes on after a kill.
     "slow": "ExecStartPre=-/bin/sleep 1000\nExecStart=/bin/sleep 1000",
@@ -152,6 +154,25 @@ def kills_a_deaf_unit():
         call("systemctl", "stop", "raftd@test")
 
 
+def kills_a_unit_if_its_stop_freezes():
+    hold("stubborn", flags="--grace 30s")
+    runs("stubborn")
+    victims = peer()
+    call("systemctl", "stop", "--no-block", "raftd@test")
+    wait(lambda: show("ActiveState", "stubborn") == "deactivating", "the stop has begun")
+    strike(victims, signal.SIGSTOP)
+    wait(lambda: is_gone("stubborn"), "the watchdog ends the unit, long before the timeout of the stop")
+
+
+def reports_a_lost_gate():
+    hold("plain")
+    runs("plain")
+    os.remove("/etc/systemd/system/plain.service.d/raft-test.conf")
+    wait(lambda: command().get("lacksGate"), "the peer notices")
+    status, output = attempt("raftctl", "--config", CONFIG, "check", "--timeout", "5s")
+    check(status == 1 and "peer 1 has lost the gate of a unit" in output, output)
+
+
 def gives_up_a_loop():
     hold("looping", flags="--on-exit exit")
     wait(lambda: show("ActiveState") == "failed", "the third restart is an exit")
@@ -177,7 +198,8 @@ def inside():
     status, output = attempt("raftd", "--config", CONFIG, "--unit", "absent")
     check(status == 78 and "systemd has no unit absent.service" in output, output)
     try:
-        for test in (holds_nginx_and_redis, reports_a_broken_nginx, kills_a_deaf_unit, gives_up_a_loop, ends_a_start):
+        for test in (holds_nginx_and_redis, reports_a_broken_nginx, kills_a_deaf_unit, kills_a_unit_if_its_stop_freezes,
+                     reports_a_lost_gate, gives_up_a_loop, ends_a_start):
             test()
             print(f"ok: {test.__name__.replace('_', ' ')}")
     finally:

@@ -9,7 +9,7 @@ extension ClusterView {
     }
 
     /// The peers that have refused a reload, and may fail at their next start; one finding a reason.
-    private var refusals: [Finding] {
+    package var refusals: [Finding] {
         Set(reports.compactMap(\.refusal)).sorted().compactMap { reason in
             ids { $0.refusal == reason }.finding(
                 .fault, "has", "have",

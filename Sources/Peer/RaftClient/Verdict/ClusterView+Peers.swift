@@ -94,6 +94,9 @@ extension ClusterView {
     /// take over the service at once.
     package func obstacleToReadiness(of peer: PeerView) -> String? {
         if let obstacle = obstacleToVoting(of: peer) { return obstacle }
+        if let cut = cutPath(afterLossOf: ids(where: \.isLeader)), cut.peers.contains(peer.id) {
+            return "its path to another follower is cut"
+        }
         guard let own = peer.report, own.wouldLead, let command = own.command,
             command.waiting == .warming
         else { return nil }

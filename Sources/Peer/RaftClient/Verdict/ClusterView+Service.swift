@@ -10,14 +10,14 @@ extension ClusterView {
         }
         let uncleaned = ids { $0.command?.cleanup != nil }
         return [
-            withoutCommand, notRunning,
+            withoutCommand, withoutGate, notRunning,
             failed.finding(.warning, "could", "could", "not start the service"),
             uncleaned.isEmpty
                 ? nil
                 : Finding(
                     .fault, uncleaned,
                     "the clean-up has failed on \(uncleaned.asPeers), and is being repeated"),
-            withoutSuccessor, mixedStandbys, escaping,
+            withoutSuccessor ?? unprovenSuccessors, mixedStandbys, escaping,
         ].compactMap(\.self)
     }
 
@@ -26,10 +26,7 @@ extension ClusterView {
     /// That is how a new command is rolled out, so it holds up no rollout while the service runs.
     private var withoutCommand: Finding? {
         guard reports.contains(where: { $0.command != nil && $0.priority != 0 }) else { return nil }
-        // A reply that is too long loses its version before its command.
-        let lacking = ids {
-            $0.command == nil && $0.version != nil && $0.priority != 0 && members.contains($0.id)
-        }
+        let lacking = ids { $0.lacksCommand && $0.priority != 0 && members.contains($0.id) }
         let isLeading = lacking.contains { $0 == leaderReport?.id }
         return lacking.finding(
             isLeading ? .outage : .fault, "has", "have",
@@ -37,6 +34,12 @@ extension ClusterView {
                 ? "no command, so the service runs nowhere"
                 : "no command, and cannot run the service",
             remedy: "give raftd the same command there, or priority 0", holdsRollout: isLeading)
+    }
+
+    private var withoutGate: Finding? {
+        ids { $0.command?.lacksGate == true }.finding(
+            .outage, "has", "have", "lost the gate of a unit, which may run twice",
+            remedy: "restore the drop-in with raftctl join, and restart raftd there")
     }
 
     /// The finding if the leader's service is on its way; the outcome names any trouble.
@@ -55,7 +58,8 @@ extension ClusterView {
 
     /// The finding if there are successors, but none of them could take the service over at once.
     package var withoutSuccessor: Finding? {
-        let unable = successors.filter { $0.command?.isUnable == true }
+        let hasService = leaderReport?.command != nil
+        let unable = successors.filter { $0.command?.isUnable ?? (hasService && $0.lacksCommand) }
         let standbys = successors.compactMap(\.command?.waiting)
         // A warming peer that wins the election hands over only to a ready one, never to a cold one.
         guard leaderReport?.command?.waiting != .warming, !unable.isEmpty,
@@ -63,6 +67,12 @@ extension ClusterView {
                 || standbys.contains(.warming) && !standbys.contains(.ready)
         else { return nil }
         let (ids, commands) = (unable.map(\.id), unable.compactMap(\.command))
+        guard !commands.isEmpty else {
+            return Finding(
+                .fault, ids, "no other peer has the command",
+                remedy: "give raftd the same command there", holdsRollout: false
+            ).unsummarized
+        }
         guard commands.contains(where: { $0.waiting == .warming }) else {
             return Finding(
                 .fault, ids, "no other peer can start the service",
@@ -72,6 +82,14 @@ extension ClusterView {
         return Finding(
             .fault, ids, "no standby is ready to take over",
             remedy: isWarming ? nil : "they keep failing; see the logs of \(ids.asPeers)")
+    }
+
+    /// Only a warning, because a follower cannot know whether the cause of its failure is gone.
+    private var unprovenSuccessors: Finding? {
+        guard successors.allSatisfy({ $0.command?.hasFailed == true }) else { return nil }
+        return successors.map(\.id).finding(
+            .warning, "has", "have", "not run the service since it failed there",
+            remedy: "try that with raftctl transfer")
     }
 
     /// Only advice, because the service may never use its right to become another user.
@@ -93,11 +111,23 @@ extension ClusterView {
     }
 }
 
+extension StateReport {
+    /// A reply that is too long loses its version before its command.
+    fileprivate var lacksCommand: Bool { command == nil && version != nil }
+}
+
 extension CommandReport {
+    /// How long a follower whose command has failed counts as no successor: its shortest resignation.
+    package static let distrust = Duration.seconds(10)
+
     /// `warming` or `ready`; `nil` after the answer, and without `--standby`.
     package var waiting: Standby? { standby == .answered ? nil : standby }
 
-    fileprivate var isUnable: Bool { waiting == .warming || state == .cannotStart }
+    fileprivate var hasFailed: Bool { state == .backingOff && exits > 0 && lastStatus != 0 }
+
+    fileprivate var isUnable: Bool {
+        waiting == .warming || state == .cannotStart || hasFailed && since < Self.distrust
+    }
 
     /// The reason why the command does not do its work, or does not end; `nil` if there is none.
     package var trouble: String? {

@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 internal import RaftWire
 
 // How many peers the cluster can lose.
@@ -24,20 +24,20 @@ extension ClusterView {
     /// The followers that could be elected if the leader were lost.
     var successors: [StateReport] { willing.filter { !$0.isLeader } }
 
-    private var spareVoters: Int { max(0, voters.count - quorum) }
+    private var spareVoters: Int { max(0, voters().count - quorum) }
 
-    private var willing: [StateReport] { voters.filter(\.wouldLead) }
+    private var willing: [StateReport] { voters().filter(\.wouldLead) }
 
     /// The members that follow the agreed leader, can vote, and all hear each other.
     ///
     /// Of two peers with a cut path, one is left out: the one with more such paths, then one that
     /// would not lead, but never the leader.
-    private var voters: [StateReport] {
+    private func voters(without lost: [NodeID] = []) -> [StateReport] {
         guard let leadership = agreement.leadership else { return [] }
-        let (members, outdated) = (members, outdatedPeers)
+        let (members, uncounted) = (members, outdatedPeers + lost)
         var voters = reports.filter { report in
             report.leadership == leadership && report.mayVote != false && !report.isDiskHung
-                && members.contains(report.id) && !outdated.contains(report.id)
+                && members.contains(report.id) && !uncounted.contains(report.id)
         }
         func rank(_ report: StateReport) -> (cuts: Int, Int) {
             (voters.count { report.isCut(from: $0) }, report.wouldLead ? 0 : 1)
@@ -61,9 +61,29 @@ extension ClusterView {
         return [Finding(isFault ? .fault : .warning, [], cause, holdsRollout: true).unsummarized]
     }
 
-    /// The paths between two members that answer this machine, but do not hear each other.
+    /// The cut paths, and the wait for those that are still being tried.
     package var pathFindings: [Finding] {
-        var left = reports.filter { members.contains($0.id) && $0.diskFault != .damaged }
+        let all = talkingMembers
+        let trying = all.filter { report in all.contains { report.untried.contains($0.id) } }
+        let wait = trying.map(\.id).finding(
+            .advice, "has", "have", "not heard all others yet", holdsRollout: true)
+        return cutPaths(among: all) + [wait?.unsummarized].compactMap(\.self)
+    }
+
+    /// A cut path among the other members, if they would be no majority after the loss of these.
+    package func cutPath(afterLossOf lost: [NodeID]) -> Finding? {
+        guard voters(without: lost).count < quorum else { return nil }
+        return cutPaths(among: talkingMembers.filter { !lost.contains($0.id) }).first
+    }
+
+    /// A peer with a damaged log answers no other peer, whatever its paths are.
+    private var talkingMembers: [StateReport] {
+        reports.filter { members.contains($0.id) && $0.diskFault != .damaged }
+    }
+
+    /// The paths between two peers that answer this machine, but do not hear each other.
+    private func cutPaths(among peers: [StateReport]) -> [Finding] {
+        var left = peers
         var findings: [Finding] = []
         func cuts(of report: StateReport) -> [NodeID] {
             left.filter { report.isCut(from: $0) }.map(\.id)
@@ -71,17 +91,17 @@ extension ClusterView {
         while let worst = left.max(by: { cuts(of: $0).count < cuts(of: $1).count }),
             case let others = cuts(of: worst), !others.isEmpty
         {
+            // A peer that is cut off from the leader is as good as down.
+            let ids = [worst.id] + others
+            let isFault = spareVoters == 0 || ids.contains { $0 == leaderReport?.id }
             findings.append(
                 Finding(
-                    .warning, [worst.id] + others,
+                    isFault ? .fault : .warning, ids,
                     "the path between peer \(worst.id) and \(others.asPeers) is cut",
                     remedy: "check the firewalls, in both directions, and the keys and the timing"))
             left.removeAll { $0.id == worst.id }
         }
-        let trying = left.filter { report in left.contains { report.untried.contains($0.id) } }
-        let wait = trying.map(\.id).finding(
-            .advice, "has", "have", "not heard all others yet", holdsRollout: true)
-        return findings + [wait?.unsummarized].compactMap(\.self)
+        return findings
     }
 
     /// Whether a peer is still trying its path to a peer that answers this machine.

@@ -110,7 +110,7 @@ extension CommandContext {
         guard ids.count < client.configuration.peers.count else {
             throw CommandError("all its peers are on this machine, so nothing was drained")
         }
-        try awaitWarmSuccessor(of: ids, client)
+        try awaitSuccessor(of: ids, client)
         let context = restarted
         for id in ids where try context.demand(.drain, of: id, client).leader == id {
             _ = try context.successor(of: id, client) { !ids.contains($0.leader) }
@@ -125,9 +125,13 @@ extension CommandContext {
         return "\(drained); \(found)"
     }
 
-    /// Waits until another peer could take the service over at once, if one of these peers runs it.
-    private func awaitWarmSuccessor(of ids: [NodeID], _ client: ClusterClient) throws {
+    /// Waits until the other peers hear each other, and one could take the service over at once.
+    private func awaitSuccessor(of ids: [NodeID], _ client: ClusterClient) throws {
+        func examine() throws -> ClusterView {
+            try client.examine(until: .now + timeout / 4) { $0.pathFindings.isEmpty }.view
+        }
         func obstacle(_ view: ClusterView) -> Finding? {
+            if let cut = view.cutPath(afterLossOf: ids) { return cut }
             guard let leader = view.agreement.leadership?.leader, ids.contains(leader) else {
                 return nil
             }
@@ -135,14 +139,12 @@ extension CommandContext {
                 .withoutSuccessor
         }
         let patience = waitingByDefault(.seconds(30))
-        var view = try client.view(until: .now + timeout / 4)
         // Only a standby that is warming has no remedy but to wait.
-        while let found = obstacle(view) {
+        while let found = obstacle(try examine()) {
             guard found.remedy == nil, .now < patience.deadline else {
                 throw CommandError("nothing was drained, because \(found.text)")
             }
             Poll.pause(for: .milliseconds(100))
-            view = try client.view(until: .now + timeout / 4)
         }
     }
 

@@ -65,7 +65,8 @@ extension Command {
             guard finding.peers.contains(where: { view.report(of: $0) != nil }) else { continue }
             checklist.add(.bad, finding.text)
         }
-        checklist.add(view.isSound ? .good : .bad, view.verdict)
+        checklist.add(
+            !view.isSound ? .bad : view.warnings.isEmpty ? .good : .doubtful, view.verdict)
         return checklist
     }
 }
@@ -80,6 +81,9 @@ extension Checklist {
         for objection in configuration.objections { add(.bad, objection) }
         if let advice = configuration.unsignedAdvice(keyFile: keyFile) { add(.doubtful, advice) }
         if let advice = configuration.membership.evenNumberAdvice { add(.doubtful, advice) }
+        if configuration.peers.count == 1 {
+            add(.doubtful, "a single peer survives no failure; three peers survive one")
+        }
     }
 
     mutating func add(

@@ -91,6 +91,9 @@ extension CommandContext {
         guard report.reason != TransferReport.notLocal else {
             throw client.refusal(report, of: id, "refuses")
         }
-        return report.isAccepted ? nil : "\(client.refusal(report, of: id, "refuses"))"
+        guard !report.isAccepted else { return nil }
+        // That peer knows only of its own reload, and would ask for a step that was just done.
+        return view.refusals.first { !$0.peers.contains(id) }?.text
+            ?? "\(client.refusal(report, of: id, "refuses"))"
     }
 }

@@ -58,7 +58,7 @@ struct CommandContext {
     ///
     /// If the configuration's key file cannot be read, `raftctl` continues without keys. That is
     /// enough to read the state.
-    private func keys(of configuration: ClusterConfiguration) throws -> KeyRing? {
+    func keys(of configuration: ClusterConfiguration) throws -> KeyRing? {
         if let path = arguments.value(.keyFile) { return try KeyFile.load(path) }
         return try configuration.keyFile.flatMap { try KeyFile.loadIfReadable($0) }
     }

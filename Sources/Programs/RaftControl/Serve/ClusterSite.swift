@@ -1,3 +1,4 @@
+internal import RaftAuthentication
 internal import RaftHTTP
 internal import RaftPOSIX
 internal import Raft
@@ -24,8 +25,8 @@ final class ClusterSite {
     private var nextSurvey = Instant.zero
     private var nextReading = Instant.zero
 
-    /// The path of `cluster.json`, which is read again while clients ask.
-    var path: String?
+    /// The command that names `cluster.json` and the keys, which are read again while clients ask.
+    var context: CommandContext?
 
     /// The last result of a query of the state, and when it came.
     private var lastView: (view: ClusterView, at: Instant)?
@@ -60,9 +61,8 @@ final class ClusterSite {
     {
         using(&server) {
             var needs = service.needs + others
-            if !needs.isEmpty { readFile(at: now) }
-            let isAboutHere =
-                needs.contains(.here) || service.waiting.contains { $0.path == "/ready" }
+            if !needs.isEmpty { readFiles(at: now) }
+            let isAboutHere = needs.contains(.here) || isAskedForReadiness
             if isAboutHere { findPeersHere(at: now) }
             // Only the other peers can name a member of this machine that the file omits.
             if isAboutHere, service.peersHere.isEmpty, now >= nextSurvey {
@@ -76,6 +76,8 @@ final class ClusterSite {
         }
     }
 
+    private var isAskedForReadiness: Bool { service.waiting.contains { $0.path == "/ready" } }
+
     /// Sends the requests that are due, and waits for the peers, the descriptors or the limit.
     func advance(until limit: Instant?, or descriptors: [CInt] = []) throws(SystemError) {
         let kinds = questions.kinds
@@ -85,18 +87,17 @@ final class ClusterSite {
     }
 
     private func begin(_ kind: Questions.Kind, at now: Instant) {
+        // One answer may become too old while the server waits for another, or for a path's trial.
+        let policy = RetryPolicy(retries: RetryPolicy.once.retries, repetition: questions.freshness)
         switch kind {
         case .here:
-            // The answer of one peer may become too old while the server waits for another.
-            let policy = RetryPolicy(
-                retries: RetryPolicy.once.retries, repetition: questions.freshness)
             var query = client.query(.state, policy)
             query.limit(to: service.peersHere)
             questions.begin(kind, query, at: now)
         case .state:
             let isWatched = !service.watchers.isEmpty
             questions.begin(
-                kind, client.query(.paths, isWatched ? .calm : .once), isRepeated: isWatched,
+                kind, client.query(.paths, isWatched ? .calm : policy), isRepeated: isWatched,
                 at: now)
         case .metrics: questions.begin(kind, client.query(.metrics(after: 0)), at: now)
         case .history: questions.begin(kind, client.query(.history(after: 0)), at: now)
@@ -130,6 +131,8 @@ final class ClusterSite {
             questions.beginWatching()
             isHistoryOld = true
         }
+        // A fresh result can answer a request that has begun no query.
+        if isAskedForReadiness { findPeersHere(at: now) }
         answerHere(at: now)
         let view = answerState(at: now)
         if let view { lastView = (view, now) }
@@ -143,15 +146,22 @@ final class ClusterSite {
         questions.rounds[.here]?.query.view(of: client.configuration, at: now)
     }
 
-    /// Follows a changed file; one that cannot be read, or is another cluster's, changes nothing.
-    private func readFile(at now: Instant) {
-        guard let path, now >= nextReading else { return }
+    /// Follows changed files; one that cannot be read, or is another cluster's, changes nothing.
+    private func readFiles(at now: Instant) {
+        guard let context, now >= nextReading else { return }
         nextReading = now + Self.pause
-        guard let file = try? ClusterConfiguration.load(path),
+        if let file = try? ClusterConfiguration.load(context.configurationPath),
             file.cluster == client.configuration.cluster, file != client.configuration.asListed,
             (try? client.follow(file: file)) != nil
-        else { return }
-        beginAnew()
+        {
+            beginAnew()
+        }
+        // Without keys it reads the state of any peer, even while keys are being switched on.
+        if client.isSigning, let keys = try? context.keys(of: client.configuration),
+            keys != client.keys, (try? client.use(keys: keys)) != nil
+        {
+            beginAnew()
+        }
     }
 
     /// Asks the members that the file omits, for as long as they are members.
@@ -162,7 +172,7 @@ final class ClusterSite {
         if client.followMembers(in: view, until: now + questions.timeout) { beginAnew() }
     }
 
-    /// Ends all queries, because the client has other peers.
+    /// Ends all queries, because the client has other peers or keys.
     private func beginAnew() {
         (service.configuration, service.peersHere, foundPeersHereAt) = (
             client.configuration, [], nil
@@ -214,8 +224,13 @@ final class ClusterSite {
     private func answerState(at now: Instant) -> ClusterView? {
         guard let round = questions.rounds[.state] else { return nil }
         guard round.isRepeated else {
-            guard let query = questions.outcome(of: .state, at: now) else { return nil }
-            let view = query.view(of: client.configuration, at: now)
+            var view = round.query.view(of: client.configuration, at: now)
+            let isKnown =
+                view.isComplete && view.ids(.unsigned).isEmpty && view.pathFindings.isEmpty
+            guard questions.outcome(of: .state, isKnown: isKnown, at: now) != nil else {
+                return nil
+            }
+            view.giveUpPaths(of: round.query, since: round.began)
             _ = service.answer(view: view, at: now)
             return view
         }

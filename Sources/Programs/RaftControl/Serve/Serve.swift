@@ -58,7 +58,7 @@ extension Command {
         let address = listener.localAddress
         var server = try WebServer(
             client, listener, hosts: hosts, timeout: context.timeout,
-            path: context.configurationPath)
+            context: context)
         return try run(&server, at: address, context)
     }
 
@@ -74,7 +74,7 @@ extension Command {
                 try findPeerHere(client, own)
                 let site = ClusterSite(
                     client, named: service.name, hosts: hosts, timeout: own.timeout)
-                site.path = service.path
+                site.context = own
                 sites.append(site)
                 served.append(service)
             } catch {

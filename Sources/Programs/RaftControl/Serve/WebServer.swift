@@ -18,10 +18,10 @@ struct WebServer: ~Copyable {
     /// peers.
     init(
         _ client: ClusterClient, _ listener: consuming TCPListener, hosts: HostNames,
-        timeout: Duration, path: String? = nil
+        timeout: Duration, context: CommandContext? = nil
     ) throws(SystemError) {
         let site = ClusterSite(client, named: nil, hosts: hosts, timeout: timeout)
-        site.path = path
+        site.context = context
         try self.init([site], startPage: nil, listener, hosts: hosts)
     }
 

@@ -103,9 +103,14 @@ struct MembersStatus {
         record?[report.id].map { $0.votes && $0.disk != report.file.standing?.disk } ?? false
     }
 
-    /// Only a leader says what a change waits for.
+    /// Only a leader says what a change waits for, but any peer says that it has refused a reload.
     private var isLeaderHeard: Bool {
-        reports.contains { $0.waitingFor != nil } || states.contains { $0.leader != nil }
+        reports.contains { $0.waitingFor != nil && !hasRefused($0) }
+            || states.contains { $0.leader != nil }
+    }
+
+    private func hasRefused(_ report: MembersReport) -> Bool {
+        states.contains { $0.id == report.id && $0.refusal != nil }
     }
 
     /// Where the member still runs under whose id a new disk answers; `nil` if no peer hears it.
@@ -153,7 +158,8 @@ struct MembersStatus {
         let waits = waitingFor.map { paint("waiting: \($0.printable)", .doubtful) }
         let present = record == nil ? [] : ["the members are \(members.listed)"]
         let done = paint("the members are \(members.listed), as in this file", .good)
-        return table.lines(paint) + [""] + (waits.isEmpty ? [done] : present + waits)
+        let remarks = reports.compactMap(\.waitingFor).map { paint($0.printable, .doubtful) }
+        return table.lines(paint) + [""] + (waits.isEmpty ? remarks + [done] : present + waits)
     }
 
     var json: String {

@@ -87,7 +87,8 @@ extension Operator {
             cluster.peers[index].command?.standby?.isFrozen = false
         }
         // A standby may have to wait for the longest pause before its restart.
-        let end = now + (settings.isStandby ? 25_000_000 : 0) + bound
+        let end =
+            now + (settings.isStandby ? 25_000_000 : CommandReport.distrust.microseconds) + bound
         var view = examine()
         // A peer learns only as the leader that its command starts again, and the verdict says so.
         if let leader = cluster.leader, let unable = view.withoutSuccessor?.peers.first,
