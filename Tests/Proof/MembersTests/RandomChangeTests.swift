@@ -26,7 +26,8 @@ struct RandomChangeTests {
             for file in [three.putting(4, on: 4).putting(5, on: 5), three] {
                 run.make(.ids, isRough: true) {
                     $0.cluster.areClientsIdle = false
-                    $0.changeIDs(to: file)
+                    $0.roll(file)
+                    $0.weather()
                 }
                 #expect(run.cluster.peers[0].disk.record?.ids.count == file.ids.count)
             }
