@@ -90,13 +90,16 @@ extension Operator {
         let end =
             now + (settings.isStandby ? 25_000_000 : CommandReport.distrust.microseconds) + bound
         var view = examine()
-        // A peer learns only as the leader that its command starts again, and the verdict says so.
-        if let leader = cluster.leader, let unable = view.withoutSuccessor?.peers.first,
-            view.report(of: unable)?.command?.state == .cannotStart
-        {
-            cluster.ask(.transfer(to: unable), at: leader)
+        while isSound, !view.isSound, now < end {
+            // A peer learns only as the leader that its command starts again, and the verdict says so.
+            // It refuses the transfer while its resignation lasts.
+            if let leader = cluster.leader, let unable = view.withoutSuccessor?.peers.first,
+                view.report(of: unable)?.command?.state == .cannotStart
+            {
+                cluster.ask(.transfer(to: unable), at: leader)
+            }
+            view = examine()
         }
-        while isSound, !view.isSound, now < end { view = examine() }
         guard isSound, let finding = view.findings.first(where: { $0.severity >= .fault }) else {
             return
         }
