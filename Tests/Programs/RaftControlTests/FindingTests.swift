@@ -157,6 +157,15 @@ struct FindingTests {
         #expect(view.withoutSuccessor?.peers == [NodeID(2)] && !view.passesCheck)
     }
 
+    @Test("a removed peer, which has ended its standby, is not told to use --standby")
+    func removedStandby() throws {
+        let view = try servingView(of: 4) { reports in
+            for index in 0...2 { reports[index].command?.standby = .ready }
+            for index in 0...3 { reports[index].members.removeLast() }
+        }
+        #expect(view.mixedStandbys == nil)
+    }
+
     @Test("the check needs one ready standby, and a rollout all of them")
     func warming() throws {
         #expect(try gates(standbys(.ready, .ready)) == [true, true])

@@ -104,6 +104,7 @@ extension ClusterView {
     package var mixedStandbys: Finding? {
         let with = ids { $0.command?.standby != nil }
         let without = ids { $0.command?.standby == nil && $0.priority != 0 }
+            .filter(members.contains)
         guard !with.isEmpty, !without.isEmpty else { return nil }
         return Finding(
             .advice, without, "only some peers run with --standby",
