@@ -46,7 +46,7 @@ class Setup:
         return (host or self.first).enter("raftctl", "invite", "jobs").stdout
 
     def history(self):
-        return json.loads(self.first.type("raftctl --timeout 30s members --json; true"))["peers"][0]["history"]
+        return json.loads(self.first.type("raftctl --timeout 5s members --json; true"))["peers"][0]["history"]
 
 
 def files(host):
