@@ -120,6 +120,14 @@ struct AddressTests {
         #expect(rig.server.node.leader == NodeID(2))
     }
 
+    @Test("a late answer about a name does not replace the address that the file has since got")
+    func lateAnswer() {
+        var peers = PeerDirectory([Self.named], family: .ipv4, at: .zero)
+        peers.update(listed: [Rig.peer(2)], nil, without: NodeID(1), at: .zero)
+        _ = peers.resolve(NodeID(2), to: [Rig.endpoint(9)], at: .zero)
+        #expect(peers.endpoint(of: NodeID(2), at: .zero) == Rig.endpoint(2))
+    }
+
     /// A rig whose two other peers have names that resolved to their usual addresses.
     private func named() -> Rig {
         let three = ClusterFile.Peer(

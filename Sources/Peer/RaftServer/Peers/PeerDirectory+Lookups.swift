@@ -64,7 +64,8 @@ extension PeerDirectory {
 
     /// Ends a look-up; each pause before the next one is twice as long as the last.
     private mutating func endLookup(of id: NodeID, at now: Instant) -> Int? {
-        guard let index = index(of: id) else { return nil }
+        // A reload or a record may have replaced the name by an address, which no look-up corrects.
+        guard let index = index(of: id), entries[index].isName else { return nil }
         if entries[index].pausedAt == nil {
             let pause = min(max(entries[index].pause * 2, Self.patience), Self.longestPause)
             (entries[index].pausedAt, entries[index].pause) = (now, pause)
