@@ -51,13 +51,20 @@ struct LogFile<Handle: File> {
         (bytes, layout) =
             log.last == .zero && precedingBytes <= FileHeader.size
             ? (LogImage(owner: owner).blank, LogLayout(original: owner))
-            : LogLayout.encode(snapshot, after: precedingBytes, of: owner)
-        LogBatch.append(log.entries, to: &bytes, layout)
-        size = bytes.count
+            : LogLayout.header(for: snapshot, after: precedingBytes, of: owner)
+        var written = 0
+        // A snapshot can have 64 MiB, so it is written without a copy.
+        if let data = snapshot?.data, layout.start > bytes.count {
+            try handle.write(bytes, at: 0)
+            try handle.write(data, at: bytes.count)
+            (bytes, written) = ([], layout.start)
+        }
+        LogBatch.append(log.entries, to: &bytes, after: written, layout)
+        size = written + bytes.count
         capacity = size
         if layout.hasRoom { capacity += Self.room(behind: size, (freeBytes ?? .max) - size) }
-        bytes.pad(to: capacity)
-        try handle.write(bytes, at: 0)
+        bytes.pad(to: capacity - written)
+        try handle.write(bytes, at: written)
         try handle.flush()
     }
 

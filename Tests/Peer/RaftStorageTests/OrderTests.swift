@@ -43,10 +43,11 @@ struct OrderTests {
             save(entries: [1], from: 1), save(snapshot(term: 1, index: 1, bytes: 9)),
         ])
     func replacedLog(change: DurableChange) throws {
+        // The data of a snapshot has a write of its own, because joining it would need a copy.
+        let writes = Array(repeating: "write log.new", count: change.snapshot == nil ? 1 : 3)
         #expect(
-            try calls(change) == [
-                "create log.new", "write log.new", "flush log.new", "rename log.new",
-                "flush directory", "write state", "flush state",
+            try calls(change) == ["create log.new"] + writes + [
+                "flush log.new", "rename log.new", "flush directory", "write state", "flush state",
             ])
     }
 

@@ -92,8 +92,12 @@ struct LogBatch {
 
 extension LogBatch {
     /// Appends the batches of these entries to the bytes of a file.
-    static func append(_ entries: [LogEntry], to file: inout [UInt8], _ layout: LogLayout) {
-        for change in changes(making: entries) { file += encode(change, at: file.count, layout) }
+    static func append(
+        _ entries: [LogEntry], to file: inout [UInt8], after written: Int = 0, _ layout: LogLayout
+    ) {
+        for change in changes(making: entries) {
+            file += encode(change, at: written + file.count, layout)
+        }
     }
 
     /// Splits a log of these entries into changes that fit in one batch each.

@@ -43,6 +43,14 @@ struct LogLayout: Hashable {
     static func encode(
         _ snapshot: Snapshot?, after precedingBytes: Int, of owner: Owner
     ) -> (bytes: [UInt8], layout: LogLayout) {
+        let (header, layout) = header(for: snapshot, after: precedingBytes, of: owner)
+        return (header + (snapshot?.data ?? []), layout)
+    }
+
+    /// The part of such a file before the snapshot's data.
+    static func header(
+        for snapshot: Snapshot?, after precedingBytes: Int, of owner: Owner
+    ) -> (bytes: [UInt8], layout: LogLayout) {
         let data = snapshot?.data ?? []
         var bytes = FileHeader(kind: .log, owner: owner, version: 2).encoded
         bytes.append(number: UInt64(precedingBytes))
@@ -53,7 +61,7 @@ struct LogLayout: Hashable {
         bytes.appendChecksum()
         let layout = LogLayout(
             following: bytes[...], precedingBytes: precedingBytes, dataSize: data.count)
-        return (bytes + data, layout)
+        return (bytes, layout)
     }
 
     /// The ``precedingBytes`` that the beginning of a file claims, before it is checked.
