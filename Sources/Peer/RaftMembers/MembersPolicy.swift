@@ -136,6 +136,11 @@ package struct MembersPolicy: Hashable, Sendable {
         return orders
     }
 
+    /// Whether ``decide(_:_:using:)`` has nothing to do, as for a follower that hears its leader.
+    package func isAtRest(_ node: RaftNode) -> Bool {
+        search == nil && wait == nil && deadline == nil && !node.isLeader && !node.isBarred
+    }
+
     /// The next steps; the generator draws the id of a new history.
     package mutating func decide(
         _ node: RaftNode, _ circumstances: Circumstances,

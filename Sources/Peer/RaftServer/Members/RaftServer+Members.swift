@@ -40,7 +40,9 @@ extension RaftServer {
         guard node.disk != nil else { return }
         members.watch(node, at: turn.now)
         followOrders(&turn)
-        let decisions = members.decide(node, circumstances(at: turn.now), using: &turn.generator)
+        let decisions =
+            members.isAtRest(node)
+            ? [] : members.decide(node, circumstances(at: turn.now), using: &turn.generator)
         for decision in decisions { carryOut(decision, &turn) }
         if node.record?.isChanging == true { followOrders(&turn) }
         saveRecord(&turn)

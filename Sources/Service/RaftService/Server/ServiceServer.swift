@@ -150,7 +150,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         if command?.settings.isStandby == true {
             let readiness = command?.readiness(on: peer, at: turn.now)
             peer.readiness = readiness ?? .cold
-        } else if command == nil {
+        } else if case .none = command {
             peer.readiness = peer.lacksCommand ? .warming : .cold
         }
         guard !turn.peer.changes.isEmpty else { return }
