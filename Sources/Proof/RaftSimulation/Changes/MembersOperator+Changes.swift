@@ -30,10 +30,12 @@ extension MembersOperator {
     mutating func changeIDs(to file: SimulatedFile) {
         let (old, leader) = (wanted, leader)
         let run = cluster.peers[leader].command?.run
-        // A fault of the last change may still cost a leader its lease, unless that was just renewed.
+        // A fault of the last change may still cost a leader its lease, unless that was just renewed,
+        // and every member has heard a leader since its start.
         let isSafe =
             cluster.isServing(leader)
             && cluster.peers[leader].lease(at: now) ?? .zero > .milliseconds(150)
+            && members.allSatisfy { cluster.peers[$0].node.leader != nil }
         let histories = cluster.checker.lineages.count
         roll(file)
         weather()

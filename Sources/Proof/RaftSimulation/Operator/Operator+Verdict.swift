@@ -119,7 +119,12 @@ extension Operator {
                         && finding.peers.allSatisfy { view.report(of: $0) == nil }
             }
         cluster.statistics[isGood ? .goodVerdicts : .badVerdicts] += 1
-        guard isGood else { return }
+        // The operator may have chosen a timing that `check` rejects by its own round trips.
+        var present = settings
+        present.timing = cluster.leader.map { peers[$0].firstFile.timing } ?? settings.timing
+        guard isGood, present.timing == settings.timing || present.leavesTimeForService else {
+            return
+        }
         for victim in peers.indices where peers[victim].isRunning {
             inCopy { $0.survive(lossOf: victim, promised: view.outcome) }
         }
