@@ -197,6 +197,13 @@ struct FindingTests {
         #expect(try gates(servingView(of: 5) { $0[2].mayVote = false }) == [true, false])
     }
 
+    @Test("a peer that is catching up is no successor")
+    func catchingUp() throws {
+        let behind = CatchUp.entries(missing: 600)
+        #expect(try servingView { $0[1].catchUp = behind }.passesCheck)
+        #expect(try !servingView { ($0[1].catchUp, $0[2].priority) = (behind, 0) }.passesCheck)
+    }
+
     @Test("a peer that cannot write is not ready")
     func cannotWrite() throws {
         let view = try servingView { $0[1].isDiskFull = true }

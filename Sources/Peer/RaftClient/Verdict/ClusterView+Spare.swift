@@ -26,7 +26,8 @@ extension ClusterView {
 
     private var spareVoters: Int { max(0, voters().count - quorum) }
 
-    private var willing: [StateReport] { voters().filter(\.wouldLead) }
+    /// A peer that is far behind wins no election before it has the log.
+    private var willing: [StateReport] { voters().filter { $0.wouldLead && $0.catchUp == nil } }
 
     /// The members that follow the agreed leader, can vote, and all hear each other.
     ///
