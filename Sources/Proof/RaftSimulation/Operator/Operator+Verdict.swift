@@ -156,7 +156,8 @@ extension Operator {
         // The faults do not stand still while a delayed datagram can make a cut path look open.
         cluster.run(for: .microseconds(max(0, cluster.network.lastFaultyArrival - now)))
         _ = askForPaths()
-        cluster.run(for: max(.seconds(1), settings.timing.electionTimeout.lowerBound * 2))
+        let trials = peers.map { $0.firstFile.timing.electionTimeout.lowerBound * 2 }
+        cluster.run(for: trials.reduce(.seconds(1), max))
         return ClusterView(of: askForPaths(), in: clientFile)
     }
 
