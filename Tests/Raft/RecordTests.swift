@@ -272,6 +272,20 @@ struct RecordTests {
         #expect(peer.node.isLeader)
     }
 
+    @Test("a peer that finds its disk rolled back in a recovery votes only once in that term")
+    func rolledBackInRecovery() {
+        var record = first
+        record.phase = .recovering
+        var voter = Scenario(under: record)
+        voter.hear(.vote(6, for: 1), from: 1)
+        #expect(voter.disk.vote == 1)
+        voter.step(.promisesForgotten)
+        voter.hear(.vote(6, for: 2), from: 2)
+        #expect(voter.disk.vote == nil)
+        voter.hear(.vote(7, for: 2), from: 2)
+        #expect(voter.disk.vote == 2)
+    }
+
     @Test("only the leader of a recovery commits entries that no majority has")
     func commitsOnlyInRecovery() {
         var peer = leader()

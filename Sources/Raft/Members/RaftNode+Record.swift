@@ -140,11 +140,14 @@ extension RaftNode {
         }
         // Rule 1: "A peer that gets a record enters its term."
         if record.version.term > durable.term { enter(record.version.term, &step) }
-        // The log that this peer waits for may be lost, and the term lies above all its promises.
-        if record.phase == .recovering, durable.votingRights != .unlimited {
-            recovery = nil
-            durable.narrowVotingRights(to: .unlimited)
-        }
+        guard record.phase == .recovering else { return }
+        // The log that this peer waits for may be lost, and the record's term lies above its promises.
+        // But if it lost its rights in a later term, its vote in that term went with them.
+        let floor = durable.votingRights?.floor ?? durable.term
+        let rights = floor > recordTerm ? VotingRights(floor: floor, log: .zero) : .unlimited
+        guard durable.votingRights != rights else { return }
+        recovery = nil
+        durable.narrowVotingRights(to: rights)
     }
 
     /// Takes full voting rights: "An empty disk has a new id, so it has forgotten nothing".
