@@ -72,14 +72,14 @@ package struct UnitKeeper: Hashable, Sendable {
         return [.openGate(term)]
     }
 
-    /// Asks systemd to stop the units, whoever has started them.
+    /// Asks systemd to stop the units, even if another program has started them.
     package mutating func stop() -> [UnitAction] {
         guard !isEnding else { return [] }
         (phase, wanted) = (.stopping, .stop(resets: resets))
         return [.shutGate]
     }
 
-    /// Kills the units, whoever has started them.
+    /// Kills the units, even if another program has started them.
     package mutating func kill(at now: Instant) -> [UnitAction] {
         if case .killing = phase { return [] }
         _ = stop()

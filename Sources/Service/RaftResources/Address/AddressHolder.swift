@@ -81,7 +81,7 @@ package final class AddressHolder {
         }
     }
 
-    /// Removes the addresses, whoever has added them.
+    /// Removes the addresses, even if another program has added them.
     ///
     /// A permanent address stays unless it is on the interface of the floating one, because it may
     /// be this machine's only address. If the removal fails, the address still expires.
