@@ -10,8 +10,13 @@ extension String {
     private static let escapes: ClosedRange<UInt32> = 0x10FF80...0x10FFFF
 
     package init(systemBytes bytes: some Sequence<UInt8>) {
-        var text = String.UnicodeScalarView()
         var rest = Array(bytes)[...]
+        // A start decodes the whole environment several times, and the loop below is slow.
+        if let plain = String(validating: rest, as: UTF8.self), !plain.hasEscapes {
+            self = plain
+            return
+        }
+        var text = String.UnicodeScalarView()
         while let first = rest.first {
             let length = Self.length(ofScalarBeginningWith: first)
             let decoded = String(validating: rest.prefix(length), as: UTF8.self)?.unicodeScalars
