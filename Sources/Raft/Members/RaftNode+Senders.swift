@@ -24,7 +24,7 @@ extension RaftNode {
 
     /// Whether a message belongs to this peer's history, and a request for a vote to its record.
     package func admits(_ message: Message, from peer: NodeID, _ standing: Standing?) -> Bool {
-        guard roster != nil else { return true }
+        guard disk != nil else { return true }
         guard let record else {
             // This peer's own leader may just have written the first record.
             return standing?.history == nil || leader == peer && message.term == durable.term
@@ -69,7 +69,7 @@ extension RaftNode {
     /// Rule 5: "A vote belongs to a disk", and so does a match index. Nothing that the previous disk
     /// has said counts any longer.
     mutating func meet(_ peer: NodeID, disk: UInt64?, _ step: inout Step) {
-        guard roster != nil, case let known = roster?.sender(peer),
+        guard self.disk != nil, case let known = roster?.sender(peer),
             known == nil || known?.disk != disk
         else { return }
         roster?.senders.removeAll { $0.id == peer }

@@ -113,6 +113,8 @@ public struct RaftNode: Hashable, Sendable {
     /// How many elections in a row this peer has lost.
     var failedElections = 0
 
+    private let inPlace = InPlace()
+
     /// Starts a peer with the state that it saved before.
     ///
     /// A peer that remembers anything may have acknowledged a leader just before it stopped. That

@@ -42,6 +42,8 @@ struct SegmentWatch {
 
     /// Notes datagrams that leave together; `heard` is when their receiver last answered.
     mutating func note(_ batch: ArraySlice<OutgoingDatagram>, heard: Instant, at now: Instant) {
+        // Nearly every datagram leaves alone.
+        guard batch.count > 1 || joined != nil else { return }
         guard !areSegmentsLost, let first = batch.lazy.compactMap(Position.init).first else {
             return
         }

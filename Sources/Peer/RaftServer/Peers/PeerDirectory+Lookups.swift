@@ -6,7 +6,11 @@ internal import Raft
 extension PeerDirectory {
     /// When the next look-up is due.
     func deadline(isLed: Bool) -> Instant? {
-        entries.lazy.compactMap { $0.dueAt(isLed: isLed) }.min()
+        var deadline: Instant?
+        for index in entries.indices {
+            deadline = entries[index].dueAt(isLed: isLed)?.orEarlier(deadline) ?? deadline
+        }
+        return deadline
     }
 
     /// Looks a name up at once, because the peer may have moved to another machine.

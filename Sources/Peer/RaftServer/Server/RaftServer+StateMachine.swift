@@ -3,7 +3,7 @@ internal import Raft
 // The state machine and its clients.
 extension RaftServer {
     /// The state machine, if there is one; after a long log or a snapshot, it lags for a few turns.
-    package var machine: Machine? { replica == nil ? nil : machines[0] }
+    package var machine: Machine? { if case .some = replica { machines[0] } else { nil } }
 
     /// Whether the log keeps growing, because the last snapshot was too large to send.
     package var isSnapshotTooLarge: Bool { snapshots.oversize > 0 }

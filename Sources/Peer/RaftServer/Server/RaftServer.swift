@@ -306,14 +306,3 @@ struct WallClock: Hashable, Sendable {
     let seconds: UInt64
     let read: Instant
 }
-
-/// Keeps a server at its address when it is passed to a function.
-///
-/// The compiler copies a plain struct of this size for many calls, but not one with an existential.
-private struct InPlace: Hashable, Sendable {
-    private var nothing: (any Sendable)?
-
-    static func == (one: InPlace, other: InPlace) -> Bool { true }
-
-    func hash(into hasher: inout Hasher) {}
-}
