@@ -204,6 +204,17 @@ extension Target {
     }
 }
 
+// `RAFT_OPTIMIZE=1 swift test` optimizes the modules in which the long tests spend their time.
+if Context.environment["RAFT_OPTIMIZE"] != nil {
+    let busy = [
+        "Raft", "RaftJSON", "RaftAuthentication", "RaftMembers", "RaftWire", "RaftServer",
+        "RaftService", "RaftExploration", "RaftSimulation",
+    ]
+    for target in package.targets where busy.contains(target.name) {
+        target.swiftSettings = strict + [.unsafeFlags(["-O"])]
+    }
+}
+
 // `RAFT_ONLY=Raft,raftsim swift test` builds these modules and programs, their tests, and what they
 // need.
 if let names = Context.environment["RAFT_ONLY"] {

@@ -77,8 +77,9 @@ build() {
     fi
     command -v swift >/dev/null ||
         refuse 69 "$(id -un) needs Swift 6.3 or later to build raftd: https://www.swift.org/install"
+    # The programs are stripped later, so debug information would only slow the build.
     for program in "${programs[@]}"; do
-        swift build --package-path "$top" -c release --static-swift-stdlib \
+        swift build --package-path "$top" -c release --static-swift-stdlib -debug-info-format none \
             --product "$program" >&2 || refuse 70 "$program could not be built; see above"
     done
 }

@@ -67,7 +67,7 @@ def build(place):
     write(f"{place}/counter/Sources/counter/Neighbour.swift", NEIGHBOUR)
     subprocess.run(
         ["swift", "build", "--quiet", "-debug-info-format", "none", "--disable-dependency-cache",
-         "--package-path", f"{place}/counter", "--product", "counter"], check=True)
+         "--disable-index-store", "--package-path", f"{place}/counter", "--product", "counter"], check=True)
     return f"{place}/counter/.build/debug/counter"
 
 
