@@ -40,7 +40,9 @@ extension MembersOperator {
         roll(file)
         weather()
         let id = id(of: leader)
-        if !isRough, isSafe, file.hosts[id] != nil, file.priorities[id] != 0, isSound,
+        // A witness of either file hands over.
+        let stays = file.hosts[id] != nil && file.priorities[id] != 0 && old.priorities[id] != 0
+        if !isRough, isSafe, stays, isSound,
             cluster.checker.lineages.count == histories, cluster.peers[leader].command?.run != run,
             !cluster.settings.isStandby
         {
