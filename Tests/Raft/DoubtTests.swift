@@ -34,6 +34,20 @@ struct DoubtTests {
             peer.receive(.vote(7, for: 2), from: 2).messages == peer.reply(.voted(true, 7), to: 2))
     }
 
+    @Test("nobody can count on the vote of a follower until it has the entries that it demands")
+    func demandsEntries() {
+        let entry = LogEntry(term: 5, index: LogIndex(1), command: [1])
+        let rights = VotingRights(floor: 5, log: entry.position)
+        var peer = Scenario(restoring: DurableState(term: 5, vote: nil, votingRights: rights))
+        #expect(peer.node.hasFullVote, "without a leader, it votes for any peer that has them")
+        peer.receive(.append(5, by: 1), from: 1)
+        #expect(!peer.node.hasFullVote)
+        let request = AppendEntries(
+            term: 5, leader: 1, previous: .zero, entries: [entry], commit: .zero)
+        peer.receive(.appendEntries(request), from: 1)
+        #expect(peer.node.hasFullVote)
+    }
+
     @Test("a leader's reply to a probe ends the doubt")
     func hearsProbedLeader() {
         var peer = doubting()

@@ -122,4 +122,26 @@ struct LinkTests {
         cluster.run(for: .seconds(2))
         #expect(cluster.nodes.allSatisfy { $0.catchUp == nil })
     }
+
+    @Test("a follower that lacks a few entries for longer than a transfer may take is catching up")
+    func arrears() {
+        var peer = Scenario(restoring: .remembering(1))
+        func hear(entries: UInt64, commit: UInt64, after span: Duration) -> CatchUp? {
+            peer.now = peer.now + span
+            let request = AppendEntries(
+                term: 1, leader: 1, previous: .zero,
+                entries: (1...entries).map { LogEntry(term: 1, index: LogIndex($0), command: [1]) },
+                commit: LogIndex(commit))
+            peer.receive(.appendEntries(request), from: 1)
+            return peer.node.catchUp
+        }
+        let limit = peer.node.timing.electionTimeout.lowerBound
+        #expect(hear(entries: 1, commit: 5, after: .zero) == nil)
+        #expect(hear(entries: 2, commit: 5, after: limit) == nil)
+        #expect(hear(entries: 3, commit: 5, after: .milliseconds(1)) == .entries(missing: 2))
+        // A busy cluster: the follower always lacks entries, but never the same ones for long.
+        for entries: UInt64 in 5...12 {
+            #expect(hear(entries: entries, commit: entries + 1, after: limit) == nil)
+        }
+    }
 }

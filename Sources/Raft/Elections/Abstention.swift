@@ -57,6 +57,11 @@ extension RaftNode {
 
     /// Whether an operator can count on this peer's vote in every majority.
     ///
-    /// An earlier promise does not matter here, because it ends by itself within seconds.
-    package var hasFullVote: Bool { isMember && abstention ?? .earlierPromise == .earlierPromise }
+    /// An earlier promise does not matter here, because it ends by itself within seconds. But a
+    /// follower that has lost its log demands entries that perhaps only its leader has, until it has
+    /// them again.
+    package var hasFullVote: Bool {
+        isMember && abstention ?? .earlierPromise == .earlierPromise
+            && (leader == nil || log.last >= votingRights?.log ?? .zero)
+    }
 }

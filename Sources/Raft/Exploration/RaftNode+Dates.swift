@@ -53,6 +53,7 @@ extension Follower {
         (roundTrip, jitter) = (nil, .zero)
         following?.cause = nil
         following?.commit = .zero
+        following?.arrears = nil
         following?.gap?.due.date(.deadline, dating)
         lastContact?.date(.lastContact, dating)
         timer.deadline.date(.stand, dating)

@@ -12,7 +12,7 @@ extension RaftNode {
         }
         follow(peer, request.cause, &step)
         noteRoundTrip(request.roundTrip)
-        role.follower?.following?.commit = request.commit
+        noteLeaderCommit(request.commit, at: step.now)
         // A peer that has forgotten its votes must not acknowledge anything: it could prolong the
         // lease of a leader that it helped to replace.
         guard votingRights != nil else { return }

@@ -58,24 +58,3 @@ extension RaftNode {
             &step)
     }
 }
-
-/// How far a follower is that lacks much of what its leader has committed.
-package enum CatchUp: Hashable, Sendable {
-    /// The follower lacks this many committed entries.
-    case entries(missing: UInt64)
-
-    /// The follower has this many bytes of a snapshot.
-    case snapshot(received: UInt64, of: UInt64)
-}
-
-extension RaftNode {
-    /// How far this follower is; `nil` if it lacks no more than a busy cluster has in flight.
-    package var catchUp: CatchUp? {
-        guard let following = role.follower?.following else { return nil }
-        if let incoming {
-            return .snapshot(received: UInt64(incoming.data.count), of: UInt64(incoming.total))
-        }
-        let missing = following.commit.number - min(following.commit, log.last.index).number
-        return missing > 512 ? .entries(missing: missing) : nil
-    }
-}

@@ -123,6 +123,9 @@ struct Following: Hashable, Sendable {
     /// The last entry that the leader has called committed.
     var commit = LogIndex.zero
 
+    /// A committed entry that this follower has lacked, and when it learned of it.
+    var arrears: Arrears?
+
     /// The reply to the leader that waits for the disk.
     var owed: OwedReply?
 }

@@ -31,7 +31,7 @@ extension Raftctl {
             key
               id of its signing key, if any: eight hexadecimal digits
             mayVote, awaitedPeers
-              whether it may vote; the peers that it waits for
+              whether it may vote, and has any lost log back; the peers that it waits for
             members, otherHistory
               ids of the members that it knows, unless the cluster is fixed; ids of peers with
               another history, if any

@@ -100,10 +100,22 @@ extension Operator {
             }
             view = examine()
         }
+        // A peer of an earlier version may get only one entry in a round trip.
+        var before = UInt64.max
+        while isSound, !view.isSound, settings.oldPeers > 0, missingEntries < before {
+            before = missingEntries
+            view = examine()
+        }
         guard isSound, let finding = view.findings.first(where: { $0.severity >= .fault }) else {
             return
         }
         cluster.report("the verdict on a healthy cluster is: \(finding.text)")
+    }
+
+    /// How many entries of the longest log the peers lack together.
+    private var missingEntries: UInt64 {
+        let ends = peers.map(\.node.log.last.index.number)
+        return (ends.max() ?? 0) * UInt64(ends.count) - ends.reduce(0, +)
     }
 
     /// If the verdict says that the cluster can lose a peer, kills each in turn.
