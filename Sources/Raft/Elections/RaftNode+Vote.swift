@@ -28,7 +28,7 @@ extension RaftNode {
 
     /// Tells a candidate whether this peer would vote for it in that term.
     ///
-    /// That changes no term, no vote and no timer of the voter (dissertation §9.6).
+    /// That changes neither the term nor the vote of the voter (dissertation §9.6).
     mutating func handlePreVote(_ request: RequestVote, from peer: NodeID, _ step: inout Step) {
         let refusal = preVoteRefusal(of: request, at: step.now)
         if let refusal {

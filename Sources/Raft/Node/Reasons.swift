@@ -35,7 +35,7 @@ public enum VoteRefusal: Hashable, Sendable, CustomStringConvertible {
         case .logBehind(let position): "its own log is more up to date (\(position))"
         case .leaderIsAlive(let leader):
             leader.map { "leader \($0) was heard just now" } ?? "it has only just started"
-        case .noVotingRights: "it may not vote before every other peer has answered"
+        case .noVotingRights: "it has no right to vote in that term"
         }
     }
 }

@@ -165,8 +165,7 @@ struct VoteStories {
                 50 peer 3 * gets a new, empty disk
                 50 peer 3 * starts with an empty disk
                 52 peer 3 follows peer 1, the leader of term 1
-                150 peer 3 refuses peer 2 its vote in term 1: it may not vote before every other peer \
-                has answered
+                150 peer 3 refuses peer 2 its vote in term 1: it has no right to vote in that term
                 227 peer 3 heard from every other peer; may now vote in terms above 1
                 """)
     }
