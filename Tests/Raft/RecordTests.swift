@@ -121,7 +121,7 @@ struct RecordTests {
     func newDisk() {
         var peer = Scenario(disk: 999, under: nil, restoring: .empty)
         peer.reconfigure(.take(first))
-        #expect(peer.node.abstention == .joining && peer.hear(.probe(5), from: 1) == .nothing)
+        #expect(peer.node.abstention == .unsavedRecord && peer.hear(.probe(5), from: 1) == .nothing)
         peer.reconfigure(.saved(first))
         #expect(peer.node.abstention == .notMember && peer.disk.term == 4)
         #expect(peer.hear(.vote(6, for: 1), from: 1).messages(to: 1) == [.voted(false, 6)])
@@ -131,10 +131,10 @@ struct RecordTests {
     func stoppedNewcomer() {
         var peer = Scenario(disk: 999, under: first, restoring: .empty)
         for order in [Reconfiguration.bootstrap(false), .barred(true), .storage(.damaged)] {
-            #expect(peer.reconfigure(order) == .nothing && peer.node.isJoining)
+            #expect(peer.reconfigure(order) == .nothing && peer.node.awaitsRecordSave)
         }
         peer.reconfigure(.storage(.writable))
-        #expect(peer.disk == .remembering(4) && !peer.node.isJoining)
+        #expect(peer.disk == .remembering(4) && !peer.node.awaitsRecordSave)
     }
 
     @Test("a peer that can no longer write stops asking for pre-votes")

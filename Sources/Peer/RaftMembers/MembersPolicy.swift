@@ -85,6 +85,13 @@ package struct MembersPolicy: Hashable, Sendable {
         search?.isLong == true && node.record?.counts(node.id, disk: node.disk) == false
     }
 
+    /// Whether to keep a copy of the node's log before its record is saved.
+    ///
+    /// The recovery did without this log, which may be the last copy of a confirmed change.
+    package func setsLogAside(_ node: RaftNode) -> Bool {
+        node.awaitsRecordSave && node.record?.ancestors.isEmpty == false && node.log.last != .zero
+    }
+
     // MARK: Inputs
 
     /// Notes that the peer runs; call this before the inputs of a turn.

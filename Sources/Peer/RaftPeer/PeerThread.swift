@@ -124,7 +124,7 @@ struct PeerThread: Host, ~Copyable {
         mailbox.publish(
             PeerStatus(
                 term: node.durable.term, leader: node.leader, isLeader: node.isLeader,
-                isCaughtUp: server.peer.hasCaughtUp, isRemoved: server.peer.isRemoved,
+                isCaughtUp: server.peer.hasCaughtUp, isRemoved: server.peer.node.isRemoved,
                 isSnapshotTooLarge: server.peer.isSnapshotTooLarge))
         return results + callers.serve(actions)
     }

@@ -11,7 +11,7 @@ struct PeerState: Hashable {
     var forgottenVote: Vote?
 
     /// How many disks the peer has lost.
-    var life = 0
+    var incarnation = 0
 
     /// What the cluster-wide checks see of a state.
     struct View: Hashable {
@@ -53,8 +53,8 @@ struct InFlightMessage: Hashable {
     let to: NodeID
     let content: Message
 
-    /// The life of the peer that sent the request; a reply belongs to the same life.
-    let life: Int
+    /// The incarnation of the peer that sent the request; a reply belongs to the same incarnation.
+    let incarnation: Int
 }
 
 /// An event that can happen to a peer.

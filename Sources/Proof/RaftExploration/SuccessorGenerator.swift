@@ -87,11 +87,12 @@ struct SuccessorGenerator {
         invariants.check(node)
         for envelope in envelopes { invariants.check(envelope, from: node) }
         var outcome = Outcome(
-            state: PeerState(node: timeAbstraction.undated(node), disk: disk, life: state.life),
+            state: PeerState(
+                node: timeAbstraction.undated(node), disk: disk, incarnation: state.incarnation),
             messages: envelopes.map {
                 InFlightMessage(
                     from: node.id, to: $0.to, content: $0.message.undated,
-                    life: $0.message.isReply ? request?.life ?? 0 : state.life)
+                    incarnation: $0.message.isReply ? request?.incarnation ?? 0 : state.incarnation)
             },
             observations: observations, violations: invariants.broken)
         keepVote(of: state, &outcome)
@@ -112,7 +113,7 @@ struct SuccessorGenerator {
         var outcome = Outcome(
             state: start(state.node.id, state.disk),
             messages: will(of: state) + unsavedCandidacy(of: state))
-        outcome.state.life = state.life
+        outcome.state.incarnation = state.incarnation
         keepVote(of: state, &outcome)
         return outcome
     }
@@ -125,7 +126,7 @@ struct SuccessorGenerator {
         var outcome = Outcome(
             state: start(state.node.id, Disk()),
             messages: will(of: state) + unsavedCandidacy(of: state))
-        outcome.state.life = min(state.life + 1, bounds.wipes)
+        outcome.state.incarnation = min(state.incarnation + 1, bounds.wipes)
         let durable = state.node.durable
         // A vote does not count if its candidate crashed before saving its own vote, and the
         // explorer cannot tell which votes those are.
@@ -143,7 +144,8 @@ struct SuccessorGenerator {
         guard node.isLeader else { return [] }
         let order = TimeoutNow(term: node.durable.term, leader: node.id, lease: nil)
         return node.others.map {
-            InFlightMessage(from: node.id, to: $0, content: .timeoutNow(order), life: state.life)
+            InFlightMessage(
+                from: node.id, to: $0, content: .timeoutNow(order), incarnation: state.incarnation)
         }
     }
 
@@ -161,7 +163,8 @@ struct SuccessorGenerator {
                     term: node.durable.term.next, candidate: node.id, lastLog: node.log.last,
                     isLeadershipTransfer: isTransfer)
                 return InFlightMessage(
-                    from: node.id, to: peer, content: .requestVote(request), life: state.life)
+                    from: node.id, to: peer, content: .requestVote(request),
+                    incarnation: state.incarnation)
             }
         }
     }

@@ -8,8 +8,8 @@ struct TimeAbstraction {
     /// The clock of every peer, at every step.
     static let now = Instant(microseconds: 1_000_000_000_000)
 
-    /// The bit that distinguishes the sequence numbers of a peer's lives.
-    private static let otherLife: UInt64 = 1 << 52
+    /// The bit that distinguishes the sequence numbers of a peer's incarnations.
+    private static let otherIncarnation: UInt64 = 1 << 52
 
     /// A pending deadline that is near enough to be valid for any timer.
     private static let ahead = now + .milliseconds(1)
@@ -65,18 +65,18 @@ struct TimeAbstraction {
     /// The sequence numbers to try for a message.
     ///
     /// They stand for a request of each relevant age, the oldest possible request, a future
-    /// request, and a request from another life of the peer.
+    /// request, and a request from another incarnation of the peer.
     ///
     /// The receiver of a request only echoes its number. A reply to a request from before the
-    /// peer lost its disk has a number from another life.
+    /// peer lost its disk has a number from another incarnation.
     func sequences(of message: InFlightMessage, to state: PeerState) -> [UInt64] {
         let node = state.node
         guard message.content.isReply else { return [node.sequence(at: Self.now)] }
-        let otherLife = node.sequence(at: Self.now) ^ Self.otherLife
-        guard message.life == state.life else { return [otherLife] }
+        let otherIncarnation = node.sequence(at: Self.now) ^ Self.otherIncarnation
+        guard message.incarnation == state.incarnation else { return [otherIncarnation] }
         let ages = node.isLeader ? contact : lastContact
         return ages.map { node.sequence(at: Self.now - $0) } + [
-            node.sequence(at: .zero), node.sequence(at: Self.ahead), otherLife,
+            node.sequence(at: .zero), node.sequence(at: Self.ahead), otherIncarnation,
         ]
     }
 

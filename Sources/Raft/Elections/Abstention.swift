@@ -11,7 +11,7 @@ package enum Abstention: Hashable, Sendable, CaseIterable {
     case unwritableDisk
 
     /// Its disk is new to the history, and has not saved the record yet ("A new disk").
-    case joining
+    case unsavedRecord
 
     /// Its record has no place for it, or has another disk under its id ("A new disk").
     case notMember
@@ -46,7 +46,7 @@ extension RaftNode {
         switch reason {
         case .damagedLog: storage == .damaged
         case .unwritableDisk: storage == .unwritable
-        case .joining: isJoining
+        case .unsavedRecord: awaitsRecordSave
         case .notMember: !membership.contains(id)
         case .barred: isBarred
         case .forgottenPromises: durable.votingRights == nil && !isBootstrapping

@@ -46,7 +46,7 @@ extension MembershipRecord {
     /// Whether a leader may replace this record by another one.
     ///
     /// "Any majority of a record shares a peer with any majority of the next one, because one of the
-    /// two is joint." Addresses and priorities may change at any time, because no quorum has them.
+    /// two is joint." No quorum has addresses or priorities, so they need no joint record.
     package func isNeighbour(of next: MembershipRecord) -> Bool {
         guard next.history == history, next.ancestors == ancestors, next.isWellFormed else {
             return false
@@ -65,15 +65,4 @@ extension MembershipRecord {
     }
 
     private var hasTwoHalves: Bool { members.contains { $0.votes && $0.part != .voter } }
-
-    /// Whether the peer with this id and disk should replace its `other` record by this one.
-    func supersedes(_ other: MembershipRecord, at id: NodeID, disk: UInt64?) -> Bool {
-        if history == other.history { return version > other.version }
-        if ancestors.contains(other.history) { return true }
-        guard ancestors == other.ancestors, counts(id, disk: disk) else { return false }
-        // Two leaders of one fixed cluster have each written a first record.
-        if ancestors.isEmpty { return other.version.number == 1 && version > other.version }
-        // Two peers have begun the same recovery, and neither could win without the other.
-        return isUnanimous && other.isUnanimous && history > other.history
-    }
 }

@@ -65,10 +65,10 @@ extension RaftNode {
             restoring: durable, log: log, snapshot: snapshot, at: now, using: &generator)
         roster = disk.map { Roster(of: id, disk: $0, file: file, saved: record) }
         guard record != nil else { return }
-        // Rule 5: a vote does not save the record under which it was cast.
+        // Rule 5: the disk does not tell under which record its vote was cast.
         isVoteRepeatable = false
         // A newcomer was stopped right after it had saved its first record.
-        roster?.isJoining = durable.isEmpty
+        roster?.awaitsRecordSave = durable.isEmpty
         var step = Step(at: now, in: incarnation, timing, SplitMix64(seed: 0))
         recount(&step)
     }

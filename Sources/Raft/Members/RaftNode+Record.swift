@@ -122,7 +122,7 @@ extension RaftNode {
         }
         // After a restart, such a disk would otherwise take this history's entries for its old one's.
         guard !next.counts(id, disk: disk), old == nil || log.last != .zero else { return }
-        roster?.isJoining = true
+        roster?.awaitsRecordSave = true
         withdraw(&step)
     }
 
@@ -131,9 +131,9 @@ extension RaftNode {
     /// Saves what follows from the record, as soon as this peer can save.
     mutating func followRecord(_ step: inout Step) {
         guard let record, storage == .writable else { return }
-        if isJoining {
+        if awaitsRecordSave {
             guard roster?.savedHistory == record.history else { return }
-            roster?.isJoining = false
+            roster?.awaitsRecordSave = false
             trustOwnDisk()
             // A leader of this peer's own founding is not the leader of the history.
             beginHistory(in: record.version.term, &step)
@@ -168,5 +168,18 @@ extension RaftNode {
         (lastAcknowledged, failedElections) = (step.now, 0)
         let turn = turn(after: nil, &step)
         role.follower?.timer.turn = turn
+    }
+}
+
+extension MembershipRecord {
+    /// Whether the peer with this id and disk should replace its `other` record by this one.
+    func supersedes(_ other: MembershipRecord, at id: NodeID, disk: UInt64?) -> Bool {
+        if history == other.history { return version > other.version }
+        if ancestors.contains(other.history) { return true }
+        guard ancestors == other.ancestors, counts(id, disk: disk) else { return false }
+        // Two leaders of one fixed cluster have each written a first record.
+        if ancestors.isEmpty { return other.version.number == 1 && version > other.version }
+        // Two peers have begun the same recovery, and neither could win without the other.
+        return isUnanimous && other.isUnanimous && history > other.history
     }
 }

@@ -29,7 +29,7 @@ extension RaftNode {
             // This peer's own leader may just have written the first record.
             return standing?.history == nil || leader == peer && message.term == durable.term
         }
-        guard !isJoining else { return false }
+        guard !awaitsRecordSave else { return false }
         guard let standing else {
             // An earlier version gets replies to its probes, so that it founds no second cluster.
             if case .probe = message { return message.term <= durable.term }

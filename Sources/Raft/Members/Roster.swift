@@ -17,7 +17,7 @@ struct Roster: Hashable, Sendable {
     var savedVersion: MembershipRecord.Version?
 
     /// Whether this disk is new to the record's history, and silent until that is saved.
-    var isJoining = false
+    var awaitsRecordSave = false
 
     /// Whether this peer may lead a joint consensus that removes it.
     var leadsWhileLeaving: Bool
@@ -98,7 +98,7 @@ extension RaftNode {
     package var isRecordSaved: Bool { roster?.isSaved ?? true }
 
     /// Whether this peer's disk is new to its history, and silent until the record is saved.
-    package var isJoining: Bool { roster?.isJoining ?? false }
+    package var awaitsRecordSave: Bool { roster?.awaitsRecordSave ?? false }
 
     package var leadsWhileLeaving: Bool { roster?.leadsWhileLeaving ?? false }
 

@@ -48,7 +48,7 @@ struct ExplorerTests {
     }
 
     @Test("a reply from before a peer lost its disk never has the number of a later request")
-    func replyOfAnotherLife() throws {
+    func replyOfAnotherIncarnation() throws {
         let generator = SuccessorGenerator(
             Explorer.Bounds(peers: 2, terms: 1, wipes: 1, isProbing: true), .shipped)
         let (peer, other) = (NodeID(1), NodeID(2))
@@ -57,7 +57,7 @@ struct ExplorerTests {
             from: other, to: peer,
             content: .probeReply(
                 Probe.Reply(term: .zero, isLeader: false, isEmpty: true, lastLog: .zero)),
-            life: state.life)
+            incarnation: state.incarnation)
         let now = state.node.sequence(at: TimeAbstraction.now)
         #expect(generator.timeAbstraction.sequences(of: reply, to: state).contains(now))
         let lost = try #require(generator.outcomes(of: .wipe, to: state, datedAs: []).first)

@@ -44,7 +44,7 @@ extension RaftServer {
             members.isAtRest(node)
             ? [] : members.decide(node, circumstances(at: turn.now), using: &turn.generator)
         for decision in decisions { carryOut(decision, &turn) }
-        if node.record?.isChanging == true { followOrders(&turn) }
+        if members.isChanging(node) { followOrders(&turn) }
         saveRecord(&turn)
     }
 
@@ -123,9 +123,7 @@ extension RaftServer {
         else { return }
         saving.current = node.record
         turn.output.actions.record = node.record?.bytes
-        // The recovery did without this log, which may be the last copy of a confirmed change.
-        turn.output.actions.setsLogAside =
-            node.isJoining && node.record?.ancestors.isEmpty == false && node.log.last != .zero
+        turn.output.actions.setsLogAside = members.setsLogAside(node)
     }
 
     /// Notes the end of a save, and tells the leader.

@@ -86,7 +86,7 @@ extension RaftServer {
             askForRecord(of: peer, &turn)
             return isAdmitted && !members.isForeign(peer, at: turn.now)
         }
-        guard !node.isJoining else { return isAdmitted }
+        guard !node.awaitsRecordSave else { return isAdmitted }
         guard let standing else {
             if mismatches.versions.insert(peer).inserted { turn.note(.earlierVersion(peer)) }
             guard isAdmitted else { throw .otherConfiguration }

@@ -24,6 +24,11 @@ extension LogLine {
         return record.phase == .joint ? .membersChange(record) : .members(record)
     }
 
+    /// The line about a former member; `nil` for any other peer.
+    static func removal(of node: RaftNode) -> LogLine? {
+        node.isRemoved ? node.record.map(removed(from:)) : nil
+    }
+
     private static func members(_ record: MembershipRecord) -> LogLine {
         let ids = record.ids.listed
         return LogLine(.info, "members", [.text("members", ids)], "the members are \(ids)")

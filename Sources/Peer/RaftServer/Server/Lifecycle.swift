@@ -53,7 +53,7 @@ extension RaftServer {
         turn.note(startup.warnings.map { .misconfigured($0) })
         turn.note(node.membership.evenNumberAdvice.map { .evenNumber($0) })
         turn.note(trust.announcement)
-        if node.isRemoved, let record = node.record { turn.note(.removed(from: record)) }
+        turn.note(.removal(of: node))
         if node.abstains(because: .outdatedFile),
             let doubt = settings.memory.doubt(about: node.membership)
         {
@@ -96,7 +96,7 @@ extension RaftServer {
         guard let succession = preferredSuccession(at: turn.now) else {
             return handOverWhileWarming(&turn)
         }
-        turn.note(.givesWay(succession, isLeaving: node.isLeaving, isUnfit: isUnfit))
+        turn.note(.givesWay(succession, at: node, isUnfit: isUnfit))
         lifecycle = .givingWay(to: succession.successor)
     }
 

@@ -21,9 +21,6 @@ extension RaftServer {
         return settings.peers.first { $0.id == node.id }.map { $0.priority == 0 } ?? !mayLead
     }
 
-    /// Whether this peer is a former member.
-    package var isRemoved: Bool { node.isRemoved }
-
     /// Whether this peer's disk has no place among the members, and no leader gives it the log.
     package var isDismissed: Bool { members.isDismissed(node) }
 

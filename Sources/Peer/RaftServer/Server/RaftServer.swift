@@ -231,10 +231,10 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     }
 
     mutating func step(_ order: Reconfiguration, _ turn: inout Turn) {
-        let wasJoining = node.isJoining
+        let wasWaiting = node.awaitsRecordSave
         step(for: nil, &turn) { $0.reconfigure(order, at: $1, using: &$2) }
         // A newcomer has promised nothing in this history.
-        guard wasJoining, !node.isJoining else { return }
+        guard wasWaiting, !node.awaitsRecordSave else { return }
         memory = MemoryKeeper(ClusterMemory(), restoring: .empty, others: [], at: turn.now)
     }
 

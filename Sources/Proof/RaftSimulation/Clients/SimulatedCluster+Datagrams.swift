@@ -107,7 +107,9 @@ extension SimulatedCluster {
             peers[index].loop.add(.datagram(ArrivedDatagram(bytes, from: source)))
             alert(index)
         case .paused, .leaving:
-            plan(inLifeOf: index, after: 5_000) { $0.deliver(bytes, from: client, to: index) }
+            plan(inIncarnationOf: index, after: 5_000) {
+                $0.deliver(bytes, from: client, to: index)
+            }
         case .down(let isHostUp):
             guard isHostUp, let place = clients[client].machines.firstIndex(of: index) else {
                 return

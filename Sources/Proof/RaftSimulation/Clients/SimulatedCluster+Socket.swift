@@ -34,7 +34,7 @@ extension SimulatedCluster {
             return hangUp(client, connection)
         }
         guard peers[index].isRunning else {
-            return plan(inLifeOf: index, after: 5_000) {
+            return plan(inIncarnationOf: index, after: 5_000) {
                 $0.deliver(request, on: connection, of: client, to: home)
             }
         }
@@ -46,7 +46,7 @@ extension SimulatedCluster {
         alert(index)
         sendResponses(at: index)
         // Time out requests that are still unanswered by then.
-        plan(inLifeOf: index, after: 10_200_000) { cluster in
+        plan(inIncarnationOf: index, after: 10_200_000) { cluster in
             let time = cluster.clock(index)
             cluster.peers[index].storeService?.advance(to: time)
             cluster.sendResponses(at: index)

@@ -21,7 +21,7 @@ extension SimulatedCluster {
             excuseCommand(of: index)
             checker.hooks[index].excuse()
         }
-        plan(inLifeOf: index, after: span) {
+        plan(inIncarnationOf: index, after: span) {
             $0.endWrite(of: change, at: index, after: span)
             $0.alert(index)
         }
@@ -55,7 +55,7 @@ extension SimulatedCluster {
         guard peers[index].unwrittenMemory != nil || happensToDisk(.slowDisk, inTenThousand: 100)
         else { return peers[index].disk.memory = memory }
         peers[index].unwrittenMemory = memory
-        plan(inLifeOf: index, after: chance.disks.longTailed(from: 500, doublings: 12)) {
+        plan(inIncarnationOf: index, after: chance.disks.longTailed(from: 500, doublings: 12)) {
             if let memory = $0.peers[index].unwrittenMemory.take() {
                 $0.peers[index].disk.memory = memory
             }

@@ -33,7 +33,7 @@ extension SimulatedCluster {
     mutating func say(_ event: GuardSupervisor.Input, to index: Int) {
         guard peers[index].isUp else { return }
         let time = peers[index].guardEvents.append(event, at: now + channelDelay())
-        plan(inLifeOf: index, after: time - now) { $0.readGuardEvents(index) }
+        plan(inIncarnationOf: index, after: time - now) { $0.readGuardEvents(index) }
     }
 
     /// A guard reads what has come in, and looks at the clock.

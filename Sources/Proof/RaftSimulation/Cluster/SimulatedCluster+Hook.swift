@@ -40,7 +40,7 @@ extension SimulatedCluster {
 
     private mutating func planHookEnd(of index: Int, after span: Int64) {
         guard let run = peers[index].hook else { return }
-        plan(inLifeOf: index, after: span) { $0.endHook(index, run) }
+        plan(inIncarnationOf: index, after: span) { $0.endHook(index, run) }
     }
 
     /// Ends a hook's process; a paused peer notices later.

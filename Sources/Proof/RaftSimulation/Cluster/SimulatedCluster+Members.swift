@@ -26,7 +26,7 @@ extension SimulatedCluster {
     mutating func write(record bytes: [UInt8], settingLogAside: Bool, at index: Int) {
         let isSlow = suffers(.slowDisk) && chance.disks.oneIn(8)
         let delay = isSlow ? chance.disks.longTailed(from: 500, doublings: 12) : 0
-        plan(inLifeOf: index, after: settings.flush + delay + stall(of: index)) { cluster in
+        plan(inIncarnationOf: index, after: settings.flush + delay + stall(of: index)) { cluster in
             guard cluster.now >= cluster.peers[index].fullUntil,
                 !cluster.peers[index].refusesRecords, let record = MembershipRecord(bytes: bytes)
             else { return cluster.take(.recordSaved(failure: "the disk is full"), at: index) }

@@ -167,7 +167,7 @@ extension SimulatedCluster {
         if isFaulty, let other = network.addresses.names[name] {
             noteMiss(between: index, and: other)
         }
-        plan(inLifeOf: index, after: span) { $0.finishLookup(of: id, name, at: index) }
+        plan(inIncarnationOf: index, after: span) { $0.finishLookup(of: id, name, at: index) }
     }
 
     /// Whether a peer's host is down, in which case its name does not resolve.

@@ -45,7 +45,7 @@ extension SimulatedCluster {
     mutating func alert(_ index: Int) {
         guard isFaulty, settings.wakeDelay > 0 else { return takeTurn(at: index) }
         let delay = chance.processes.number(in: 0...settings.wakeDelay)
-        plan(inLifeOf: index, after: delay) { $0.takeTurn(at: index) }
+        plan(inIncarnationOf: index, after: delay) { $0.takeTurn(at: index) }
     }
 
     /// Stops a running process; its clock runs on, its inbox fills.
@@ -56,7 +56,7 @@ extension SimulatedCluster {
         record(.paused, at: index)
         excuseCommand(of: index)
         checker.hooks[index].excuse()
-        plan(inLifeOf: index, after: span) { $0.resume(index) }
+        plan(inIncarnationOf: index, after: span) { $0.resume(index) }
     }
 
     mutating func resume(_ index: Int) {
@@ -109,7 +109,7 @@ extension SimulatedCluster {
     /// Schedules the start of a dead process in this many microseconds, or after a random pause.
     mutating func planRestart(of index: Int, after pause: Int64? = nil) {
         let pause = pause ?? chance.faults.longTailed(from: 2_000, doublings: 10)
-        plan(inLifeOf: index, after: pause) { $0.start(index) }
+        plan(inIncarnationOf: index, after: pause) { $0.start(index) }
     }
 
     /// Resets the clock of a host that lost power.
@@ -192,7 +192,7 @@ extension SimulatedCluster {
         let cleanup = guardPlan.hasCleanup ? 2 * guardPlan.longestEnd.microseconds : 0
         let timeout = peers[index].node.timing.electionTimeout.upperBound.microseconds
         let patience = max(settings.longestTimeout, timeout) * 2 + cleanup + 3_000_000
-        plan(inLifeOf: index, after: span + patience) { cluster in
+        plan(inIncarnationOf: index, after: span + patience) { cluster in
             guard cluster.peers[index].hindrances == hindrances, cluster.peers[index].isRunning
             else { return }
             cluster.report("\(cluster.trace.subject(index)) does not stop when asked to")

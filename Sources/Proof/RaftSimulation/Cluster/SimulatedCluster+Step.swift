@@ -208,7 +208,7 @@ extension SimulatedCluster {
 
     /// Simulates the thread beside the loop; a paused process gets the result later.
     private mutating func beside(_ index: Int, _ job: @escaping Action) {
-        plan(inLifeOf: index, after: chance.disks.longTailed(from: 10, doublings: 14), job)
+        plan(inIncarnationOf: index, after: chance.disks.longTailed(from: 10, doublings: 14), job)
     }
 
     /// Crashes the host and replaces its disk.

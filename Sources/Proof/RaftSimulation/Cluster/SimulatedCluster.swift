@@ -144,7 +144,7 @@ extension SimulatedCluster {
     }
 
     /// Schedules an action that is dropped if the peer's process dies first.
-    mutating func plan(inLifeOf index: Int, after span: Int64, _ action: @escaping Action) {
+    mutating func plan(inIncarnationOf index: Int, after span: Int64, _ action: @escaping Action) {
         let incarnation = peers[index].incarnation
         plan(after: span) { if $0.peers[index].incarnation == incarnation { action(&$0) } }
     }

@@ -42,7 +42,7 @@ extension Operator {
         cluster.expectExit(of: victim, after: grace.microseconds + cluster.hookTime, hindrances)
         if chance.oneIn(2) {
             cluster.plan(
-                inLifeOf: victim, after: chance.longTailed(from: 1_000, doublings: 10),
+                inIncarnationOf: victim, after: chance.longTailed(from: 1_000, doublings: 10),
                 Self.errand { $0.signalAgain(victim, hindrances) })
         }
         cluster.take(.signal(chance.oneIn(2) ? .terminate : .interrupt), at: victim)
