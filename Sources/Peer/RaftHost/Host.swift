@@ -77,7 +77,7 @@ extension Host where Self: ~Copyable {
         _ loop: inout EventLoop<Composition>, using generator: inout some RandomNumberGenerator
     ) throws(Failure) -> Composition.Actions? {
         while let effect = loop.next(at: now, using: &generator) {
-            switch effect {
+            switch consume effect {
             case .step(_, let output):
                 for failure in send(output.requests) { loop.add(failure) }
                 write(output.log)

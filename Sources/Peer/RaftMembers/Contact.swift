@@ -78,7 +78,7 @@ extension MembersPolicy {
         _ now: Instant
     ) {
         if message.isFromLeader { contacts[peer]?.leadsUntil = now + Self.sightingSpan }
-        guard let standing, node.record != nil, !node.awaitsRecordSave,
+        guard let standing, node.hasRecord, !node.awaitsRecordSave,
             node.sharesHistory(with: peer, standing)
         else { return }
         if !foreigners.isEmpty { foreigners[peer] = nil }

@@ -187,7 +187,7 @@ package struct MembersPolicy: Hashable, Sendable {
 
     /// Whether this peer has no leader, and belongs to the members or to its file.
     func isSearching(_ node: RaftNode, _ file: ClusterFile) -> Bool {
-        search != nil && node.record != nil && (node.isMember || file.lists(node.id))
+        search != nil && node.hasRecord && (node.isMember || file.lists(node.id))
     }
 
     /// A leader's waits for its followers need no deadline here, because it has its heartbeats.

@@ -68,7 +68,7 @@ extension MembersPolicy {
 
     /// The machines whose cluster keeps this peer from founding one, or from going on with its own.
     private func elders(_ node: RaftNode, at now: Instant) -> [NodeID] {
-        node.record == nil ? strangers(node, at: now).map(\.id) : []
+        node.hasRecord ? [] : strangers(node, at: now).map(\.id)
     }
 
     /// A member that is missing, but alive: its disk speaks from an unknown address.

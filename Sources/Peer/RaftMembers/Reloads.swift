@@ -56,6 +56,13 @@ extension MembersPolicy {
         isSearching(node, file) ? node.others + node.learners : foreignPeers(at: now)
     }
 
+    /// Whether this peer has a record and a leader, and knows of no other disk or history.
+    package func seeksNobody(_ node: RaftNode) -> Bool {
+        search == nil && foreigners.isEmpty && node.learners.isEmpty
+            && node.membership.vacancies.isEmpty
+            && node.record?.members.allSatisfy { $0.part != .lost } == true
+    }
+
     /// The members that a recovery has left behind, and that may still go on apart.
     package func lostPeers(_ node: RaftNode) -> [NodeID] {
         guard node.isLeader, let record = node.record else { return [] }

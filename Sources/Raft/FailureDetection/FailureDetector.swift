@@ -113,10 +113,11 @@ extension Follower {
 
     /// Keeps the longest delay, which fades by a sixteenth with every heartbeat.
     private mutating func learnJitter(from gap: Duration, _ period: Duration) {
-        let faded = jitter - jitter / 16
+        // This runs for each request, and to divide a duration is slow.
+        let faded = jitter - Duration(attoseconds: jitter.attoseconds >> 4)
         let lateness = gap - period
         // A heartbeat that is later than that was lost.
-        let isLate = lateness < period / 2
+        let isLate = lateness + lateness < period
         jitter = isLate ? max(faded, min(lateness, FailureDetector.greatestJitter)) : faded
     }
 }

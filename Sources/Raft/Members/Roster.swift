@@ -92,6 +92,9 @@ extension RaftNode {
     /// The members that this peer uses, saved or not; `nil` while its cluster is fixed.
     package var record: MembershipRecord? { roster?.record }
 
+    /// Whether there is a ``record``, without a copy of it.
+    package var hasRecord: Bool { roster?.record?.history != nil }
+
     /// The id of this peer's disk; `nil` if it has none, and so stays fixed.
     package var disk: UInt64? { roster?.disk }
 

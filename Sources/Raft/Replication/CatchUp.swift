@@ -13,16 +13,16 @@ struct Arrears: Hashable, Sendable {
     let since: Instant
 }
 
-extension RaftNode {
-    mutating func noteLeaderCommit(_ commit: LogIndex, at now: Instant) {
-        guard var following = role.follower?.following else { return }
-        following.commit = commit
-        if following.arrears?.index ?? .zero <= log.last.index {
-            following.arrears = commit > log.last.index ? Arrears(index: commit, since: now) : nil
-        }
-        role.follower?.following = following
+extension Following {
+    /// Notes how far the leader has committed, and where this follower's log ends.
+    mutating func note(commit: LogIndex, last: LogIndex, at now: Instant) {
+        self.commit = commit
+        guard arrears?.index ?? .zero <= last else { return }
+        arrears = commit > last ? Arrears(index: commit, since: now) : nil
     }
+}
 
+extension RaftNode {
     /// How far this follower is; `nil` if it lacks no more than a busy cluster has in flight.
     ///
     /// On a slow path, even a few entries are too many: those that take longer than a transfer may.

@@ -139,7 +139,7 @@ extension Progress {
 
     mutating func scheduleResending(at now: Instant) {
         guard resendAt == nil, resentAfter != match else { return }
-        resendAt = now + max(.milliseconds(10), (roundTrip ?? .zero) * 2)
+        resendAt = now + .microseconds(max(10_000, (roundTrip?.microseconds ?? 0) * 2))
     }
 
     /// Goes back to the first entry that the follower has not acknowledged.

@@ -12,7 +12,7 @@ extension RaftNode {
         }
         follow(peer, request.cause, &step)
         noteRoundTrip(request.roundTrip)
-        noteLeaderCommit(request.commit, at: step.now)
+        role.follower?.following?.note(commit: request.commit, last: log.last.index, at: step.now)
         // A peer that has forgotten its votes must not acknowledge anything: it could prolong the
         // lease of a leader that it helped to replace.
         guard votingRights != nil else { return }
@@ -99,13 +99,14 @@ extension RaftNode {
 
     /// Notes a sign of life of the leader, and resets the election timer.
     mutating func hearLeader(_ step: inout Step) {
-        guard let follower = role.follower, let leader = follower.leader else { return }
+        guard var follower = role.follower, let leader = follower.leader else { return }
         if follower.failureDetector.suspicion != nil, follower.lastContact != nil {
             step.observe(.suspicionLifted(leader: leader))
         }
         failedElections = 0
-        role.follower?.hear(at: step.now, timing)
-        role.follower?.resetTimer(timing, &step)
+        follower.hear(at: step.now, timing)
+        follower.resetTimer(timing, &step)
+        role = .follower(follower)
     }
 
     /// Stores the entries that are missing, and returns whether there were any.

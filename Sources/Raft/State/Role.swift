@@ -8,17 +8,17 @@ public enum Role: Hashable, Sendable {
     /// The state of a follower, for changes in place; `nil` in another role.
     var follower: Follower? {
         get { if case .follower(let follower) = self { follower } else { nil } }
-        set { self = newValue.map(Role.follower) ?? self }
+        set { if let newValue { self = .follower(newValue) } }
     }
 
     var candidate: Candidate? {
         get { if case .candidate(let candidate) = self { candidate } else { nil } }
-        set { self = newValue.map(Role.candidate) ?? self }
+        set { if let newValue { self = .candidate(newValue) } }
     }
 
     var leader: Leader? {
         get { if case .leader(let leader) = self { leader } else { nil } }
-        set { self = newValue.map(Role.leader) ?? self }
+        set { if let newValue { self = .leader(newValue) } }
     }
 }
 
@@ -67,7 +67,7 @@ public struct Follower: Hashable, Sendable {
 
     var following: Following? {
         get { if case .following(let following) = allegiance { following } else { nil } }
-        set { allegiance = newValue.map(Allegiance.following) ?? allegiance }
+        set { if let newValue { allegiance = .following(newValue) } }
     }
 
     /// The earlier leaders, as long as no leader of this term is known.

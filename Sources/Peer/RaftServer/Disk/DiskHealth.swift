@@ -81,7 +81,7 @@ extension RaftServer {
     var canSave: Bool { node.storage == .writable }
 
     /// Whether this peer has neither a term, a vote nor a record.
-    var isEmpty: Bool { node.record == nil && node.durable.isEmpty }
+    var isEmpty: Bool { !node.hasRecord && node.durable.isEmpty }
 
     mutating func take(_ news: DiskNews, _ turn: inout Turn) {
         if case .room(let room) = news { snapshots.room = room }

@@ -103,7 +103,7 @@ extension RaftServer {
         guard var repair else { return }
         let sequence = repair.beginRound(of: node, at: turn.now)
         let waits = repair.waits(of: node, node.record, memory.memory)
-        turn.note(repair.report(waits, isRecorded: node.record != nil, at: turn.now))
+        turn.note(repair.report(waits, isRecorded: node.hasRecord, at: turn.now))
         self.repair = repair
         var probe = Probe(term: node.durable.term)
         probe.isLogDamaged = true

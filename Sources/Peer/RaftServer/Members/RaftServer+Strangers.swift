@@ -12,7 +12,7 @@ extension RaftServer {
         let mayTell =
             hasPassedSession || [.misaddressed, .unauthenticated].contains(reason)
             || isEmpty && [.challenged, .replayed].contains(reason)
-        guard mayTell, node.disk != nil, isEmpty || node.record != nil,
+        guard mayTell, node.disk != nil, isEmpty || node.hasRecord,
             exchange.budget.spend(at: turn.now),
             let (from, to, standing) = (try? codec.decode(datagram.bytes))?.origin
         else { return }

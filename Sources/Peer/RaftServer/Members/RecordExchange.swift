@@ -63,7 +63,7 @@ extension RaftServer {
 
     /// Gives a history to a directory of an earlier version whose peer was alone.
     mutating func recordSoleMembership(_ turn: inout Turn) {
-        guard node.record == nil, node.disk != nil, memory.memory.members == [node.id],
+        guard !node.hasRecord, node.disk != nil, memory.memory.members == [node.id],
             node.durable.votingRights != nil, canSave
         else { return }
         let record = members.soleRecord(

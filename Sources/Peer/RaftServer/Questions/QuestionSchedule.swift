@@ -73,11 +73,15 @@ extension RaftServer {
         for peer in paths.tried(at: now) {
             open.append(.init(topic: .path(peer), pause: PathTrials.pause))
         }
-        // A failover is over before the first round.
-        if let pause = recordsPause(at: now) {
-            open.append(.init(topic: .records, pause: pause, beginsWithPause: true))
+        if !knowsEveryMachine {
+            // A failover is over before the first round.
+            if let pause = recordsPause(at: now) {
+                open.append(.init(topic: .records, pause: pause, beginsWithPause: true))
+            }
+            if let pause = greetingPause(at: now) {
+                open.append(.init(topic: .founders, pause: pause))
+            }
         }
-        if let pause = greetingPause(at: now) { open.append(.init(topic: .founders, pause: pause)) }
         for peer in memory.peersToAsk(at: now) where !node.isAsking(peer) {
             open.append(.init(topic: .memory(peer), pause: MemoryKeeper.pause))
         }

@@ -7,6 +7,14 @@ extension RaftServer {
     /// An address, and the id that a file has there.
     typealias Place = (id: NodeID, endpoint: SocketAddress)
 
+    /// Whether no machine is to be asked for its record, or greeted.
+    ///
+    /// This is nearly always so, and spares each turn the lists below.
+    var knowsEveryMachine: Bool {
+        guard case .none = reloads.unwanted, case .none = reloads.held else { return false }
+        return members.seeksNobody(node) && peers.moving.isEmpty && peers.renamed.isEmpty
+    }
+
     /// The pause between two rounds of ``askForRecords(_:)``; `nil` if there is nothing to ask.
     func recordsPause(at now: Instant) -> Duration? {
         guard node.disk != nil else { return nil }
@@ -41,7 +49,7 @@ extension RaftServer {
 
     /// The peers of a fixed cluster that have never answered this one.
     private var unheardPeers: [NodeID] {
-        guard node.record == nil else { return [] }
+        guard !node.hasRecord else { return [] }
         return node.others.filter { peer in
             peers.lastContact(of: peer) == nil && memory.memory.latestTerm(of: peer) == nil
         }
@@ -49,7 +57,7 @@ extension RaftServer {
 
     /// Where a founder may find a cluster, or a member a second one.
     private func unknownPlaces(at now: Instant) -> [Place] {
-        guard node.record != nil else { return peers.places(of: unheardPeers) }
+        guard node.hasRecord else { return peers.places(of: unheardPeers) }
         guard node.isLeader else { return peers.places(of: renamedMembers) }
         let silent = node.learners.filter { !members.wasHeard($0, by: node, at: now) }
         return peers.places(of: silent + peers.moving + renamedMembers) + unwantedPlaces
@@ -65,7 +73,7 @@ extension RaftServer {
     /// Founders that miss a peer wait for an election timeout. But if all machines of a file are new,
     /// they elect a leader at once.
     func greetingPause(at now: Instant) -> Duration? {
-        guard node.record != nil, node.isMember,
+        guard node.hasRecord, node.isMember,
             !placesToGreet(at: now).isEmpty
                 || !members.possibleFounders(node, settings.file).isEmpty
         else { return nil }

@@ -56,7 +56,10 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
     /// `isRetrying`.
     @inlinable
     mutating func beginWrite(isRetrying: Bool = true) -> DurableChange? {
-        written == nil && (gathered != nil || postponed != nil) ? takeChange(isRetrying) : nil
+        // A comparison with `nil` would copy each change.
+        guard case .none = written else { return nil }
+        if case .none = gathered, case .none = postponed { return nil }
+        return takeChange(isRetrying)
     }
 
     @usableFromInline

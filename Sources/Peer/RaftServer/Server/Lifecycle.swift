@@ -62,7 +62,7 @@ extension RaftServer {
         if node.abstains(because: .earlierPromise) {
             turn.note(.earlierPromise(settings.promiseSpan))
         }
-        if node.record != nil { reportStorage(&turn) }
+        if node.hasRecord { reportStorage(&turn) }
         requestMemory(&turn)
         if members.mayBeOutgrown(node, at: turn.now) {
             for peer in node.learners { probe(peer, &turn) }

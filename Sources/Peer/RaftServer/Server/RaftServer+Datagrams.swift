@@ -75,7 +75,7 @@ extension RaftServer {
             else { throw .stranger }
             try verify(from, to: to, in: datagram, of: speaker, proof)
             // A machine that was left behind must learn that, even if the timing has changed since.
-            if node.record == nil { try compare(configuration, of: from, &turn) }
+            if !node.hasRecord { try compare(configuration, of: from, &turn) }
             try hear(from, with: configuration, at: datagram.source, &turn)
             take(piece, from: from, configuration.standing, &turn)
             return nil
@@ -174,7 +174,7 @@ extension RaftServer {
     /// Whether this peer and the sender both take their files for the membership.
     private mutating func areFixed(_ other: ConfigurationDigest, _ turn: inout Turn) -> Bool {
         if other.standing != nil { recordSoleMembership(&turn) }
-        return node.disk == nil || node.record == nil && other.standing?.history == nil
+        return node.disk == nil || !node.hasRecord && other.standing?.history == nil
     }
 
     /// Logs once that a peer is not heard because its cluster, and so its signature, has another

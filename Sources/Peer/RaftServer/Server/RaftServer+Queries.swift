@@ -179,7 +179,7 @@ extension RaftServer {
     private mutating func vouch(_ isForFile: Bool, _ request: UInt64, _ turn: inout Turn) -> String?
     {
         guard canSave else { return "it cannot write its files" }
-        if node.record != nil, isForFile, node.mayVote {
+        if node.hasRecord, isForFile, node.mayVote {
             let isLost = members.isLeaderless && !members.canElect(node, at: turn.now)
             return isLost ? recover(gone: nil, request: request, &turn) : nil
         }

@@ -165,7 +165,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         case .configurationRefused(let reason): refuseReload(because: reason, &turn)
         case .keysRead(let ring):
             reloads.areKeysRefused = false
-            if node.record != nil {
+            if node.hasRecord {
                 members.forgetStrangers()
                 exchange.strangers = Sightings()
             }

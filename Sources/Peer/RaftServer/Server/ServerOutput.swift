@@ -161,8 +161,7 @@ package struct Turn {
     package mutating func note(_ lines: [LogLine]) { output.log += lines }
 
     /// Ends the step, with the actions of the peer's owner.
-    package consuming func end<Actions>(adding actions: consuming Actions) -> ServerOutput<Actions>
-    {
+    package func end<Actions>(adding actions: consuming Actions) -> ServerOutput<Actions> {
         actions.peer = output.actions
         return ServerOutput(
             durableChange: output.durableChange, actions: actions, requests: output.requests,

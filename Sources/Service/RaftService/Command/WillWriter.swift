@@ -36,7 +36,7 @@ struct WillWriter: Hashable, Sendable {
     /// Writes a new will if the last one is outdated; it is empty if this peer does not lead.
     mutating func update<Machine>(for peer: inout RaftServer<Machine>, _ turn: inout ServiceTurn) {
         guard peer.node.isLeader || written.term != nil else { return }
-        let subject = subject(of: peer, at: turn.now)
+        let subject = subject(of: peer, peer.node, at: turn.now)
         guard subject != written else { return }
         written = subject
         var messages: [Will.Message] = []
@@ -50,9 +50,9 @@ struct WillWriter: Hashable, Sendable {
         turn.actions.guardOrders.append(.will(Will(messages)))
     }
 
-    private mutating func subject<Machine>(of peer: RaftServer<Machine>, at now: Instant) -> Subject
-    {
-        let node = peer.node
+    private mutating func subject<Machine>(
+        of peer: RaftServer<Machine>, _ node: RaftNode, at now: Instant
+    ) -> Subject {
         guard node.isLeader, case let successors = node.successors(at: now), !successors.isEmpty,
             let leaseFreeFrom = node.leaseFreeFrom
         else { return Subject() }

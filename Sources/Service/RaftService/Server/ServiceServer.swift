@@ -56,7 +56,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         var turn = ServiceTurn(peer: peer.beginTurn(at: now, using: &generator))
         begin(with: inputs, &turn)
         peer.finish(&turn.peer, using: &generator)
-        return end(turn)
+        return end(&turn)
     }
 
     @_specialize(where Machine == Store)
@@ -82,7 +82,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     }
 
     @_specialize(where Machine == Store)
-    private mutating func end(_ turn: consuming ServiceTurn) -> ServiceOutput {
+    private mutating func end(_ turn: inout ServiceTurn) -> ServiceOutput {
         align(&turn)
         advanceShutdown(&turn)
         front.serve(by: &peer, &turn)
