@@ -122,6 +122,7 @@ package struct PeerDoors: ~Copyable {
 
     /// Takes what the doors have to say in the log.
     package mutating func takeLines() -> [LogLine] {
+        guard !lines.isEmpty else { return sockets.takeLines() }
         defer { lines = [] }
         return lines + sockets.takeLines()
     }

@@ -16,7 +16,7 @@ package enum Phase: Hashable, Sendable {
     /// It keeps its data, and neither votes nor leads.
     case removed
 
-    package init(of node: RaftNode) {
+    package init(of node: borrowing RaftNode) {
         guard let record = node.record else {
             self = node.durable.isEmpty ? .founding : .fixed
             return

@@ -94,7 +94,10 @@ package struct MembershipRecord: Hashable, Sendable {
 
     /// Whether the answers of this disk count under this id.
     package func counts(_ id: NodeID, disk: UInt64?) -> Bool {
-        self[id].map { $0.votes && $0.disk == disk } ?? false
+        guard let index = members.indices.first(where: { members[$0].id == id }) else {
+            return false
+        }
+        return members[index].votes && members[index].disk == disk
     }
 
     /// The quorums of this record, while other disks answer for the `vacancies`.

@@ -135,7 +135,8 @@ extension RaftNode {
     /// The leader's own log is not enough to tell, because a follower may have an entry that only a
     /// later one can replace.
     public var lacksOwnEntry: Bool {
-        guard let leader = role.leader, leader.transfer == nil, log.last.term < durable.term
+        guard log.last.term < durable.term, isLeader, let leader = role.leader,
+            leader.transfer == nil
         else { return false }
         return log.last.index > .zero || leader.followers.contains(where: \.isAhead)
     }

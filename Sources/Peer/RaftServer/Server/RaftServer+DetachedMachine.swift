@@ -2,7 +2,7 @@ internal import Raft
 
 // Feeds a state machine that has a thread of its own, and keeps the log from outrunning it.
 extension RaftServer {
-    var isDetached: Bool { replica?.queue != nil }
+    var isDetached: Bool { if case .some = replica?.queue { true } else { false } }
 
     /// Whether this leader must append nothing, because it waits for the state after its whole log.
     var isSealed: Bool { node.isLeader && replica?.queue?.sealedTerm == node.durable.term }

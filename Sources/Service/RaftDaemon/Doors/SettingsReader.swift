@@ -10,6 +10,7 @@ struct SettingsReader {
 
     /// The contents that the peer has seen last; `nil` without `--watch-config`.
     private var last: SettingsFiles.Contents?
+    private let isWatching: Bool
 
     /// Whether SIGHUP has asked for the read that is under way; `nil` if there is no read.
     private var isAnswering: Bool?
@@ -19,12 +20,14 @@ struct SettingsReader {
     private static let pause = Duration.milliseconds(500)
 
     /// - Parameter contents: Those of the start, if the files are watched.
-    init(watching contents: SettingsFiles.Contents? = nil) { last = contents }
+    init(watching contents: SettingsFiles.Contents? = nil) {
+        (last, isWatching) = (contents, contents != nil)
+    }
 
     var descriptor: CInt? { jobs.descriptor }
 
     var deadline: Instant? {
-        isAnswering != nil ? nil : isAsked ? .zero : last == nil ? nil : nextRead
+        isAnswering != nil ? nil : isAsked ? .zero : isWatching ? nextRead : nil
     }
 
     /// Asks for a read that begins after this call, and that reports both files even if unchanged.

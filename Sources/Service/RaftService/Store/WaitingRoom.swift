@@ -57,7 +57,7 @@ struct WaitingRoom: Hashable, Sendable {
 
     mutating func withdraw(_ listing: Listing) { listings.removeAll { $0 == listing } }
 
-    var hasListingDue: Bool { served == nil && !listings.isEmpty }
+    var hasListingDue: Bool { !listings.isEmpty && served == nil }
 
     /// Begins the next list that a client still waits for, if there is one.
     mutating func beginListing(isAwaited: (Listing) -> Bool) -> Listing? {
