@@ -139,8 +139,12 @@ struct LinkTests {
         #expect(hear(entries: 1, commit: 5, after: .zero) == nil)
         #expect(hear(entries: 2, commit: 5, after: limit) == nil)
         #expect(hear(entries: 3, commit: 5, after: .milliseconds(1)) == .entries(missing: 2))
+        // It stays late until it gets some entries in time.
+        #expect(hear(entries: 5, commit: 9, after: .zero) == .entries(missing: 4))
+        #expect(hear(entries: 6, commit: 9, after: .zero) == .entries(missing: 3))
+        #expect(hear(entries: 9, commit: 9, after: .zero) == nil)
         // A busy cluster: the follower always lacks entries, but never the same ones for long.
-        for entries: UInt64 in 5...12 {
+        for entries: UInt64 in 10...16 {
             #expect(hear(entries: entries, commit: entries + 1, after: limit) == nil)
         }
     }

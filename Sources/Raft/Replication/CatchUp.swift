@@ -11,14 +11,23 @@ package enum CatchUp: Hashable, Sendable {
 struct Arrears: Hashable, Sendable {
     let index: LogIndex
     let since: Instant
+
+    /// Whether this entry takes longer than a transfer may, and whether the previous one did.
+    var isOverdue = false
+    let wasOverdue: Bool
 }
 
 extension Following {
     /// Notes how far the leader has committed, and where this follower's log ends.
-    mutating func note(commit: LogIndex, last: LogIndex, at now: Instant) {
+    mutating func note(commit: LogIndex, last: LogIndex, at now: Instant, _ timing: Timing) {
         self.commit = commit
-        guard arrears?.index ?? .zero <= last else { return }
-        arrears = commit > last ? Arrears(index: commit, since: now) : nil
+        if let open = arrears, open.index > last {
+            arrears?.isOverdue = now > open.since + timing.transferLimit
+        } else if commit > last {
+            arrears = Arrears(index: commit, since: now, wasOverdue: arrears?.isOverdue ?? false)
+        } else {
+            arrears = nil
+        }
     }
 }
 
@@ -32,10 +41,7 @@ extension RaftNode {
             return .snapshot(received: UInt64(incoming.data.count), of: UInt64(incoming.total))
         }
         let missing = following.commit.number - min(following.commit, log.last.index).number
-        var isLate = false
-        if let arrears = following.arrears, let heard = role.follower?.lastContact {
-            isLate = arrears.index > log.last.index && heard > arrears.since + timing.transferLimit
-        }
+        let isLate = following.arrears.map { $0.isOverdue || $0.wasOverdue } ?? false
         return missing > (isLate ? 0 : 512) ? .entries(missing: missing) : nil
     }
 }

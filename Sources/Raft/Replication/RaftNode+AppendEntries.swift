@@ -12,7 +12,8 @@ extension RaftNode {
         }
         follow(peer, request.cause, &step)
         noteRoundTrip(request.roundTrip)
-        role.follower?.following?.note(commit: request.commit, last: log.last.index, at: step.now)
+        role.follower?.following?.note(
+            commit: request.commit, last: log.last.index, at: step.now, timing)
         // A peer that has forgotten its votes must not acknowledge anything: it could prolong the
         // lease of a leader that it helped to replace.
         guard votingRights != nil else { return }

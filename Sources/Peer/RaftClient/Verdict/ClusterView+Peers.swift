@@ -67,7 +67,8 @@ extension ClusterView {
             let progress: String? =
                 switch report.catchUp {
                 case nil: nil
-                case .entries(let missing): "lacks \(missing) entries"
+                case .entries(let missing):
+                    missing == 1 ? "lacks 1 entry" : "lacks \(missing) entries"
                 case .snapshot(let received, let bytes):
                     "has \(received / 1_000) of \(bytes / 1_000) kB of a snapshot"
                 }

@@ -58,7 +58,8 @@ package struct StateReport: Hashable, Sendable {
 
     /// Whether the peer may vote; `nil` from an earlier version.
     ///
-    /// A peer whose disk was replaced may not vote until it has heard from the others.
+    /// A peer whose disk was replaced may not vote until it has heard from the others. A follower that
+    /// has lost its log says no until it has those entries again, because it demands them of a candidate.
     package var mayVote: Bool?
 
     /// The peers that must answer before this one may vote; empty if it may, and from an earlier
