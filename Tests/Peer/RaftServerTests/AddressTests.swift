@@ -120,6 +120,17 @@ struct AddressTests {
         #expect(rig.server.node.leader == NodeID(2))
     }
 
+    @Test("a replaced machine that runs on does not put off the look-up of its name")
+    func replacedMachine() {
+        var peers = PeerDirectory([Self.named], family: .ipv4, at: .zero)
+        _ = peers.resolve(NodeID(2), to: [Rig.endpoint(2)], at: .zero)
+        let (due, later) = (peers.deadline(isLed: true), Instant.zero + .seconds(60))
+        peers.hear(NodeID(2), with: 999, from: Rig.endpoint(2), isMember: false, at: later)
+        #expect(peers.deadline(isLed: true) == due)
+        peers.hear(NodeID(2), with: 2, from: Rig.endpoint(2), isMember: true, at: later)
+        #expect(peers.deadline(isLed: true) ?? .zero > later)
+    }
+
     @Test("a late answer about a name does not replace the address that the file has since got")
     func lateAnswer() {
         var peers = PeerDirectory([Self.named], family: .ipv4, at: .zero)

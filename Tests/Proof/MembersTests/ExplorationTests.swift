@@ -10,7 +10,7 @@ struct ExplorationTests {
 
     /// All changes take minutes in a debug build, so they need that variable.
     private static var changes: [Explorer.Change] {
-        faults == nil ? [.oneToTwo, .leaderLeavesTwo] : Explorer.Change.allCases
+        faults == nil ? [.oneToTwo, .leaderLeavesTwo, .diskOfThree] : Explorer.Change.allCases
     }
 
     @Test(

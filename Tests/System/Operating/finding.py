@@ -216,13 +216,33 @@ def cut_followers(stage):
     wait(lambda: get("/ready").startswith("HTTP/1.1 200"), "the path is open again", seconds=5)
 
 
+def refuse_file(stage, id):
+    stage.write("cluster.json", "{")
+    stage.peers[id].send_signal(signal.SIGHUP)
+    wait(lambda: "configuration refused" in stage.log(id), f"peer {id} refuses the file")
+
+
 def refused_reload(stage):
     """If a peer has refused a reload, members says so, although the members are those of the file."""
-    stage.write("cluster.json", "{")
-    stage.peers[2].send_signal(signal.SIGHUP)
-    wait(lambda: "configuration refused" in stage.log(2), "peer 2 refuses the file")
+    refuse_file(stage, 2)
     stage.configure()
     stage.expect(1, "members", "peer 2 has refused its new file")
+
+
+def second_cluster(stage):
+    """If the machines of a new file have founded a cluster, members --wait and check fail on the old ones."""
+    places = {1: (4, 7001), 2: (5, 7001), 3: (5, 7002)}
+    stage.addresses |= {id: f"10.77.0.{host}:{port}" for id, (host, port) in places.items()}
+    stage.configure()
+    for id, (host, _) in places.items():
+        stage.start(*stage.prefix(host), stage.raftd, "--config", stage.path("cluster.json"), "--id", str(id),
+                    "--data-dir", stage.path(f"new-{id}"))
+    stage.control("members", "--wait", "--timeout", "30s", on=4)
+    for id in places:
+        stage.peers[id].send_signal(signal.SIGHUP)
+    wait(lambda: "has another history" in stage.say(1, "members")[1], "members names the other history")
+    for line in ("members --wait", "check"):
+        stage.expect(1, line, "has another history", status=1)
 
 
 def rotated_keys(stage):
@@ -245,7 +265,7 @@ def inside(raftd, raftctl, *names):
     for host in HOSTS:
         network.add(host)
     for test in (named_peer, omitted_leader, new_ports, removed_peer, old_machines, drained_successor, missing_right,
-                 files_of_the_unit, cut_followers, refused_reload, rotated_keys):
+                 files_of_the_unit, cut_followers, refused_reload, second_cluster, rotated_keys):
         if test.__name__ in names or not names:
             with Stage((raftd, raftctl), network) as stage:
                 test(stage)

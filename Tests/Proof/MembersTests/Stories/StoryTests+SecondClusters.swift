@@ -58,11 +58,29 @@ extension StoryTests {
         #expect(world.working.map { $0.record?.history } == [history], "\(world.story)")
     }
 
-    @Test("names that move to new machines cause no recovery beside the old majority")
-    func movedNames() throws {
+    @Test("the old leader logs an error if the new machines of its file have founded a cluster")
+    func greenFirst() throws {
+        try begin(three)
+        try lead(by: 1)
+        let green = [1: 11, 2: 12, 3: 13]
+        world.start(1...3, with: green)
+        try settle(on: green)
+        for id in 1...3 { world.reload(world[id], with: green) }
+        #expect(world.run { world[1].logged("secondCluster") }, "\(world.story)")
+        #expect(state(1)?.stranger?.kind == .foreign)
+    }
+
+    @Test(
+        "names that move to new machines cause no recovery beside the old majority",
+        arguments: [false, true])
+    func movedNames(filesDiffer: Bool) throws {
         try begin(three, usesNames: true)
         try lead(by: 2)
-        for id in [2, 3] { world.start(world.moveName(of: id, to: 10 + id, with: three)) }
+        for id in [2, 3] {
+            let machine = world.moveName(of: id, to: 10 + id, with: three)
+            if filesDiffer { machine.file.priorities[id] = 2 }
+            world.start(machine)
+        }
         world.run(for: .seconds(2))
         world.crash(world[1])
         world.start(world[1])
