@@ -83,7 +83,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         case .reached(let progress): peer.replica?.queue?.note(progress)
         case .workWaits: work.wait()
         case .workEnded: work.end()
-        case .stop: if !peer.isLeaving { peer.leave(&turn) }
+        case .stop: if !peer.isStopping { peer.leave(&turn) }
         }
     }
 

@@ -41,7 +41,7 @@ extension RaftServer {
     /// Whether work may run under the lease; if not, the owner ends the work.
     package var wantsWork: Bool { lifecycle == .running }
 
-    package var isLeaving: Bool { if case .stopping = lifecycle { true } else { false } }
+    package var isStopping: Bool { if case .stopping = lifecycle { true } else { false } }
 
     /// Whether the peer may stop: it does not lead, or no other peer can take over.
     package var hasLeft: Bool { lifecycle == .stopping(.nothing) }

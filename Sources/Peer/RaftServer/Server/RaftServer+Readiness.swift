@@ -43,7 +43,7 @@ extension RaftServer {
 
     /// Whether this peer is drained, stops or has resigned, so that it is never ready.
     package func shunsLeadership(at now: Instant) -> Bool {
-        node.isDrained || isLeaving || !node.isMember || lifecycle == .resigning
+        node.isDrained || isStopping || !node.isMember || lifecycle == .resigning
             || node.isCoolingDown(at: now) || isUnfit
     }
 

@@ -28,7 +28,7 @@ extension MembersOperator {
         cluster.resume(index)
         let peer = cluster.peers[index]
         guard isMember || !wanted.lists(peer.id) else { return }
-        if wanted.needsRestart(after: peer.firstFile) || peer.server.peer.isLeaving {
+        if wanted.needsRestart(after: peer.firstFile) || peer.server.peer.isStopping {
             cluster.crash(index, .process)
         }
         cluster.install(wanted, at: index)

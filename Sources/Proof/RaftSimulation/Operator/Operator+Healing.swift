@@ -138,7 +138,7 @@ extension Operator {
     private mutating func heal(_ index: Int) {
         cluster.peers[index].crashPoint = nil
         let hasOwnFile = peers[index].file != settings.file(of: index)
-        if hasOwnFile || peers[index].server.peer.isLeaving || peers[index].node.isDrained {
+        if hasOwnFile || peers[index].server.peer.isStopping || peers[index].node.isDrained {
             cluster.crash(index, .process)
         }
         // Two peers in trouble wait for each other. Their files must be untouched then, so that

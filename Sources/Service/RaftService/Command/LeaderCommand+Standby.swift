@@ -25,7 +25,7 @@ extension LeaderCommand {
         guard settings.isStandby, run?.isStandby != false else { return false }
         lookedAt = turn.now
         let node = peer.node
-        let isWanted = !peer.isLeaving && !peer.isWitness && !peer.isDismissed
+        let isWanted = !peer.isStopping && !peer.isWitness && !peer.isDismissed
         if let run, !run.isStopping {
             if !isWanted { stop(&turn) } else if peer.wantsWork { lead(run, node, &turn) }
             noteSlowWarming(&turn)
