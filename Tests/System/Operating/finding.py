@@ -229,6 +229,22 @@ def refused_reload(stage):
     stage.expect(1, "members", "peer 2 has refused its new file")
 
 
+def refused_recovery(stage):
+    """If a remaining peer has refused the file for a recovery, recover says so, whichever peer it asks."""
+    stage.configure(HOSTS)
+    stage.reload(1, 2, 3)
+    for id in (4, 5):
+        stage.start_peer(id)
+    stage.control("members", "--wait", "--timeout", "30s")
+    for id in (3, 4, 5):
+        stage.kill(id)
+    refuse_file(stage, 2)
+    stage.configure([1, 2])
+    stage.reload(1)
+    for host, text in ((1, "peer 2 has refused a reload"), (2, "it has refused its new file")):
+        wait(lambda host=host, text=text: text in stage.expect(host, "recover --gone 3,4,5", status=1), text)
+
+
 def second_cluster(stage):
     """If the machines of a new file have founded a cluster, members --wait and check fail on the old ones."""
     places = {1: (4, 7001), 2: (5, 7001), 3: (5, 7002)}
@@ -265,7 +281,7 @@ def inside(raftd, raftctl, *names):
     for host in HOSTS:
         network.add(host)
     for test in (named_peer, omitted_leader, new_ports, removed_peer, old_machines, drained_successor, missing_right,
-                 files_of_the_unit, cut_followers, refused_reload, second_cluster, rotated_keys):
+                 files_of_the_unit, cut_followers, refused_reload, refused_recovery, second_cluster, rotated_keys):
         if test.__name__ in names or not names:
             with Stage((raftd, raftctl), network) as stage:
                 test(stage)
