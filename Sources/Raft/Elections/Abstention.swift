@@ -62,6 +62,6 @@ extension RaftNode {
     /// them again.
     package var hasFullVote: Bool {
         isMember && abstention ?? .earlierPromise == .earlierPromise
-            && (leader == nil || log.last >= votingRights?.log ?? .zero)
+            && (leader == nil || hasWholeLog)
     }
 }

@@ -173,7 +173,7 @@ extension RaftNode {
 
 extension MembershipRecord {
     /// Whether the peer with this id and disk should replace its `other` record by this one.
-    func supersedes(_ other: MembershipRecord, at id: NodeID, disk: UInt64?) -> Bool {
+    fileprivate func supersedes(_ other: MembershipRecord, at id: NodeID, disk: UInt64?) -> Bool {
         if history == other.history { return version > other.version }
         if ancestors.contains(other.history) { return true }
         guard ancestors == other.ancestors, counts(id, disk: disk) else { return false }

@@ -10,7 +10,6 @@ struct SettingsReader {
 
     /// The contents that the peer has seen last; `nil` without `--watch-config`.
     private var last: SettingsFiles.Contents?
-    private let isWatching: Bool
 
     /// Whether SIGHUP has asked for the read that is under way; `nil` if there is no read.
     private var isAnswering: Bool?
@@ -20,14 +19,12 @@ struct SettingsReader {
     private static let pause = Duration.milliseconds(500)
 
     /// - Parameter contents: Those of the start, if the files are watched.
-    init(watching contents: SettingsFiles.Contents? = nil) {
-        (last, isWatching) = (contents, contents != nil)
-    }
+    init(watching contents: SettingsFiles.Contents? = nil) { last = contents }
 
     var descriptor: CInt? { jobs.descriptor }
 
     var deadline: Instant? {
-        isAnswering != nil ? nil : isAsked ? .zero : isWatching ? nextRead : nil
+        isAnswering != nil ? nil : isAsked ? .zero : last.map { _ in nextRead }
     }
 
     /// Asks for a read that begins after this call, and that reports both files even if unchanged.

@@ -50,6 +50,7 @@ struct WillWriter: Hashable, Sendable {
         turn.actions.guardOrders.append(.will(Will(messages)))
     }
 
+    /// The node is an argument, because a local constant would copy it in each turn.
     private mutating func subject<Machine>(
         of peer: RaftServer<Machine>, _ node: RaftNode, at now: Instant
     ) -> Subject {
