@@ -221,7 +221,7 @@ class Copy:
         log = os.path.join(self.scratch, "swift.log")
         with open(log, "wb") as output, open(log, encoding="utf-8", errors="replace") as reader:
             process = subprocess.Popen(
-                ["swift", *words, "-debug-info-format", "none", "--disable-index-store",
+                ["swift", *words, "-debug-info-format", "none",
                  "--package-path", self.folder, "--scratch-path", os.path.join(self.scratch, "build")],
                 env=environment, stdout=output, stderr=subprocess.STDOUT, start_new_session=True)
             said, end = "", time.monotonic() + limit
