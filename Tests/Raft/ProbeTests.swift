@@ -134,6 +134,17 @@ struct ProbeTests {
         }
     }
 
+    @Test("without a measured round trip, a warned follower waits for the next heartbeat")
+    func warnedAtUnknownDistance() {
+        var follower = Scenario.waiting(timing: Timing())
+        follower.receive(.append(5, by: 1), from: 1)
+        let heard = follower.now
+        follower.receive(.probe(5, isLeaderLate: true), from: 2)
+        for _ in 1...3 { #expect(follower.waitForDeadline().messages(to: 1) == [.probe(5)]) }
+        #expect(follower.waitForDeadline().observations == [.leaderSuspected(1, .silent)])
+        #expect(follower.now - heard == .milliseconds(110))
+    }
+
     @Test("neither a plain probe nor a warning from an earlier term triggers probing")
     func notWarned() {
         var follower = watcher()

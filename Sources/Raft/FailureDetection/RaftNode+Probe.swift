@@ -54,10 +54,14 @@ extension RaftNode {
         guard let follower = role.follower, let leader = follower.leader,
             let lastContact = follower.lastContact
         else { return }
+        let due = follower.dueAt(timing, after: lastContact)
+        // At an unknown distance, only a late heartbeat shows that the replies are late too.
+        let lastPause = max(
+            follower.lastProbePause, follower.roundTrip == nil ? due - step.now : .zero)
         let probing = follower.failureDetector.probing(
-            at: step.now, pause: follower.probePause, lastPause: follower.lastProbePause)
+            at: step.now, pause: follower.probePause, lastPause: lastPause)
         guard let probing else { return suspect(.silent, &step) }
-        let isLate = step.now >= follower.dueAt(timing, after: lastContact)
+        let isLate = step.now >= due
         if follower.failureDetector.probesSent == 0, isLate {
             step.observe(.heartbeatLate(leader: leader))
             // The others soon share a suspicion.
