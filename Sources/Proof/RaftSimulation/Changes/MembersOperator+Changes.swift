@@ -36,13 +36,17 @@ extension MembersOperator {
             cluster.isServing(leader)
             && cluster.peers[leader].lease(at: now) ?? .zero > .milliseconds(150)
             && members.allSatisfy { cluster.peers[$0].node.leader != nil }
+        // A peer that was removed as a candidate returns with a later term, which deposes the leader.
+        let bringsTerm = cluster.machines(of: file).contains {
+            cluster.peers[$0].disk.state.term > cluster.peers[leader].node.durable.term
+        }
         let histories = cluster.checker.lineages.count
         roll(file)
         weather()
         let id = id(of: leader)
         // A witness of either file hands over.
         let stays = file.hosts[id] != nil && file.priorities[id] != 0 && old.priorities[id] != 0
-        if !isRough, isSafe, stays, isSound,
+        if !isRough, isSafe, !bringsTerm, stays, isSound,
             cluster.checker.lineages.count == histories, cluster.peers[leader].command?.run != run,
             !cluster.settings.isStandby
         {

@@ -72,14 +72,17 @@ extension MembersOperator {
     }
 
     /// Types `raftctl recover` on a member, with the members that its file lacks.
+    ///
+    /// If no member is left, a removed peer has to do.
     mutating func askForRecovery() {
-        let able = members.filter { index in
-            cluster.peers[index].isRunning
-                && cluster.peers[index].disk.record?.counts(
-                    cluster.peers[index].id, disk: cluster.peers[index].disk.id) == true
+        let peers = cluster.peers
+        let able = members.filter { peers[$0].isRunning && peers[$0].disk.record != nil }
+        let counted = able.filter {
+            peers[$0].disk.record?.counts(peers[$0].id, disk: peers[$0].disk.id) == true
         }
-        guard !able.isEmpty else { return }
-        let index = pick(able)
+        let removed = able.filter { peers[$0].node.isRemoved }
+        guard !counted.isEmpty || !removed.isEmpty else { return }
+        let index = pick(counted.isEmpty ? removed : counted)
         let gone = cluster.peers[index].disk.record?.members.filter {
             $0.votes && !wanted.lists($0.id)
         }

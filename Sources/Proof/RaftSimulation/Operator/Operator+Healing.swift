@@ -48,6 +48,7 @@ extension Operator {
         let (healed, outside) = chooseHealed()
         for index in peers.indices where !healed.contains(index) { exclude(index, outside) }
         for index in healed { heal(index) }
+        endWaitForUnsavedEntry()
         guard settings.isTimingFit else { return cluster.run(for: .microseconds(bound)) }
         let wait = awaitLeader(among: healed) { cluster in
             outside == .severed ? cluster.anyLeader : cluster.agreedLeader(among: healed)
@@ -62,6 +63,7 @@ extension Operator {
         cluster.network.heal()
         cluster.record(.told(.healing, "is healed"))
         for index in peers.indices { heal(index) }
+        endWaitForUnsavedEntry()
         _ = awaitLeader(among: Array(peers.indices)) { cluster in
             let mayVote = cluster.peers.allSatisfy {
                 $0.node.mayVote && $0.node.durable.votingRights != nil
@@ -167,6 +169,21 @@ extension Operator {
         case .leaving, .down:
             cluster.crash(index, .process)
             cluster.killGuard(of: index)
+            cluster.start(index)
+        }
+    }
+
+    /// Empties one of two peers if it waits for an entry that the other one has lost in a crash.
+    ///
+    /// "Replace a disk" in the manual asks for that.
+    private mutating func endWaitForUnsavedEntry() {
+        guard peers.count == 2 else { return }
+        for index in peers.indices where peers[1 - index].disk.hasRecovered {
+            guard let awaited = peers[index].disk.state.votingRights?.log,
+                peers.allSatisfy({ $0.node.log.last < awaited })
+            else { continue }
+            cluster.powerOff(index)
+            cluster.replaceDisk(of: index)
             cluster.start(index)
         }
     }

@@ -23,7 +23,7 @@ extension Operator {
     }
 
     mutating func query(_ victim: Int) {
-        let query = chance.pick([Query.state, .lease, .history(after: 0), .metrics(after: 0)])
+        let query = chance.pick([Query.state, .lease, .leaderChanges(after: 0), .metrics(after: 0)])
         let client = SocketAddress(.ipv4(0xC0A8_0000 | UInt32(chance.below(256))), port: 40_000)
         cluster.ask(query, at: victim, from: client)
     }

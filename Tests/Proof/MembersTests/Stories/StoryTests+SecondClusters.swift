@@ -215,6 +215,20 @@ extension StoryTests {
         expectWrites()
     }
 
+    @Test("if only a removed peer survives, it recovers with its log")
+    func removedSurvivor() throws {
+        try begin(three)
+        expectWrites()
+        change(to: file(1...2))
+        try settle(on: file(1...2))
+        world.isWriting = false
+        for id in 1...3 { world.crash(world[id]) }
+        let kept = world[3].directory.log.last
+        try goOnAlone(3, without: [1, 2])
+        #expect(kept > .zero && world[3].directory.log.last > kept)
+        #expect(world[3].record?.ancestors.count == 1)
+    }
+
     /// Gives a peer a file of its own, and asks it to recover unless it goes on by itself.
     private func goOnAlone(_ id: Int, without gone: [Int]) throws {
         world.start([id], with: file([id]))
