@@ -2,7 +2,7 @@ internal import RaftJSON
 package import Raft
 
 extension DatagramCodec {
-    /// The reply to ``Query/history(after:)``: the oldest of these changes, as many as fit.
+    /// The reply to ``Query/leaderChanges(after:)``: the oldest of these changes, as many as fit.
     ///
     /// - Parameters:
     ///   - changes: All changes that the client asked for, oldest first.
@@ -15,7 +15,7 @@ extension DatagramCodec {
         _ changes: [LeaderChange], from: NodeID, sequence: UInt64, maximumBytes: Int
     ) throws(WireError) -> [UInt8] {
         func reply(_ page: LeaderChangePage) -> Datagram {
-            .reply(.history(page), from: from, sequence: sequence)
+            .reply(.leaderChanges(page), from: from, sequence: sequence)
         }
         let frame = try bytes(of: reply(LeaderChangePage(changes: [], hasMore: false)))
         let count = try fitting(changes[...], in: maximumBytes - frame.count) {

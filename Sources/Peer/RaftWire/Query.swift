@@ -37,7 +37,7 @@ package enum Query: Hashable, Sendable {
 
     /// Asks for the changes of leader after the one with this number; zero asks for all
     /// (`History`).
-    case history(after: UInt64)
+    case leaderChanges(after: UInt64)
 
     /// Asks for the counters after this many lines; zero is the start (`Metrics`).
     case metrics(after: UInt64)
@@ -94,8 +94,8 @@ package enum Query: Hashable, Sendable {
                 }
             )
         case .recover(let gone): (.recover, { $0.write(numbers: gone, "gone") })
-        case .history(let after):
-            (.history, { fields throws(WireError) in try fields.write(after, "after") })
+        case .leaderChanges(let after):
+            (.leaderChanges, { fields throws(WireError) in try fields.write(after, "after") })
         case .metrics(let after):
             (.metrics, { fields throws(WireError) in try fields.write(after, "after") })
         case .store(let inquiry):

@@ -23,8 +23,8 @@ package enum Reply: Hashable, Sendable {
     /// The reply to ``Query/recover(gone:)``.
     case recover(TransferReport)
 
-    /// The reply to ``Query/history(after:)``.
-    case history(LeaderChangePage)
+    /// The reply to ``Query/leaderChanges(after:)``.
+    case leaderChanges(LeaderChangePage)
 
     /// The reply to ``Query/metrics(after:)``.
     case metrics(MetricsPage)
@@ -54,7 +54,7 @@ package enum Reply: Hashable, Sendable {
         case .vouch(let report): (.vouch, report)
         case .members(let page): (.getMembers, page)
         case .recover(let report): (.recover, report)
-        case .history(let page): (.history, page)
+        case .leaderChanges(let page): (.leaderChanges, page)
         case .metrics(let page): (.metrics, page)
         case .store(let report): (.store, report)
         }

@@ -89,7 +89,7 @@ struct PeerQueryTests {
         query.handle(.reply(state(9), from: 0, sequence: 100), at: instant(0))
         _ = query.requests(at: instant(0))
         query.handle(.reply(state(9), from: 0, sequence: 99), at: instant(1))
-        let other = Reply.history(LeaderChangePage(changes: [], hasMore: false))
+        let other = Reply.leaderChanges(LeaderChangePage(changes: [], hasMore: false))
         query.handle(.reply(other, from: 0, sequence: 100), at: instant(1))
         #expect(query.targets[0].replies == [])
         query.handle(.reply(state(1), from: 0, sequence: 100), at: instant(2))

@@ -51,7 +51,7 @@ struct SignedRequestsTests {
         #expect(requests.receive(answer, from: 0) == .taken)
         #expect(requests.receive(answer, from: 1) == .dropped)
         #expect(requests.receive(reply, from: 0) == .unsigned)
-        #expect(requests.sign(try request(.history(after: 0)), to: 0).count == 1_200)
+        #expect(requests.sign(try request(.leaderChanges(after: 0)), to: 0).count == 1_200)
     }
 
     @Test("a retried request is signed again, and the reply to an earlier copy is still accepted")

@@ -157,7 +157,7 @@ struct BeliefTests {
 
     @Test("a page costs as much of a stranger's budget as four other queries")
     func floodOfPages() {
-        for query in [Query.history(after: 0), .metrics(after: 0)] {
+        for query in [Query.leaderChanges(after: 0), .metrics(after: 0)] {
             var rig = Rig()
             for _ in 1...1_000 { _ = rig.ask(query) }
             #expect(rig.dropped(.tooMany) == "936")

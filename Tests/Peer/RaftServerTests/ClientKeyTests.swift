@@ -10,7 +10,7 @@ struct ClientKeyTests {
     @Test("read-only queries need no signature, and the state names the signing key")
     func queries() {
         var keyed = KeyedRig()
-        for query in [Query.state, .history(after: 0), .metrics(after: 0)] {
+        for query in [Query.state, .leaderChanges(after: 0), .metrics(after: 0)] {
             let bytes = KeyedRig.query(query)
             let answers = keyed.ask(bytes)
             #expect(answers.count == 1 && answers[0].count <= bytes.count)
@@ -24,7 +24,7 @@ struct ClientKeyTests {
     func signedQuestions() {
         var keyed = KeyedRig()
         var client = keyed.client()
-        for query in [Query.state, .history(after: 0), .metrics(after: 0)] {
+        for query in [Query.state, .leaderChanges(after: 0), .metrics(after: 0)] {
             let bytes = client.sign(KeyedRig.query(query))
             let answers = keyed.ask(bytes)
             #expect(answers.count == 1 && answers.allSatisfy { $0.count <= bytes.count })

@@ -90,7 +90,7 @@ private struct FuzzedServer {
     /// Sends signed and unsigned client queries.
     private mutating func ask() {
         let queries: [Query] = [
-            .state, .history(after: 0), .metrics(after: 0), .transfer(to: nil),
+            .state, .leaderChanges(after: 0), .metrics(after: 0), .transfer(to: nil),
         ]
         for query in queries {
             let bytes = (try? Rig.codec.encode(.query(query, sequence: 9))) ?? []

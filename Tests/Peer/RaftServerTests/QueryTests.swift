@@ -98,7 +98,7 @@ struct QueryTests {
         rig.now = rig.now + .milliseconds(148)
         rig.take(.refused(by: Rig.endpoint(2)))
         rig.heartbeat(from: 3, term: 6)
-        guard case .history(let page)? = rig.ask(.history(after: 0)) else {
+        guard case .leaderChanges(let page)? = rig.ask(.leaderChanges(after: 0)) else {
             Issue.record("no answer")
             return
         }
@@ -111,7 +111,9 @@ struct QueryTests {
         func first(_ begin: (inout Rig) -> Void) -> LeaderChange? {
             var rig = Rig()
             begin(&rig)
-            guard case .history(let page)? = rig.ask(.history(after: 0)) else { return nil }
+            guard case .leaderChanges(let page)? = rig.ask(.leaderChanges(after: 0)) else {
+                return nil
+            }
             return page.changes.first
         }
         let met = first { $0.heartbeat(from: 2) }
@@ -140,7 +142,7 @@ struct QueryTests {
         var rig = Rig(Rig.settings(timing: Timing(isProbing: false)))
         rig.heartbeat(from: 2)
         rig.lead([3])
-        guard case .history(let page)? = rig.ask(.history(after: 0)) else {
+        guard case .leaderChanges(let page)? = rig.ask(.leaderChanges(after: 0)) else {
             Issue.record("no answer")
             return
         }

@@ -181,7 +181,8 @@ struct Rig {
     {
         switch ask(query, from: client) {
         case .drain(let report)?, .undrain(let report)?, .vouch(let report)?: report
-        case .state?, .transfer?, .history?, .metrics?, .store?, .members?, .recover?, nil: nil
+        case .state?, .transfer?, .leaderChanges?, .metrics?, .store?, .members?, .recover?, nil:
+            nil
         }
     }
 

@@ -254,11 +254,11 @@ extension Example {
             "GetState",
             #"{"id":3,"role":"follower","term":4,"isLeader":false,"leader":null,"votedFor":null,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"holdsLease":true,"electionTimer":412,"awaitedPeers":"1,2","drained":true,"priority":0,"version":"0.2.0"}"#,
             .state(drainedWitness)),
-        query("History", #"{"after":7}"#, .history(after: 7)),
+        query("History", #"{"after":7}"#, .leaderChanges(after: 7)),
         answer(
             "History",
             #"{"changes":[{"number":1,"term":4,"leader":2,"cause":"refused","text":"peer 2 leads","agoMilliseconds":1234},{"number":2,"term":4,"leader":null,"text":"nobody leads","agoMilliseconds":0},{"number":3,"term":5,"leader":1,"text":"leads term 5","agoMilliseconds":60,"commandAgoMilliseconds":9}],"more":false}"#,
-            .history(
+            .leaderChanges(
                 .init(
                     changes: [
                         LeaderChange(

@@ -38,7 +38,7 @@ struct LimitTests {
     @Test(
         "a query is padded to leave room for its reply",
         arguments: [
-            (Query.state, 768), (.transfer(to: NodeID(2)), 768), (.history(after: 0), 1_200),
+            (Query.state, 768), (.transfer(to: NodeID(2)), 768), (.leaderChanges(after: 0), 1_200),
             (.metrics(after: Limits.number), 1_200),
         ])
     func padding(_ query: Query, _ count: Int) throws {

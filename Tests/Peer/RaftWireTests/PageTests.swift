@@ -21,7 +21,7 @@ struct PageTests {
                 Array(changes.dropFirst(told.count)), from: NodeID(1), sequence: 2,
                 maximumBytes: maximumBytes)
             #expect(bytes.count <= maximumBytes)
-            guard case .reply(.history(let page), _, _) = try codec.decode(bytes) else {
+            guard case .reply(.leaderChanges(let page), _, _) = try codec.decode(bytes) else {
                 Issue.record("no history")
                 return
             }
@@ -36,14 +36,14 @@ struct PageTests {
     @Test("a page holds as many changes as fit")
     func fullPage() throws {
         let bytes = try codec.encode(changes, from: NodeID(1), sequence: 2, maximumBytes: 1_200)
-        guard case .reply(.history(let page), _, _) = try codec.decode(bytes) else {
+        guard case .reply(.leaderChanges(let page), _, _) = try codec.decode(bytes) else {
             Issue.record("no history")
             return
         }
         let one = LeaderChangePage(
             changes: Array(changes.prefix(page.changes.count + 1)), hasMore: true)
         #expect(throws: WireError.self) {
-            try codec.encode(.reply(.history(one), from: NodeID(1), sequence: 2))
+            try codec.encode(.reply(.leaderChanges(one), from: NodeID(1), sequence: 2))
         }
     }
 
@@ -51,7 +51,8 @@ struct PageTests {
     func noHistory() throws {
         let bytes = try codec.encode([], from: NodeID(1), sequence: 2, maximumBytes: 1_200)
         let page = LeaderChangePage(changes: [], hasMore: false)
-        #expect(try codec.decode(bytes) == .reply(.history(page), from: NodeID(1), sequence: 2))
+        #expect(
+            try codec.decode(bytes) == .reply(.leaderChanges(page), from: NodeID(1), sequence: 2))
     }
 
     @Test("a page too small for one change is refused, so that clients do not loop forever")

@@ -144,7 +144,8 @@ extension FakePeers.World {
         case .undrain: return .undrain(change { $0.drained.remove(peer) })
         case .vouch, .vouchForFile: return .vouch(change { _ in })
         case .members, .recover: return nil
-        case .history: return .history(LeaderChangePage(changes: [lastChange], hasMore: false))
+        case .leaderChanges:
+            return .leaderChanges(LeaderChangePage(changes: [lastChange], hasMore: false))
         case .metrics:
             let text = "raft_term{peer=\"\(peer)\"} \(term)\n"
             return .metrics(MetricsPage(text: text, next: nil))

@@ -192,7 +192,7 @@ struct LeaderTimelineTests {
                 LeaderChange(
                     number: 1, term: Term(1), leader: leader, text: "", age: .milliseconds(500))
             }
-            let page = Reply.history(LeaderChangePage(changes: changes, hasMore: hasMore))
+            let page = Reply.leaderChanges(LeaderChangePage(changes: changes, hasMore: hasMore))
             return LeaderTimeline([
                 RememberedChanges(
                     of: NodeID(1), [.init(reply: page, at: instant(1_000), asked: instant(999))])
@@ -239,7 +239,7 @@ struct LeaderTimelineTests {
         let change = LeaderChange(
             number: 1, term: Term(1), leader: NodeID(1), text: "", age: .milliseconds(900),
             commandAge: .milliseconds(300))
-        let page = Reply.history(LeaderChangePage(changes: [change], hasMore: false))
+        let page = Reply.leaderChanges(LeaderChangePage(changes: [change], hasMore: false))
         let history = RememberedChanges(
             of: NodeID(1), [.init(reply: page, at: instant(1_000), asked: instant(999))])
         #expect(history.changes.map(\.at) == [instant(100)])

@@ -164,7 +164,7 @@ struct CommandTests {
         rig.take(.guardReport(.started(Term(5), process: 813)))
         rig.heartbeat(from: 2, term: 6)
         rig.take(.guardReport(.started(Term(6), process: 814)))
-        guard case .history(let page)? = rig.ask(.history(after: 0)) else {
+        guard case .leaderChanges(let page)? = rig.ask(.leaderChanges(after: 0)) else {
             Issue.record("no answer")
             return
         }

@@ -57,7 +57,7 @@ extension RaftServer {
             }
             post(bytes, to: client, promisesNothing: true, &turn)
             return nil
-        case .history(let number):
+        case .leaderChanges(let number):
             bytes = try? codec.encode(
                 leaders.changes(after: number, at: turn.now), from: node.id,
                 sequence: client.sequence, maximumBytes: client.room)

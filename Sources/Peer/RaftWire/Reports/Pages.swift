@@ -81,13 +81,13 @@ extension LeaderChange: WireObject {
 }
 
 extension RPC {
-    static let history = RPC(
-        "History", Reply.history, changesSomething: false, queryBytes: Limits.datagramBytes
-    ) { fields throws(WireError) in .history(after: try fields.number("after")) }
+    static let leaderChanges = RPC(
+        "History", Reply.leaderChanges, changesSomething: false, queryBytes: Limits.datagramBytes
+    ) { fields throws(WireError) in .leaderChanges(after: try fields.number("after")) }
 }
 
 extension LeaderChangePage: Report {
-    var nextPage: Query? { hasMore ? changes.last.map { .history(after: $0.number) } : nil }
+    var nextPage: Query? { hasMore ? changes.last.map { .leaderChanges(after: $0.number) } : nil }
 
     init(_ fields: FieldReader) throws(WireError) {
         self.init(changes: try fields.list("changes"), hasMore: try fields.flag("more"))

@@ -26,7 +26,7 @@ extension Command {
             examples: ["raftctl history"])
     ) { context in
         let client = try context.connect()
-        let targets = try client.replies(to: .history(after: 0), until: context.deadline)
+        let targets = try client.replies(to: .leaderChanges(after: 0), until: context.deadline)
         guard let timeline = client.configuration.timeline(of: targets) else {
             throw client.configuration.nobodyAnswers(within: context.timeout)
         }

@@ -70,7 +70,7 @@ struct ClusterWatch {
         var elected: Instant?
         if let leader = change.leader, let index = client.index(of: leader) {
             let targets = try client.replies(
-                to: .history(after: 0), ofPeersAt: [index], until: .now + context.timeout)
+                to: .leaderChanges(after: 0), ofPeersAt: [index], until: .now + context.timeout)
             elected =
                 client.configuration.timeline(of: targets)?.tenures
                 .last { $0.leadership.leader == leader && $0.leadership.term == change.term }?.since

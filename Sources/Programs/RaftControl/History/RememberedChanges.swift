@@ -25,7 +25,7 @@ extension RememberedChanges {
     /// back. So the changes to no leader at the end are left out.
     init(of peer: NodeID, _ pages: [PeerQuery.Received]) {
         var changes = pages.flatMap { received -> [Change] in
-            guard case .history(let page) = received.reply else { return [] }
+            guard case .leaderChanges(let page) = received.reply else { return [] }
             return page.changes.map { change in
                 Change(
                     term: change.term, leader: change.leader, cause: change.cause,

@@ -100,7 +100,7 @@ final class ClusterSite {
                 kind, client.query(.paths, isWatched ? .calm : policy), isRepeated: isWatched,
                 at: now)
         case .metrics: questions.begin(kind, client.query(.metrics(after: 0)), at: now)
-        case .history: questions.begin(kind, client.query(.history(after: 0)), at: now)
+        case .history: questions.begin(kind, client.query(.leaderChanges(after: 0)), at: now)
         }
     }
 
