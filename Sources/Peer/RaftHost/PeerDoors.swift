@@ -39,10 +39,14 @@ package struct PeerDoors: ~Copyable {
         if let file = addresses?.configuration.asListed { putUpSignpost(for: file) }
     }
 
+    /// Forgets the descriptors of the last wait.
+    package mutating func beginWait() { watched.removeAll() }
+
+    /// Adds one of the host's descriptors to the next wait.
+    package mutating func watch(_ descriptor: CInt?) { watched.add(descriptor) }
+
     /// Waits for an input of the peer, for one of the host's descriptors, or for the deadline.
-    package mutating func wait(for others: [CInt?], until deadline: Instant) throws(HostFailure) {
-        watched.removeAll()
-        for descriptor in others { watched.add(descriptor) }
+    package mutating func wait(until deadline: Instant) throws(HostFailure) {
         watched.add(disk.descriptor)
         watched.add(snapshots.descriptor)
         for descriptor in lookups.descriptors { watched.add(descriptor) }
@@ -60,12 +64,13 @@ package struct PeerDoors: ~Copyable {
 
     /// Takes the resolved names, the news about the files, and a finished snapshot.
     package mutating func takeResults() -> [ServerInput] {
-        let findings = addresses?.look(heard: sockets.lastHeard, at: .now) ?? []
+        let now = Instant.now
+        let findings = addresses?.look(heard: sockets.lastHeard, at: now) ?? []
         var inputs = findings.compactMap { act(on: $0) }
-        inputs += lookups.answers() + disk.advance(to: .now)
+        inputs += lookups.answers() + disk.advance(to: now)
         if let input = recordSaved.take() { inputs.append(input) }
-        if .now >= nextWallClock {
-            nextWallClock = .now + .seconds(10)
+        if now >= nextWallClock {
+            nextWallClock = now + .seconds(10)
             inputs.append(.wallClock(secondsSince2026: WallClock.secondsSince2026))
         }
         if isReady(snapshots.descriptor), let result = snapshots.next() { inputs.append(result) }

@@ -30,8 +30,8 @@ extension MembersPolicy {
     }
 
     /// Whether no change can be due; this is nearly always so, and must be quick to see.
-    func isAsWished(_ node: RaftNode, _ circumstances: Circumstances) -> Bool {
-        let (peers, members) = (circumstances.file.peers, node.record?.members ?? [])
+    func isAsWished(_ node: RaftNode, _ file: ClusterFile, _ digest: ConfigurationDigest) -> Bool {
+        let (peers, members) = (file.peers, node.record?.members ?? [])
         guard node.learners.isEmpty, node.membership.members.count == peers.count,
             node.membership.vacancies.isEmpty
         else { return false }
@@ -45,7 +45,7 @@ extension MembersPolicy {
                 && members[index].priority == peer.priority
         }
         // Behind routers, each file has addresses of its own, for good.
-        let layout = circumstances.digest.layout
+        let layout = digest.layout
         return isSame || 1 + contacts.values.count { $0.file?.layout == layout } <= peers.count / 2
     }
 

@@ -143,9 +143,13 @@ package struct MembersPolicy: Hashable, Sendable {
         return orders
     }
 
-    /// Whether ``decide(_:_:using:)`` has nothing to do, as for a follower that hears its leader.
-    package func isAtRest(_ node: RaftNode) -> Bool {
-        search == nil && wait == nil && deadline == nil && !node.isLeader && !node.isBarred
+    /// Whether ``decide(_:_:using:)`` has nothing to do: this peer hears a leader, or leads the
+    /// members that its file has.
+    package func isAtRest(_ node: RaftNode, _ file: ClusterFile, _ digest: ConfigurationDigest)
+        -> Bool
+    {
+        guard search == nil, wait == nil, deadline == nil, !node.isBarred else { return false }
+        return !node.isLeader || Phase(of: node) == .member && isAsWished(node, file, digest)
     }
 
     /// The next steps; the generator draws the id of a new history.
@@ -164,7 +168,7 @@ package struct MembersPolicy: Hashable, Sendable {
             guard leads, hasDiskOfEveryPeer(node, at: circumstances.now) else { return [] }
             let outlook = Outlook(self, node, circumstances)
             return [.write(outlook.firstRecord(of: circumstances.file.peers, using: &generator))]
-        case .member where leads && isAsWished(node, circumstances):
+        case .member where leads && isAsWished(node, circumstances.file, circumstances.digest):
             wait = nil
             return []
         case .member where leads: return follow(Outlook(self, node, circumstances).nextChange())

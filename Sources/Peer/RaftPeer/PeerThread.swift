@@ -72,7 +72,9 @@ struct PeerThread: Host, ~Copyable {
 
     mutating func wait(until deadline: Instant) throws(HostFailure) {
         flushJobs()
-        try doors.wait(for: [mailbox.descriptor], until: deadline)
+        doors.beginWait()
+        doors.watch(mailbox.descriptor)
+        try doors.wait(until: deadline)
     }
 
     /// Wakes the state machine's thread once in a turn, after the datagrams and the save have left.

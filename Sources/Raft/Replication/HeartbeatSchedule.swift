@@ -43,7 +43,7 @@ struct HeartbeatSchedule: Hashable, Sendable {
     /// Notes that a round was sent, and schedules the next one.
     mutating func noteSent(_ round: Int, at now: Instant, _ period: Duration) {
         let other = next[next.count - 1 - round]
-        let excess = max(other - now - period / 2, .zero)
+        let excess = max(other - now - period.half, .zero)
         let drift = next.count == 1 ? .zero : min(excess, HeartbeatSchedule.longestDrift)
         next[round] = now + period + drift
     }

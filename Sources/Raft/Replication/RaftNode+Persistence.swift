@@ -84,7 +84,7 @@ extension RaftNode {
     mutating func oweReply(upTo last: LogIndex, _ step: inout Step) {
         guard let following = role.follower?.following else { return }
         let since = following.owed?.since ?? step.now
-        let isLate = step.now - since >= timing.heartbeatInterval / 2
+        let isLate = step.now - since >= timing.heartbeatInterval.half
         role.follower?.following?.owed = OwedReply(
             request: HeldRequest(of: step), last: max(last, following.owed?.last ?? last),
             since: isLate ? step.now : since)

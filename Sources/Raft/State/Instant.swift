@@ -49,4 +49,7 @@ extension Duration {
 
     /// The duration in whole milliseconds; fractions are cut off.
     public var milliseconds: Int64 { microseconds / 1_000 }
+
+    /// Half of the duration, without a division, which is slow.
+    var half: Duration { Duration(attoseconds: attoseconds >> 1) }
 }

@@ -41,7 +41,7 @@ extension RaftServer {
         members.watch(node, at: turn.now)
         followOrders(&turn)
         let decisions =
-            members.isAtRest(node)
+            members.isAtRest(node, settings.file, digest)
             ? [] : members.decide(node, circumstances(at: turn.now), using: &turn.generator)
         for decision in decisions { carryOut(decision, &turn) }
         if members.isChanging(node) { followOrders(&turn) }

@@ -58,7 +58,9 @@ struct MemoryKeeper: Hashable, Sendable {
     }
 
     mutating func noteSent(_ message: Message, to peer: NodeID) {
-        if message.isPromise { told[peer] = max(told[peer] ?? .zero, message.term) }
+        if message.isPromise, told[peer].map({ $0 < message.term }) ?? true {
+            told[peer] = message.term
+        }
     }
 
     /// Completes the reply to a probe by what this peer remembers of the receiver.

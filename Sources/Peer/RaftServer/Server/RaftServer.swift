@@ -212,9 +212,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     package mutating func finish<Generator: RandomNumberGenerator>(
         _ turn: inout Turn, using generator: inout Generator
     ) {
-        if let lent = turn.secrets.source.take(), let advanced = lent as? Generator {
-            generator = advanced
-        }
+        if let lent = turn.secrets.source.take() { Self.takeBack(&generator, from: lent) }
         advanceLifecycle(&turn)
         serveClients(&turn)
         noteCatchUp()
@@ -222,6 +220,14 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         health.update(node, peers, &turn)
         if let change = promise.update(for: node) { turn.save(change) }
         turn.output.actions.memory = memory.keep(node, at: turn.now)
+    }
+
+    /// A function of its own, because the cast looks up a type when its function begins.
+    @inline(never)
+    private static func takeBack<Generator>(
+        _ generator: inout Generator, from lent: any RandomNumberGenerator
+    ) {
+        generator = lent as? Generator ?? generator
     }
 
     /// Takes one step of the algorithm, and returns the outcome of a proposed command, if any.

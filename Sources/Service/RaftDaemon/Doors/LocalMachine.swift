@@ -67,12 +67,14 @@ struct LocalMachine: DaemonHost, ~Copyable {
     mutating func wait(until deadline: Instant) throws(HostFailure) {
         due = deadline.orEarlier(guardDoor.deadline).orEarlier(storeDoor.deadline)
             .orEarlier(reader.deadline).orEarlier(watchdog.deadline)
-        try doors.wait(
-            for: [
-                signals.descriptor, guardDoor.descriptor, storeDoor.descriptor, lister.descriptor,
-                reader.descriptor, network.descriptor,
-            ],
-            until: due)
+        doors.beginWait()
+        doors.watch(signals.descriptor)
+        doors.watch(guardDoor.descriptor)
+        doors.watch(storeDoor.descriptor)
+        doors.watch(lister.descriptor)
+        doors.watch(reader.descriptor)
+        doors.watch(network.descriptor)
+        try doors.wait(until: due)
     }
 
     mutating func nextFromNetwork() throws(HostFailure) -> ServerInput? {
@@ -92,13 +94,12 @@ struct LocalMachine: DaemonHost, ~Copyable {
         if doors.isReady(network.descriptor) { inputs += network.look() }
         inputs += gates.look(at: now)
         watchdog.advance(at: now)
-        let isDue = now >= due
-        if isDue || doors.isReady(guardDoor.descriptor) {
+        if guardDoor.deadline.map({ now >= $0 }) == true || doors.isReady(guardDoor.descriptor) {
             inputs += guardDoor.advance(sparing: hook.process)
         }
         if inputs.contains(where: \.isEndOfCommand) { log.followsCommand = true }
         inputs += results
-        if isDue || doors.isReady(storeDoor.descriptor) {
+        if now >= due || doors.isReady(storeDoor.descriptor) {
             inputs += storeDoor.receive(
                 from: { $0.isPrivileged || guardDoor.hasStarted($0) },
                 isCommand: { guardDoor.hasStarted($0) && $0.isKillable })
