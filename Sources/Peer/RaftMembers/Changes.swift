@@ -57,9 +57,15 @@ extension MembersPolicy {
         }
     }
 
-    /// The first record of a directory of an earlier version whose peer was alone.
+    /// Whether the node has the directory of an earlier version whose peer was alone.
     ///
     /// That peer needs a history before it meets newcomers, which may have founded a cluster.
+    package func needsSoleRecord(_ node: RaftNode, remembered members: [NodeID]) -> Bool {
+        !node.hasRecord && node.disk != nil && members == [node.id]
+            && node.durable.votingRights != nil && node.storage == .writable
+    }
+
+    /// The first record of such a peer.
     package func soleRecord(
         of node: RaftNode, _ circumstances: Circumstances,
         using generator: inout some RandomNumberGenerator

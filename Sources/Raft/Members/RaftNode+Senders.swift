@@ -42,6 +42,13 @@ extension RaftNode {
         return true
     }
 
+    /// Whether a peer whose file has other ids may be heard.
+    ///
+    /// If both take their files for the membership, their majorities may share no peer.
+    package func admitsOtherIDs(from standing: Standing?) -> Bool {
+        disk != nil && (hasRecord || standing?.history != nil)
+    }
+
     /// Whether a peer is in this one's history, or is a founder that only lacks the first record.
     package func sharesHistory(with peer: NodeID, _ standing: Standing) -> Bool {
         guard let record, standing.history == nil else {

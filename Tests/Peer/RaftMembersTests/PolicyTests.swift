@@ -67,6 +67,31 @@ struct PolicyTests {
     }
 
     @Test(
+        "an empty peer may found a cluster only if its file allows it, and it hears no history",
+        arguments: [false, true], [false, true])
+    func mayFound(isAllowed: Bool, hearsHistory: Bool) {
+        var bench = Bench(isEmpty: true)
+        bench.file.mayBootstrap = isAllowed
+        if hearsHistory {
+            let elder = Standing(disk: 9, history: 8)
+            _ = bench.policy.sight(NodeID(9), at: Bench.address(9), elder, bench.node, bench.now)
+        }
+        #expect(bench.search(among: [:]) == (isAllowed ? [] : [.report(.awaitsCluster)]))
+        #expect(bench.node.mayBootstrap == (isAllowed && !hearsHistory))
+    }
+
+    @Test(
+        "a leader applies a reloaded file, unless it keeps no member",
+        arguments: [([1, 2], true), ([3, 4, 5], true), ([4, 5], false)] as [([UInt64], Bool)])
+    func reloadedFile(_ ids: [UInt64], _ isApplied: Bool) {
+        var bench = Bench()
+        bench.lead([2: bench.file, 3: bench.file])
+        let outcome = bench.policy.outcome(
+            of: Bench.file(ids), bench.node, address: { bench.file[$0]?.address }, at: bench.now)
+        #expect((outcome == .applied) == isApplied)
+    }
+
+    @Test(
         "a stranger matters by its disk and its history, and never stops a member",
         arguments: [
             (Standing(disk: 2, history: 7), Stranger.Kind.member),

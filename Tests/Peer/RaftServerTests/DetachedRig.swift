@@ -22,9 +22,9 @@ struct DetachedRig {
     /// The messages that the other peers have not seen yet.
     private var sent: [Envelope] = []
 
-    /// The settings of a fixed cluster of this size.
+    /// The settings of a cluster of this size.
     static func settings(peers: UInt64 = 3) -> ServerSettings {
-        ServerSettings(cluster: "demo", id: NodeID(1), peers: (1...peers).map { Rig.peer($0) })
+        Rig.settings(peers: (1...peers).map(Rig.peer))
     }
 
     init(_ settings: ServerSettings = settings(), log: Log = Log()) {
@@ -114,9 +114,10 @@ struct DetachedRig {
     }
 
     private mutating func hear(_ message: Message, from peer: NodeID, sequence: UInt64) {
+        var introduction = server.peer.introduction
+        introduction.standing?.disk = Rig.disk(peer.number)
         let datagram = Datagram.peer(
-            from: peer, to: NodeID(1), sequence: sequence, message,
-            configuration: server.peer.digest)
+            from: peer, to: NodeID(1), sequence: sequence, message, configuration: introduction)
         let bytes = (try? Rig.codec.encode(datagram, maximumBytes: .max)) ?? []
         take(.peer(.datagram(ArrivedDatagram(bytes, from: Rig.endpoint(peer.number)))))
     }

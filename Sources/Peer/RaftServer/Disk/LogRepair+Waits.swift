@@ -15,18 +15,16 @@ extension LogRepair {
     }
 
     /// The peers to wait for; empty if the damaged log is no longer needed.
-    func waits(of node: RaftNode, _ record: MembershipRecord?, _ memory: ClusterMemory)
-        -> [NodeID: Wait]
-    {
+    func waits(of node: RaftNode, _ memory: ClusterMemory) -> [NodeID: Wait] {
         // A peer saves a term before any entry.
         guard !node.durable.isEmpty else { return [:] }
-        return record.map { waits(of: node, under: $0) } ?? waits(ofFixed: node, memory)
+        return node.record.map { waits(of: node, under: $0) } ?? waits(ofFixed: node, memory)
     }
 
     // MARK: With a record
 
     private func waits(of node: RaftNode, under record: MembershipRecord) -> [NodeID: Wait] {
-        let answers = answers(to: node, under: record)
+        let answers = answers(to: node)
         guard
             !answers.values.contains(where: { $0.message.hasAllCommitted(upTo: node.durable.term) })
         else { return [:] }
@@ -51,7 +49,7 @@ extension LogRepair {
     // MARK: In a fixed cluster
 
     private func waits(ofFixed node: RaftNode, _ memory: ClusterMemory) -> [NodeID: Wait] {
-        let answers = answers(to: node, under: nil).mapValues(\.message)
+        let answers = answers(to: node).mapValues(\.message)
         // A leader of this peer's term or a later one has every entry that this peer helped commit.
         let isLed = answers.values.contains { $0.isLeader && $0.term >= node.durable.term }
         var waits: [NodeID: Wait] = [:]

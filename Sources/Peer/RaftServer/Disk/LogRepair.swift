@@ -62,9 +62,9 @@ struct LogRepair: Hashable, Sendable {
     }
 
     /// The recent replies of the other peers; with a record, only those of the members' own disks.
-    func answers(to node: RaftNode, under record: MembershipRecord?) -> [NodeID: Reply] {
+    func answers(to node: RaftNode) -> [NodeID: Reply] {
         replies.filter { peer, reply in
-            guard let record else { return node.others.contains(peer) }
+            guard let record = node.record else { return node.others.contains(peer) }
             return reply.standing?.history == record.history
                 && record.counts(peer, disk: reply.standing?.disk)
         }
@@ -82,16 +82,16 @@ struct LogRepair: Hashable, Sendable {
 extension RaftServer {
     /// The peers that this peer waits for before it may vote.
     var awaitedPeers: [NodeID] {
-        if let repair { return repair.waits(of: node, node.record, memory.memory).keys.sorted() }
+        if let repair { return repair.waits(of: node, memory.memory).keys.sorted() }
         guard !node.isMember, node.record?[node.id]?.votes == true else { return node.awaitedPeers }
         return node.others.filter { peers.lastContact(of: $0) == nil }
     }
 
     /// Replaces the damaged log as soon as the others' replies allow it.
     mutating func advanceRepair(_ turn: inout Turn) {
-        guard let repair, repair.waits(of: node, node.record, memory.memory).isEmpty else { return }
+        guard let repair, repair.waits(of: node, memory.memory).isEmpty else { return }
         self.repair = nil
-        let logs = repair.answers(to: node, under: node.record).map(\.value.message.lastLog)
+        let logs = repair.answers(to: node).map(\.value.message.lastLog)
         let newest = logs.max() ?? .zero
         turn.save(node.replaceLostLog(reaching: newest))
         reportStorage(&turn)
@@ -102,7 +102,7 @@ extension RaftServer {
     mutating func askForLogs(_ turn: inout Turn) {
         guard var repair else { return }
         let sequence = repair.beginRound(of: node, at: turn.now)
-        let waits = repair.waits(of: node, node.record, memory.memory)
+        let waits = repair.waits(of: node, memory.memory)
         turn.note(repair.report(waits, isRecorded: node.hasRecord, at: turn.now))
         self.repair = repair
         var probe = Probe(term: node.durable.term)

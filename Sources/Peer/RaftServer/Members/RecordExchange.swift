@@ -63,9 +63,7 @@ extension RaftServer {
 
     /// Gives a history to a directory of an earlier version whose peer was alone.
     mutating func recordSoleMembership(_ turn: inout Turn) {
-        guard !node.hasRecord, node.disk != nil, memory.memory.members == [node.id],
-            node.durable.votingRights != nil, canSave
-        else { return }
+        guard members.needsSoleRecord(node, remembered: memory.memory.members) else { return }
         let record = members.soleRecord(
             of: node, circumstances(at: turn.now), using: &turn.generator)
         use(node.isLeader ? .write(record) : .take(record), &turn)

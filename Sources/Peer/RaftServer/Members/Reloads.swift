@@ -76,16 +76,14 @@ extension RaftServer {
         _ file: ClusterFile, of change: ConfigurationChange, _ turn: inout Turn
     ) {
         var change = change
-        let isAllNew = !file.peers.contains { new in
-            settings.peers.contains { $0.address == new.address }
-        }
-        if file != settings.file {
-            reloads.hurriesUntil = isAllNew ? turn.now + .seconds(600) : .zero
-        }
         guard file != settings.file else {
             change.file = nil
             return accept(change, &turn)
         }
+        let isAllNew = !file.peers.contains { new in
+            settings.peers.contains { $0.address == new.address }
+        }
+        reloads.hurriesUntil = isAllNew ? turn.now + .seconds(600) : .zero
         switch members.outcome(of: file, node, address: address, at: turn.now) {
         case .applied: use(file, &turn)
         case .postponed:

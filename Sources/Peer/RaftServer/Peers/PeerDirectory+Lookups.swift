@@ -15,17 +15,15 @@ extension PeerDirectory {
 
     /// Looks a name up at once, because the peer may have moved to another machine.
     mutating func lookUpAgain(_ id: NodeID, at now: Instant) {
-        guard self[id]?.pausedAt != nil else { return }
-        self[id]?.pausedAt = now
-        self[id]?.pause = .zero
+        self[id]?.lookups.pause(for: .zero, from: now)
     }
 
-    /// Orders the look-ups that are due; without a leader, silent peers are needed sooner.
+    /// Orders the look-ups that are due.
     mutating func startLookups(isLed: Bool, _ turn: inout Turn) {
         let now = turn.now
         let due = entries.filter { $0.dueAt(isLed: isLed).map { now >= $0 } ?? false }.map(\.id)
         for id in due {
-            self[id]?.pausedAt = nil
+            self[id]?.lookups.begin()
             self[id]?.tryOtherName()
             turn.output.actions.lookups.append(id)
             turn.output.actions.names[id] = address(of: id)
@@ -66,21 +64,17 @@ extension PeerDirectory {
             ?? false
     }
 
-    /// Ends a look-up; each pause before the next one is twice as long as the last.
     private mutating func endLookup(of id: NodeID, at now: Instant) -> Int? {
         // A reload or a record may have replaced the name by an address, which no look-up corrects.
         guard let index = index(of: id), entries[index].isName else { return nil }
-        if entries[index].pausedAt == nil {
-            let pause = min(max(entries[index].pause * 2, Self.patience), Self.longestPause)
-            (entries[index].pausedAt, entries[index].pause) = (now, pause)
-        }
+        entries[index].lookups.end(at: now)
         return index
     }
 }
 
 extension PeerDirectory.Entry {
     mutating func postponeLookup(at now: Instant) {
-        if pausedAt != nil, !endpoints.isEmpty { (pausedAt, pause) = (now, PeerDirectory.patience) }
+        if !endpoints.isEmpty { lookups.pause(for: PeerDirectory.patience, from: now) }
     }
 
     /// Whether its addresses are configured, or it was just heard.
@@ -90,13 +84,12 @@ extension PeerDirectory.Entry {
 
     /// Turns from the record's address to the file's name or back, because the peer is silent.
     fileprivate mutating func tryOtherName() {
-        guard let other = outdated, other.endpoint == nil, pause > .zero else { return }
+        guard let other = outdated, other.endpoint == nil, !lookups.isUrgent else { return }
         outdated = ClusterFile.Peer(id: id, address: address, endpoint: nil)
         address = other.address
     }
 
     fileprivate func dueAt(isLed: Bool) -> Instant? {
-        guard isName, let pausedAt, !isFormer || pause == .zero else { return nil }
-        return pausedAt + (isLed ? pause : min(pause, PeerDirectory.patience))
+        isName && (!isFormer || lookups.isUrgent) ? lookups.deadline(isLed: isLed) : nil
     }
 }

@@ -9,9 +9,6 @@ struct PeerDirectory: Hashable, Sendable {
     /// How long a peer must have been silent before its name is looked up again.
     static let patience = Duration.seconds(1)
 
-    /// The longest pause between two look-ups of a name, while there is a leader.
-    static let longestPause = Duration.seconds(5)
-
     /// How long the directory remembers a refusal, and a port that a router has changed.
     static let memory = Duration.seconds(3)
 
@@ -39,9 +36,7 @@ struct PeerDirectory: Hashable, Sendable {
         var detour: SocketAddress?
         /// When the log last said that a router has changed the port.
         var warned: Instant?
-        /// The start of the pause before the next look-up; `nil` while a look-up is under way.
-        var pausedAt: Instant?
-        var pause = Duration.zero
+        var lookups: LookupSchedule
     }
 
     /// Creates the directory for a socket of this family; no name has been looked up yet.
@@ -50,7 +45,7 @@ struct PeerDirectory: Hashable, Sendable {
         entries = peers.map { peer in
             Entry(
                 id: peer.id, address: peer.address, isName: peer.endpoint == nil,
-                endpoints: peer.endpoint.map { [$0] } ?? [], pausedAt: now)
+                endpoints: peer.endpoint.map { [$0] } ?? [], lookups: LookupSchedule(at: now))
         }
     }
 
@@ -143,7 +138,7 @@ struct PeerDirectory: Hashable, Sendable {
         let old = self[peer.id]
         var entry = Entry(
             id: peer.id, address: address, isName: endpoint == nil,
-            endpoints: endpoint.map { [$0] } ?? [], pausedAt: now)
+            endpoints: endpoint.map { [$0] } ?? [], lookups: LookupSchedule(at: now))
         if let old, old.address == address {
             entry = old
         } else if let old {

@@ -106,7 +106,7 @@ extension RaftServer {
             reply(.forbidden, to: client, &turn)
             return nil
         }
-        strangers.giveBack()
+        strangerBudget.giveBack()
         return .store(inquiry, client)
     }
 

@@ -31,7 +31,7 @@ extension RaftServer {
         guard !datagram.isTruncated else { throw .tooLong }
         // A peer that asks about a history does that as a client, from its own address.
         var speaker = codec.isQuery(datagram.bytes) ? nil : peers.peer(at: datagram.source)
-        guard speaker != nil || strangers.spend(at: turn.now) else { throw .tooMany }
+        guard speaker != nil || strangerBudget.spend(at: turn.now) else { throw .tooMany }
         if takeAnswer(datagram, &turn) { return nil }
         speaker = speaker ?? speakerBehindRouter(datagram, &turn)
         guard let proof = try prove(datagram, from: speaker, &turn) else { return nil }
@@ -85,7 +85,7 @@ extension RaftServer {
             // A client at a peer's address has not been charged for this datagram yet.
             let look = speaker == nil ? 0 : 1
             let page = query.asksForPage ? StrangerBudget.page : 0
-            guard strangers.spend(look + page, at: turn.now) else { throw .tooMany }
+            guard strangerBudget.spend(look + page, at: turn.now) else { throw .tooMany }
             guard let client = try admit(query, sequence, in: datagram, proof, &turn) else {
                 return nil
             }
@@ -155,13 +155,15 @@ extension RaftServer {
         _ other: ConfigurationDigest?, of peer: NodeID, _ turn: inout Turn
     ) throws(DropReason) {
         guard let other, !other.isSameFile(as: digest) || !mismatches.isEmpty else { return }
-        if let difference = digest.difference(of: other),
-            !digest.hasSameTiming(as: other) || areFixed(other, &turn)
-        {
-            if mismatches.configurations.insert(peer).inserted {
-                turn.note(.otherConfiguration(peer, difference))
+        if let difference = digest.difference(of: other) {
+            let hasSameTiming = digest.hasSameTiming(as: other)
+            if hasSameTiming, other.standing != nil { recordSoleMembership(&turn) }
+            guard hasSameTiming, node.admitsOtherIDs(from: other.standing) else {
+                if mismatches.configurations.insert(peer).inserted {
+                    turn.note(.otherConfiguration(peer, difference))
+                }
+                throw .otherConfiguration
             }
-            throw .otherConfiguration
         }
         if mismatches.configurations.remove(peer) != nil { turn.note(.sameConfiguration(peer)) }
         if other.layout == digest.layout {
@@ -169,12 +171,6 @@ extension RaftServer {
         } else if mismatches.layouts.insert(peer).inserted {
             turn.note(.otherLayout(peer))
         }
-    }
-
-    /// Whether this peer and the sender both take their files for the membership.
-    private mutating func areFixed(_ other: ConfigurationDigest, _ turn: inout Turn) -> Bool {
-        if other.standing != nil { recordSoleMembership(&turn) }
-        return node.disk == nil || !node.hasRecord && other.standing?.history == nil
     }
 
     /// Logs once that a peer is not heard because its cluster, and so its signature, has another
@@ -222,7 +218,7 @@ struct StrangerBudget: Hashable, Sendable {
     /// The size of the burst.
     static let burst = 256
 
-    /// The cost of a page of the history or of the metrics, on top of that of the query.
+    /// The cost of a page of the leader changes or of the metrics, on top of that of the query.
     static let page = 3
 
     /// The time until one more datagram is allowed: 2,000 a second.

@@ -18,7 +18,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var paths = PathTrials()
     var reloads = Reloads()
     var trust: PeerTrust
-    var strangers: StrangerBudget
+    var strangerBudget: StrangerBudget
     var mismatches = Mismatches()
     var requests = ClientRequests()
     var leaders = LeaderChanges()
@@ -101,7 +101,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         (members, exchange) = (MembersPolicy(for: node, at: now), RecordExchange(at: now))
         wallClock = WallClock(seconds: 0, read: now)
         trust = PeerTrust(settings, others: peers.ids, at: now, using: &generator)
-        strangers = StrangerBudget(at: now)
+        strangerBudget = StrangerBudget(at: now)
         repair = settings.logDamage.map { _ in LogRepair(at: now) }
         memory = MemoryKeeper(settings.memory, restoring: durable, others: peers.ids, at: now)
         promise = SavedPromise(settings.promiseSpan)

@@ -76,8 +76,6 @@ struct MembersOperator: Sendable {
 
     mutating func dropAgenda() { agenda = EventQueue() }
 
-    var hasAgenda: Bool { agenda.nextTime != nil }
-
     /// Runs for a number of milliseconds in this range.
     mutating func pass(_ range: ClosedRange<Int64>) {
         let end = now + chance.number(in: range) * 1_000
