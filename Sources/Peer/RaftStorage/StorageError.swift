@@ -114,7 +114,7 @@ extension StorageError.Damage: CustomStringConvertible {
         case .missing: "the file is missing"
         case .size(let size): "the file has a wrong size, \(size) bytes"
         case .header: "the beginning of the file is damaged"
-        case .revision: "both copies of the record are damaged"
+        case .revision: "both copies are damaged"
         case .members: "the list of members is damaged"
         case .snapshot: "the snapshot is damaged"
         case .entries: "the entries are damaged"

@@ -43,7 +43,7 @@ package enum Limits {
     /// The size limit of an answer about the store, in bytes: twice that of the whole store.
     package static let answerBytes = 8 << 20
 
-    /// The most pages of one reply: many times the metrics or the history of the largest cluster.
+    /// The most pages of one reply: many times the metrics or the leader changes of any cluster.
     package static let pages = 4_096
 
     /// The size limit of a snapshot, in bytes, so that a wrong number costs no memory.

@@ -1,7 +1,7 @@
 /// A client's operation on one key, with its result.
 ///
-/// Values are identified by strings; `nil` means that the key is missing. A history reveals most
-/// about the order of its changes if each change writes a unique value.
+/// Values are identified by strings; `nil` means that the key is missing. Operations reveal most
+/// about their order if each change writes a unique value.
 package struct KeyOperation: Hashable, Sendable {
     /// The state that the key must have had when the operation took effect.
     package enum Condition: Hashable, Sendable {

@@ -5,54 +5,54 @@
 package enum Linearizability {
     /// Looks for an order of all operations on one key that explains every answer.
     ///
-    /// - Parameter history: All operations on the key, which is missing at first, in any order.
-    /// - Returns: The shortest part of the history that no order explains; `nil` if the history is linearizable.
-    package static func contradiction(in history: [KeyOperation]) -> [KeyOperation]? {
-        guard !isExplained(history) else { return nil }
-        return simplified(shortestBeginning(of: history.sorted { $0.start < $1.start }))
+    /// - Parameter operations: All operations on the key, which is missing at first, in any order.
+    /// - Returns: The fewest of them that no order explains; `nil` if they are linearizable.
+    package static func contradiction(in operations: [KeyOperation]) -> [KeyOperation]? {
+        guard !isExplained(operations) else { return nil }
+        return simplified(shortestBeginning(of: operations.sorted { $0.start < $1.start }))
             .sorted { $0.start < $1.start }
     }
 
-    private static func isExplained(_ history: [KeyOperation]) -> Bool {
-        var search = LinearizationSearch(history)
+    private static func isExplained(_ operations: [KeyOperation]) -> Bool {
+        var search = LinearizationSearch(operations)
         return search.findsOrder()
     }
 
-    /// The prefix of the history up to the first impossible response.
-    private static func shortestBeginning(of history: [KeyOperation]) -> [KeyOperation] {
-        let answers = history.compactMap(\.end).sorted()
+    /// The operations up to the first impossible response.
+    private static func shortestBeginning(of operations: [KeyOperation]) -> [KeyOperation] {
+        let answers = operations.compactMap(\.end).sorted()
         var (first, last) = (0, answers.count - 1)
         while first < last {
             let middle = (first + last) / 2
-            let isExplained = isExplained(history.beginning(until: answers[middle]))
+            let isExplained = isExplained(operations.beginning(until: answers[middle]))
             if isExplained { first = middle + 1 } else { last = middle }
         }
-        return history.beginning(until: answers[first])
+        return operations.beginning(until: answers[first])
     }
 
     /// Removes operations that the contradiction does not need, in ever smaller chunks.
-    private static func simplified(_ history: [KeyOperation]) -> [KeyOperation] {
-        var (history, count) = (history, max(1, history.count / 2))
+    private static func simplified(_ operations: [KeyOperation]) -> [KeyOperation] {
+        var (operations, count) = (operations, max(1, operations.count / 2))
         while true {
             var start = 0
-            while start < history.count {
-                let range = start..<min(start + count, history.count)
-                let simpler = history.weakened(in: range)
-                if simpler != history, !isExplained(simpler) {
-                    start += count - (history.count - simpler.count)
-                    history = simpler
+            while start < operations.count {
+                let range = start..<min(start + count, operations.count)
+                let simpler = operations.weakened(in: range)
+                if simpler != operations, !isExplained(simpler) {
+                    start += count - (operations.count - simpler.count)
+                    operations = simpler
                 } else {
                     start += count
                 }
             }
-            if count == 1 { return history }
+            if count == 1 { return operations }
             count /= 2
         }
     }
 }
 
 extension [KeyOperation] {
-    /// The history as clients knew it at this time.
+    /// The operations as clients knew them at this time.
     fileprivate func beginning(until time: Int64) -> [KeyOperation] {
         filter { $0.start <= time }.compactMap { operation in
             guard let end = operation.end, end > time else { return operation }

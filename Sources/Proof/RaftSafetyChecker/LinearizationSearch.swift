@@ -52,17 +52,17 @@ struct LinearizationSearch {
 
     private var states: Set<State> = [State(value: missing)]
 
-    init(_ history: [KeyOperation]) {
-        var numbers = Self.numbers(in: history)
+    init(_ observed: [KeyOperation]) {
+        var numbers = Self.numbers(in: observed)
         numbers[nil] = Self.missing
-        let order = history.indices.flatMap { index in
-            let operation = history[index]
+        let order = observed.indices.flatMap { index in
+            let operation = observed[index]
             let question = [(operation.start, 0, Moment.question(index))]
             return question + (operation.end.map { [($0, 1, .answer(index))] } ?? [])
         }
         // A request sorts before a response with the same time.
         moments = order.sorted { ($0.0, $0.1) < ($1.0, $1.1) }.map(\.2)
-        operations = history.map { Operation($0, numbers) }
+        operations = observed.map { Operation($0, numbers) }
         for written in operations.compactMap(\.written) { writers[written, default: 0] += 1 }
         for case (let now, .question(let index)) in moments.enumerated()
         where operations[index].isAnswered {
@@ -191,7 +191,7 @@ struct LinearizationSearch {
     }
 
     /// A number for each value that an answer depends on, directly or through changes without an answer.
-    private static func numbers(in history: [KeyOperation]) -> [String?: Int] {
+    private static func numbers(in observed: [KeyOperation]) -> [String?: Int] {
         var numbers: [String?: Int] = [:]
         var open: [String?] = []
         func add(_ condition: KeyOperation.Condition) {
@@ -203,9 +203,9 @@ struct LinearizationSearch {
                 open.append(value)
             }
         }
-        for operation in history where operation.end != nil { add(operation.condition) }
+        for operation in observed where operation.end != nil { add(operation.condition) }
         var sources: [String?: [KeyOperation.Condition]] = [:]
-        for operation in history where operation.end == nil {
+        for operation in observed where operation.end == nil {
             guard case .value(let value) = operation.effect else { continue }
             sources[value, default: []].append(operation.condition)
         }

@@ -16,7 +16,7 @@ package enum RepairNote: Hashable, Sendable, CustomStringConvertible {
         case .tornTail(let file, let offset, let bytes):
             "\(file), byte \(offset): cut off \(bytes) bytes of a write that was interrupted"
         case .damagedCopy(let file, let offset):
-            "\(file), byte \(offset): a copy of the record is damaged and the other one is used; "
+            "\(file), byte \(offset): one copy is damaged and the other one is used; "
                 + "check the disk"
         }
     }
