@@ -90,6 +90,10 @@ struct Scenario {
     }
 
     /// Sets what the peer's owner knows about its standby.
+    mutating func keepEarlierPromises(of span: Duration) {
+        node.keepEarlierPromises(of: span, at: now)
+    }
+
     mutating func become(_ readiness: RaftNode.Readiness) { node.readiness = readiness }
 
     /// Takes one step, saves its change, and notifies the peer of the save.

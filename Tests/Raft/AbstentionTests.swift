@@ -1,0 +1,43 @@
+import Raft
+import Testing
+
+@Suite("A peer that abstains")
+struct AbstentionTests {
+    private func peer(that reason: Abstention) -> Scenario {
+        var peer = Scenario(under: .of())
+        switch reason {
+        case .damagedLog: peer.reconfigure(.storage(.damaged))
+        case .unwritableDisk: peer.reconfigure(.storage(.unwritable))
+        case .unsavedRecord: peer = Scenario(disk: 999, under: .of(), restoring: .empty)
+        case .notMember: peer = Scenario(disk: 999, under: .of())
+        case .barred: peer.reconfigure(.barred(true))
+        case .forgottenPromises: peer.step(.promisesForgotten)
+        case .outdatedFile:
+            peer = Scenario()
+            peer.doubtMembers()
+        case .earlierPromise: peer.keepEarlierPromises(of: .seconds(60))
+        }
+        return peer
+    }
+
+    @Test("names its reason, grants no vote, and asks for none", arguments: Abstention.allCases)
+    func neitherVotesNorStands(_ reason: Abstention) {
+        var peer = peer(that: reason)
+        #expect(peer.node.abstention == reason)
+        let asked = peer.wait(.seconds(1)).messages.filter {
+            if case .requestVote = $0.message { true } else { false }
+        }
+        #expect(asked == [])
+        let replies = peer.hear(.vote(9, for: 2), from: 2).messages(to: 2)
+        #expect(!replies.contains(.voted(true, 9)) && peer.disk.vote == nil)
+    }
+
+    @Test(
+        "enters no candidate's term if its disk is to blame",
+        arguments: [Abstention.damagedLog, .unwritableDisk, .unsavedRecord])
+    func savesNothing(_ reason: Abstention) {
+        var peer = peer(that: reason)
+        peer.now = peer.now + .seconds(1)
+        #expect(peer.hear(.vote(9, for: 2), from: 2) == .nothing)
+    }
+}
