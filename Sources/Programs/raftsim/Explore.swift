@@ -20,6 +20,9 @@ enum Explore {
     /// The name of `--transfers` in earlier releases.
     static let handOver = Flag("--hand-over", .none, "", isHidden: true)
     static let fresh = Flag("--fresh", .none, "the peers start with empty disks")
+    static let replace = Flag(
+        "--replace", .required("WHAT"),
+        "a joint consensus replaces a peer (the first by the last) or a disk (the last peer's)")
     static let thorough = Flag(
         "--thorough", .none, "expire each timer separately: slower, with the same number of states")
     static let seconds = Flag(
@@ -37,7 +40,7 @@ enum Explore {
             """,
         flags: [
             peers, terms, crashes, wipes, entries, snapshots, probing, transfers, handOver, fresh,
-            thorough, seconds, memory,
+            replace, thorough, seconds, memory,
         ], examples: ["raftsim explore --peers 3 --terms 2 --crashes 1"])
 
     /// Explores, prints what was found, and returns the exit status.
@@ -83,6 +86,17 @@ enum Explore {
         bounds.startsFresh = arguments.has(fresh)
         bounds.takesSnapshots = arguments.has(snapshots)
         bounds.isThorough = arguments.has(thorough)
+        bounds.replacement = try arguments.choice(replace)
+        guard let replacement = bounds.replacement else { return bounds }
+        guard bounds.wipes == 0, !bounds.startsFresh else {
+            throw UsageError("--replace goes with neither --wipes nor --fresh")
+        }
+        // A joint consensus needs a majority of the old disks.
+        let least = replacement == .disk ? 3 : 2
+        guard bounds.peers >= least else {
+            throw UsageError("--replace \(replacement.rawValue) needs at least \(least) peers")
+        }
+        if replacement == .disk { bounds.wipes = 1 }
         return bounds
     }
 

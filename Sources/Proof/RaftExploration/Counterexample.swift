@@ -78,6 +78,7 @@ extension Action {
         case .proposal: "peer \(peer) gets a command"
         case .snapshot: "peer \(peer) takes a snapshot"
         case .transfer(let other): "peer \(peer) is asked to hand over to peer \(other)"
+        case .write: "peer \(peer) writes a record"
         case .receive(let message): "peer \(peer) gets peer \(message.from)'s \(message.summary)"
         }
     }
@@ -94,15 +95,26 @@ extension Outcome {
         if action == .proposal { results.append("appends \(state.node.log.last)") }
         // Most replies are not logged, but they can be the point of a counterexample.
         if results.isEmpty { results = messages.map { "sends peer \($0.to) its \($0.summary)" } }
+        if let record = state.node.record {
+            let halves = record.phase == .joint ? [record.ids, record.nextIDs] : [record.ids]
+            results.append("counts " + halves.map { "\($0)" }.joined(separator: " and "))
+        }
         return results.joined(separator: "; ")
     }
 }
 
 extension InFlightMessage {
-    fileprivate var summary: String { "\(name), term \(content.term)" }
-
-    private var name: String {
+    fileprivate var summary: String {
         switch content {
+        case .rpc(let message, _): "\(message.name), term \(message.term)"
+        case .record(let record): "record \(record.version.number), term \(record.version.term)"
+        }
+    }
+}
+
+extension Message {
+    fileprivate var name: String {
+        switch self {
         case .requestVote(let request): request.isPreVote ? "pre-vote request" : "vote request"
         case .requestVoteReply(let reply):
             "\(reply.isGranted ? "grant" : "refusal") of a \(reply.isPreVote ? "pre-vote" : "vote")"

@@ -33,6 +33,9 @@ package enum Explorer {
         /// Whether peers take snapshots, at any time.
         package var takesSnapshots = false
 
+        /// The change of the members; `nil` if they are fixed. Only `.disk` has a wipe, and needs one.
+        package var replacement: Replacement?
+
         /// Whether each instant gets its own date even if a shared date would do.
         ///
         /// This is slower, and reaches the same number of states.
@@ -108,6 +111,7 @@ extension Explorer.Bounds: CustomStringConvertible {
             (wipes > 0, "a lost disk"), (entries > 0, "entries up to \(entries)"),
             (takesSnapshots, "snapshots"), (isProbing, "probing"),
             (transfersLeadership, "handing over"), (startsFresh, "with empty disks"),
+            (replacement != nil, "a \(replacement?.rawValue ?? "") is replaced"),
             (isThorough, "all dates"),
         ]
         let more: String = options.filter { $0.isOn }.map { ", \($0.text)" }.joined()

@@ -18,6 +18,9 @@ struct PeerState: Hashable {
         let owner, term, commitIndex: Int
         let leads: Bool
 
+        /// The owner, or the next number for its new disk if disks have ids.
+        let machine: Int
+
         /// The terms of all entries for a leader, otherwise of the committed ones.
         let entryTerms: [Int]
     }
@@ -26,6 +29,7 @@ struct PeerState: Hashable {
         View(
             owner: node.id.index, term: Int(node.durable.term.number),
             commitIndex: Int(node.commitIndex.number), leads: node.isLeader,
+            machine: node.id.index + (node.hasRecord ? incarnation : 0),
             entryTerms: node.isLeader ? node.terms : node.committedTerms)
     }
 }
@@ -35,6 +39,7 @@ struct Disk: Hashable {
     var state = DurableState.empty
     var snapshot: Snapshot?
     var log = Log()
+    var record: MembershipRecord?
 
     mutating func write(_ change: DurableChange) {
         state = change.state ?? state
@@ -49,9 +54,14 @@ struct Vote: Hashable {
 }
 
 struct InFlightMessage: Hashable {
+    enum Content: Hashable {
+        case rpc(Message, Standing?)
+        case record(MembershipRecord)
+    }
+
     let from: NodeID
     let to: NodeID
-    let content: Message
+    let content: Content
 
     /// The incarnation of the peer that sent the request; a reply belongs to the same incarnation.
     let incarnation: Int
@@ -73,6 +83,8 @@ enum Action: Hashable {
     case snapshot
     /// It is asked to hand over.
     case transfer(to: NodeID)
+    /// It is ordered to write a record, if it leads.
+    case write
     /// A message arrives.
     case receive(InFlightMessage)
 }

@@ -1,4 +1,5 @@
 import Raft
+import RaftWire
 
 /// Applies actions to one peer, and enumerates their possible outcomes.
 struct SuccessorGenerator {
@@ -18,72 +19,105 @@ struct SuccessorGenerator {
 
     /// The peers before they have ever run.
     var newPeers: [PeerState] {
-        let voter = DurableState(term: .zero, vote: nil, votingRights: .unlimited)
-        return membership.members.map {
-            start($0, Disk(state: bounds.startsFresh ? .empty : voter))
-        }
+        membership.members.map { startAnew($0, isEmpty: bounds.startsFresh, incarnation: 0) }
     }
+
+    private var lastPeer: NodeID { NodeID(UInt64(bounds.peers)) }
 
     /// The actions that need no message.
     func actions(of id: NodeID) -> [Action] {
         let others = membership.members.filter { $0 != id }
-        return [.clock] + (bounds.crashes > 0 ? [.crash] : [])
-            + (bounds.wipes > 0 ? [.wipe] : [])
-            + (bounds.entries > 0 ? [.proposal] : [])
-            + (bounds.takesSnapshots ? [.snapshot] : [])
-            + (bounds.isProbing ? others.map { .refusal(by: $0) } : [])
-            + (bounds.transfersLeadership ? others.map { .transfer(to: $0) } : [])
+        let mayBeWiped = bounds.wipes > 0 && (bounds.replacement == nil || id == lastPeer)
+        let choices: [(isOn: Bool, actions: [Action])] = [
+            (bounds.crashes > 0, [.crash]), (mayBeWiped, [.wipe]),
+            (bounds.entries > 0, [.proposal]),
+            (bounds.takesSnapshots, [.snapshot]), (bounds.replacement != nil, [.write]),
+            (bounds.isProbing, others.map { .refusal(by: $0) }),
+            (bounds.transfersLeadership, others.map { .transfer(to: $0) }),
+        ]
+        return [.clock] + choices.filter(\.isOn).flatMap(\.actions)
     }
 
     /// All outcomes of an action within the bounds, except no-ops.
     func outcomes(of action: Action, to state: PeerState, datedAs datings: [RaftNode]) -> [Outcome]
     {
-        func steps(_ event: Event, answering request: InFlightMessage? = nil) -> [Outcome] {
-            datings.compactMap { step(state, $0, event, answering: request) }
+        func steps(_ input: Input, answering request: InFlightMessage? = nil) -> [Outcome] {
+            datings.compactMap { step(state, $0, input, answering: request) }
         }
-        return switch action {
-        case .clock: steps(.clockAdvanced)
-        case .crash: [restart(state)]
-        case .wipe: [wipe(state)]
-        case .refusal(let peer): steps(.connectionRefused(by: peer))
-        case .proposal: hasRoom(in: state.node) ? steps(.proposed(command: [])) : []
-        case .snapshot: steps(.snapshotTaken(state.node.snapshotOfTerms))
-        case .transfer(let peer): steps(.transferRequested(to: peer))
+        switch action {
+        case .clock: return steps(.event(.clockAdvanced))
+        case .crash: return [restart(state)]
+        case .wipe: return [wipe(state)]
+        case .refusal(let peer): return steps(.event(.connectionRefused(by: peer)))
+        case .proposal: return hasRoom(in: state.node) ? steps(.event(.proposed(command: []))) : []
+        case .snapshot: return steps(.event(.snapshotTaken(state.node.snapshotOfTerms)))
+        case .transfer(let peer): return steps(.event(.transferRequested(to: peer)))
+        case .write:
+            guard let record = state.node.record, let replacement = bounds.replacement else {
+                return []
+            }
+            return replacement.records(after: record, last: lastPeer).flatMap {
+                steps(.order(.write($0)))
+            }
         case .receive(let message):
-            timeAbstraction.sequences(of: message, to: state).flatMap {
-                steps(
-                    .received(message.content, from: message.from, sequence: $0), answering: message
-                )
+            switch message.content {
+            case .record(let record): return steps(.order(.take(record)))
+            case .rpc(let rpc, let standing):
+                return timeAbstraction.sequences(of: message, to: state).flatMap {
+                    let event = Event.received(rpc, from: message.from, sequence: $0)
+                    return steps(.event(event, standing), answering: message)
+                }
             }
         }
     }
 
+    private enum Input {
+        case event(Event, Standing? = nil)
+        case order(Reconfiguration)
+    }
+
+    private func give(_ input: Input, to node: inout RaftNode) -> Output {
+        let now = TimeAbstraction.now
+        return switch input {
+        case .event(.received(let message, let peer, let sequence), let standing?):
+            transition.receive(&node, message, peer, standing, sequence, now)
+        case .event(let event, _): transition.handle(&node, event, now)
+        case .order(let order): transition.reconfigure(&node, order, now)
+        }
+    }
+
     private func step(
-        _ state: PeerState, _ dated: RaftNode, _ event: Event, answering request: InFlightMessage?
+        _ state: PeerState, _ dated: RaftNode, _ input: Input, answering request: InFlightMessage?
     ) -> Outcome? {
         var node = dated
         var disk = state.disk
         var observations: [Observation] = []
         var envelopes: [Envelope] = []
-        var events = [event]
-        while !events.isEmpty {
-            let output = transition.handle(&node, events.removeFirst(), TimeAbstraction.now)
+        var inputs = [input]
+        while !inputs.isEmpty {
+            let output = give(inputs.removeFirst(), to: &node)
             observations += output.observations
             envelopes += output.requests
             envelopes +=
                 output.release { change in
                     disk.write(change)
-                    events.append(.persisted(change))
+                    inputs.append(.event(.persisted(change)))
                 }.replies
+            if inputs.isEmpty, !node.isRecordSaved, let record = node.record {
+                disk.record = record
+                inputs.append(.order(.saved(record)))
+            }
             // As its server does: a leader begins its term with an entry, if any log has one.
-            if events.isEmpty, node.lacksOwnEntry, hasRoom(in: node) {
-                events.append(.proposed(command: []))
+            if inputs.isEmpty, node.lacksOwnEntry, hasRoom(in: node) {
+                inputs.append(.event(.proposed(command: [])))
             }
         }
         guard node.durable.term.number <= UInt64(bounds.terms) else { return nil }
         if envelopes.isEmpty, disk == state.disk, node == dated { return nil }
         var invariants = Invariants()
-        invariants.check(from: dated, to: node, by: event, at: TimeAbstraction.now)
+        if case .event(let event, _) = input {
+            invariants.check(from: dated, to: node, by: event, at: TimeAbstraction.now)
+        }
         invariants.check(node)
         for envelope in envelopes { invariants.check(envelope, from: node) }
         var outcome = Outcome(
@@ -91,10 +125,16 @@ struct SuccessorGenerator {
                 node: timeAbstraction.undated(node), disk: disk, incarnation: state.incarnation),
             messages: envelopes.map {
                 InFlightMessage(
-                    from: node.id, to: $0.to, content: $0.message.undated,
+                    $0.message, from: node, to: $0.to,
                     incarnation: $0.message.isReply ? request?.incarnation ?? 0 : state.incarnation)
             },
             observations: observations, violations: invariants.broken)
+        // The writer's copy may arrive at any time, so it stands for those that others pass on.
+        if case .order(.write) = input, let record = node.record {
+            outcome.messages += membership.members.filter { $0 != node.id }.map {
+                InFlightMessage(from: node.id, to: $0, content: .record(record), incarnation: 0)
+            }
+        }
         keepVote(of: state, &outcome)
         return outcome
     }
@@ -103,17 +143,38 @@ struct SuccessorGenerator {
         node.log.last.index.number < UInt64(bounds.entries)
     }
 
-    private func start(_ id: NodeID, _ disk: Disk) -> PeerState {
-        let node = transition.start(
-            id, membership, timing, disk.state, disk.log, disk.snapshot, TimeAbstraction.now)
-        return PeerState(node: timeAbstraction.undated(node), disk: disk)
+    private func start(_ id: NodeID, _ disk: Disk, incarnation: Int) -> PeerState {
+        var chance = Explorer.ConstantChance()
+        let now = TimeAbstraction.now
+        let node =
+            disk.record == nil
+            ? transition.start(id, membership, timing, disk.state, disk.log, disk.snapshot, now)
+            : RaftNode(
+                id, disk: Explorer.Replacement.disk(of: id, incarnation: incarnation),
+                file: membership, record: disk.record, timing: timing, limits: Limits.replication,
+                restoring: disk.state, log: disk.log, snapshot: disk.snapshot, at: now,
+                using: &chance)
+        return PeerState(node: timeAbstraction.undated(node), disk: disk, incarnation: incarnation)
+    }
+
+    /// Starts a peer on a new disk; with a record, it has saved the first one and heard the others.
+    private func startAnew(_ id: NodeID, isEmpty: Bool, incarnation: Int) -> PeerState {
+        let voter = DurableState(term: .zero, vote: nil, votingRights: .unlimited)
+        guard let record = bounds.replacement?.firstRecord(among: membership.members) else {
+            return start(id, Disk(state: isEmpty ? .empty : voter), incarnation: incarnation)
+        }
+        var state = start(id, Disk(state: voter, record: record), incarnation: incarnation)
+        for peer in membership.members where peer != id {
+            let disk = Explorer.Replacement.disk(of: peer, incarnation: 0)
+            _ = give(.order(.met(peer, disk: disk)), to: &state.node)
+        }
+        return state
     }
 
     private func restart(_ state: PeerState) -> Outcome {
         var outcome = Outcome(
-            state: start(state.node.id, state.disk),
+            state: start(state.node.id, state.disk, incarnation: state.incarnation),
             messages: will(of: state) + unsavedCandidacy(of: state))
-        outcome.state.incarnation = state.incarnation
         keepVote(of: state, &outcome)
         return outcome
     }
@@ -123,10 +184,12 @@ struct SuccessorGenerator {
     /// Only a lost vote for another peer matters, because the peer's own candidacy ends with
     /// its process.
     private func wipe(_ state: PeerState) -> Outcome {
+        let incarnation = min(state.incarnation + 1, bounds.wipes)
         var outcome = Outcome(
-            state: start(state.node.id, Disk()),
+            state: startAnew(state.node.id, isEmpty: true, incarnation: incarnation),
             messages: will(of: state) + unsavedCandidacy(of: state))
-        outcome.state.incarnation = min(state.incarnation + 1, bounds.wipes)
+        // With a record, a vote belongs to a disk.
+        guard bounds.replacement == nil else { return outcome }
         let durable = state.node.durable
         // A vote does not count if its candidate crashed before saving its own vote, and the
         // explorer cannot tell which votes those are.
@@ -144,8 +207,7 @@ struct SuccessorGenerator {
         guard node.isLeader else { return [] }
         let order = TimeoutNow(term: node.durable.term, leader: node.id, lease: nil)
         return node.others.map {
-            InFlightMessage(
-                from: node.id, to: $0, content: .timeoutNow(order), incarnation: state.incarnation)
+            InFlightMessage(.timeoutNow(order), from: node, to: $0, incarnation: state.incarnation)
         }
     }
 
@@ -163,8 +225,7 @@ struct SuccessorGenerator {
                     term: node.durable.term.next, candidate: node.id, lastLog: node.log.last,
                     isLeadershipTransfer: isTransfer)
                 return InFlightMessage(
-                    from: node.id, to: peer, content: .requestVote(request),
-                    incarnation: state.incarnation)
+                    .requestVote(request), from: node, to: peer, incarnation: state.incarnation)
             }
         }
     }
@@ -186,13 +247,19 @@ struct SuccessorGenerator {
     }
 }
 
-extension Message {
-    /// The message without its cause and its round trip, which the receiver's state leaves out too.
-    fileprivate var undated: Message {
-        guard case .appendEntries(let request) = self else { return self }
-        return .appendEntries(
-            AppendEntries(
-                term: request.term, leader: request.leader, previous: request.previous,
-                entries: request.entries, commit: request.commit, snapshot: request.snapshot))
+extension InFlightMessage {
+    /// An AppendEntries loses its cause and its round trip, which the receiver's state leaves out
+    /// too, and the version of the record, as on the wire.
+    fileprivate init(_ message: Message, from node: RaftNode, to peer: NodeID, incarnation: Int) {
+        var (message, standing) = (message, node.standing)
+        if case .appendEntries(let request) = message {
+            standing?.version = nil
+            message = .appendEntries(
+                AppendEntries(
+                    term: request.term, leader: request.leader, previous: request.previous,
+                    entries: request.entries, commit: request.commit, snapshot: request.snapshot))
+        }
+        self.init(
+            from: node.id, to: peer, content: .rpc(message, standing), incarnation: incarnation)
     }
 }

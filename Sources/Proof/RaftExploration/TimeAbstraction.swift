@@ -71,7 +71,9 @@ struct TimeAbstraction {
     /// peer lost its disk has a number from another incarnation.
     func sequences(of message: InFlightMessage, to state: PeerState) -> [UInt64] {
         let node = state.node
-        guard message.content.isReply else { return [node.sequence(at: Self.now)] }
+        guard case .rpc(let rpc, _) = message.content, rpc.isReply else {
+            return [node.sequence(at: Self.now)]
+        }
         let otherIncarnation = node.sequence(at: Self.now) ^ Self.otherIncarnation
         guard message.incarnation == state.incarnation else { return [otherIncarnation] }
         let ages = node.isLeader ? contact : lastContact

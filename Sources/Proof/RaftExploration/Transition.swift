@@ -6,7 +6,7 @@ extension Explorer {
     ///
     /// It must be stateless: the same arguments give the same results.
     package struct Transition: Sendable {
-        /// Starts a peer with what it saved before.
+        /// Starts a peer of a fixed cluster with what it saved before.
         var start:
             @Sendable (NodeID, Membership, Timing, DurableState, Log, Snapshot?, Instant) ->
                 RaftNode = {
@@ -21,6 +21,22 @@ extension Explorer {
         var handle: @Sendable (inout RaftNode, Event, Instant) -> Output = { node, event, now in
             var chance = ConstantChance()
             return node.handle(event, at: now, using: &chance)
+        }
+
+        /// Takes the step for a message from a disk with an id, like `RaftNode.receive`.
+        var receive:
+            @Sendable (inout RaftNode, Message, NodeID, Standing, UInt64, Instant) -> Output = {
+                node, message, peer, standing, sequence, now in
+                var chance = ConstantChance()
+                return node.receive(
+                    message, from: peer, standing, sequence: sequence, at: now, using: &chance)
+            }
+
+        /// Takes the step for an order about the members, like `RaftNode.reconfigure`.
+        var reconfigure: @Sendable (inout RaftNode, Reconfiguration, Instant) -> Output = {
+            node, order, now in
+            var chance = ConstantChance()
+            return node.reconfigure(order, at: now, using: &chance)
         }
 
         /// The algorithm as it ships; tests replace a part to see whether the explorer notices.

@@ -52,12 +52,11 @@ struct TransitionRelation {
     func violations(of move: Automaton.Move, of peer: Int, in cluster: Cluster) -> [String] {
         let view = automaton.views[move.edge.target]
         let broken = move.edge.violations + lostEntries(of: view, in: cluster)
-        guard view.leads, let other = cluster.leader(of: view.term), other != peer else {
+        guard view.leads, let other = cluster.leader(of: view.term), other != view.machine else {
             return broken
         }
-        return broken + [
-            "peer \(peer + 1) leads term \(view.term), which peer \(other + 1) has led"
-        ]
+        let rival = min(other + 1, bounds.peers)
+        return broken + ["peer \(peer + 1) leads term \(view.term), which peer \(rival) has led"]
     }
 
     /// Checks state machine safety and leader completeness (Figure 3).
@@ -86,7 +85,7 @@ struct TransitionRelation {
             for index in 0..<view.commitIndex {
                 cluster.noteCommitted(index + 1, term: view.entryTerms[index], by: view.term)
             }
-            if view.leads { cluster.setLeader(of: view.term, to: view.owner) }
+            if view.leads { cluster.setLeader(of: view.term, to: view.machine) }
         }
         let oldest = views.lazy.map(\.term).min() ?? 0
         for term in 1..<max(1, oldest) { cluster.setLeader(of: term, to: nil) }

@@ -40,7 +40,19 @@ extension RaftNode {
         node.recovery?.requests.date(dating)
         node.recovery?.awaited = []
         node.recovery?.refusing = []
+        node.roster?.forgetEarlierRecords(hasOwnRecord: hasOwnRecord)
+        if durable.vote == nil { node.isVoteRepeatable = true }
         return node
+    }
+}
+
+extension Roster {
+    /// Who has saved a record matters only to the leader that has written it, until the next one.
+    fileprivate mutating func forgetEarlierRecords(hasOwnRecord: Bool) {
+        if !hasOwnRecord { written = nil }
+        for index in senders.indices where senders[index].confirmed != written?.version {
+            senders[index].confirmed = nil
+        }
     }
 }
 

@@ -55,8 +55,9 @@ struct ExplorerTests {
         var state = generator.newPeers[0]
         let reply = InFlightMessage(
             from: other, to: peer,
-            content: .probeReply(
-                Probe.Reply(term: .zero, isLeader: false, isEmpty: true, lastLog: .zero)),
+            content: .rpc(
+                .probeReply(
+                    Probe.Reply(term: .zero, isLeader: false, isEmpty: true, lastLog: .zero)), nil),
             incarnation: state.incarnation)
         let now = state.node.sequence(at: TimeAbstraction.now)
         #expect(generator.timeAbstraction.sequences(of: reply, to: state).contains(now))

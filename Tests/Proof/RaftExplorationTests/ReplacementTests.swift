@@ -1,0 +1,27 @@
+import Testing
+
+@testable import Raft
+@testable import RaftExploration
+
+@Suite("The explorer goes through a joint consensus", .long)
+struct ReplacementTests {
+    private func violations(of transition: Explorer.Transition) -> [String]? {
+        let bounds = Explorer.Bounds(peers: 2, terms: 2, replacement: .peer)
+        let end = Explorer.explore(bounds, of: transition).end
+        if case .violation(let story) = end { return story.violations }
+        return end == .exhausted ? [] : nil
+    }
+
+    @Test("no term has two leaders while one peer replaces another")
+    func shipped() { #expect(violations(of: .shipped) == []) }
+
+    @Test("finds a peer that takes the end of a joint consensus for granted")
+    func earlyEnd() {
+        let bug = Explorer.Transition(reconfigure: { node, order, now in
+            var order = order
+            if case .take(let record) = order { order = .take(record.settled(keepingNew: true)) }
+            return Explorer.Transition.shipped.reconfigure(&node, order, now)
+        })
+        #expect(violations(of: bug) == ["a vote is cast for a member (§5.2)"])
+    }
+}
