@@ -44,6 +44,7 @@ extension MembersPolicy {
                     : "its cluster is fixed; see raftctl members")
         }
         guard request != recoveryRequest else { return .underWay }
+        noteSearch(of: node, circumstances.file, at: circumstances.now)
         let outlook = Outlook(self, node, circumstances)
         if let obstacle = outlook.obstacle(toDropping: gone, of: old) { return .refused(obstacle) }
         guard !canElect(node, at: circumstances.now) else {
@@ -138,6 +139,7 @@ extension Outlook {
     private var obstacleToRecovery: String? {
         guard policy.isLeaderless else { return "it hears a leader" }
         guard file.lists(node.id) else { return "its file omits it" }
+        guard node.storage != .damaged else { return "its log is damaged" }
         guard node.storage == .writable, node.isRecordSaved else {
             return "it cannot write its files"
         }

@@ -48,6 +48,9 @@ package struct MembersPolicy: Hashable, Sendable {
         /// Since when the peer has listened without a pause, and until when at least.
         var listeningSince, lastTurn: Instant
 
+        /// Whether the peer asks nobody, because neither its record nor its file has it.
+        var isIdle = false
+
         /// Whether the search has lasted for several elections.
         var isLong = false
 
@@ -160,6 +163,7 @@ package struct MembersPolicy: Hashable, Sendable {
         defer { deadline = nextDeadline(of: node, circumstances.file, at: circumstances.now) }
         let leads = node.isLeader && node.storage == .writable
         if !leads { wait = nil }
+        noteSearch(of: node, circumstances.file, at: circumstances.now)
         switch Phase(of: node) {
         case .founding:
             let waits = !circumstances.file.mayBootstrap && hasListened(node, at: circumstances.now)
@@ -177,6 +181,14 @@ package struct MembersPolicy: Hashable, Sendable {
         case .joining, .member, .changing, .recovering, .removed:
             return search == nil ? [] : recoverUnattended(node, circumstances, using: &generator)
         }
+    }
+
+    /// Nobody speaks to a removed peer, so silence means nothing before it asks.
+    mutating func noteSearch(of node: RaftNode, _ file: ClusterFile, at now: Instant) {
+        guard let wasIdle = search?.isIdle else { return }
+        let isIdle = node.hasRecord && !isSearching(node, file)
+        if wasIdle, !isIdle { search?.listeningSince = now }
+        search?.isIdle = isIdle
     }
 
     mutating func reportRestraint(_ news: News) -> [Decision] {

@@ -56,6 +56,19 @@ extension MembersPolicy {
         isSearching(node, file) ? node.others + node.learners : foreignPeers(at: now)
     }
 
+    /// The silent members without which this peer, which is no member, might recover.
+    ///
+    /// They ignore its probes, so it must ask as a client. A rescued copy has another address, and
+    /// asks nobody: the members would not take its record.
+    package func omittedMembers(_ node: RaftNode, _ file: ClusterFile, at now: Instant) -> [NodeID]
+    {
+        guard !node.isMember, isSearching(node, file), let record = node.record,
+            !record.membership().isQuorum(where: file.lists),
+            !node.isRemoved || record[node.id]?.address == file[node.id]?.address
+        else { return [] }
+        return node.others.filter { !file.lists($0) && !wasHeard($0, by: node, at: now) }
+    }
+
     /// Whether this peer has a record and a leader, and knows of no other disk or history.
     package func seeksNobody(_ node: RaftNode) -> Bool {
         search == nil && foreigners.isEmpty && node.learners.isEmpty

@@ -19,7 +19,7 @@ extension RaftServer {
     ///
     /// An empty peer asks without a signature, because the cluster there may have other keys.
     mutating func askForHistories(at places: [Place], _ turn: inout Turn) {
-        let (pause, now) = (isEmpty ? Duration.zero : .seconds(1), turn.now)
+        let (pause, now) = (isEmpty || !node.isMember ? Duration.zero : .seconds(1), turn.now)
         historyQuestions = historyQuestions.filter {
             now < $1.asked + MembersPolicy.sightingSpan
         }

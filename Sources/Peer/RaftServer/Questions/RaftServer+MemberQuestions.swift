@@ -55,10 +55,13 @@ extension RaftServer {
         }
     }
 
-    /// Where a founder may find a cluster, or a member a second one.
+    /// Where a founder may find a cluster, a member a second one, or a removed peer its own.
     private func unknownPlaces(at now: Instant) -> [Place] {
         guard node.hasRecord else { return peers.places(of: unheardPeers) }
-        guard node.isLeader else { return peers.places(of: renamedMembers) }
+        guard node.isLeader else {
+            let omitted = members.omittedMembers(node, settings.file, at: now)
+            return peers.places(of: renamedMembers + omitted)
+        }
         let silent = node.learners.filter { !members.wasHeard($0, by: node, at: now) }
         return peers.places(of: silent + peers.moving + renamedMembers) + unwantedPlaces
     }

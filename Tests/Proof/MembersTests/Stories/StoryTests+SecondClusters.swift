@@ -215,6 +215,24 @@ extension StoryTests {
         expectWrites()
     }
 
+    @Test(
+        "a removed peer does not recover beside the members, although they ignore its probes",
+        arguments: [false, true], [0, 2_000])
+    func removedBesideMembers(hasKeys: Bool, millisecondsAfterReload: Int) throws {
+        try begin(file(1...4), hasKeys: hasKeys)
+        change(to: three)
+        try settle(on: three)
+        for round in 1...60 {
+            if round == 30 {
+                world.reload(world[4], with: file([4]))
+                world.run(for: .milliseconds(millisecondsAfterReload))
+            }
+            world.ask(world[4], round < 30 ? .undrain : .vouchForFile)
+            world.run(for: .milliseconds(100))
+        }
+        #expect(world.machines.allSatisfy { $0.record?.ancestors == [] }, "\(world.story)")
+    }
+
     @Test("if only a removed peer survives, it recovers with its log")
     func removedSurvivor() throws {
         try begin(three)
