@@ -3,7 +3,7 @@
 /// The other reasons for withholding a vote depend on the request. The peer ignores a candidate of
 /// another history or record (`RaftNode+Senders.swift`). It refuses one for its term, its log, an
 /// earlier vote or a living leader (`RaftNode+Vote.swift`).
-package enum Abstention: Hashable, Sendable, CaseIterable {
+package enum Abstention: Hashable, Sendable, CaseIterable, CustomStringConvertible {
     /// It does not know which entries it has acknowledged ("A damaged log").
     case damagedLog
 
@@ -27,6 +27,20 @@ package enum Abstention: Hashable, Sendable, CaseIterable {
 
     /// A lease may rest on a promise that it made under a longer timeout ("A change of the timing").
     case earlierPromise
+
+    /// The reason, in plain words.
+    package var description: String {
+        switch self {
+        case .damagedLog: "its log is damaged"
+        case .unwritableDisk: "it cannot write its files"
+        case .unsavedRecord: "it has not saved the members yet"
+        case .notMember: "its disk is no member"
+        case .barred: "its cluster may not be the only one"
+        case .forgottenPromises: "its disk was empty or rolled back"
+        case .outdatedFile: "its file may be outdated"
+        case .earlierPromise: "it may have made a promise under a longer timeout"
+        }
+    }
 }
 
 extension RaftNode {

@@ -44,7 +44,8 @@ public enum VoteRefusal: Hashable, Sendable, CustomStringConvertible {
 public enum StepDownReason: Hashable, Sendable, CustomStringConvertible {
     /// Another peer is in a later term (§5.1).
     case higherTerm(Term, NodeID)
-    /// No majority answered within an election timeout (dissertation §6.2).
+    /// No majority answered within an election timeout (dissertation §6.2), or the leader may no
+    /// longer count on its members.
     case lostQuorum
     /// The leader told this follower to take over, and the follower did.
     case transferred(to: NodeID)

@@ -20,6 +20,24 @@ package struct LogLine: Hashable, Sendable {
         (level, content) = (observation.level, .observed(observation))
     }
 
+    /// Adds the reasons for which the public enums have no case.
+    ///
+    /// `isOrdered` says that the step was an order about the members, and no event.
+    init(_ observation: Observation, of node: borrowing RaftNode, isOrdered: Bool) {
+        let message: String? =
+            switch observation {
+            case .leadershipLost(let term, .lostQuorum) where isOrdered:
+                "no longer leads term \(term): "
+                    + (node.abstention?.description ?? "the members have changed")
+            case .voteRefused, .preVoteRefused:
+                node.abstention.map { "\(observation); it abstains, because \($0)" }
+            default: nil
+            }
+        self =
+            message.map { Self(observation.level, observation.name, observation.fields, $0) }
+            ?? Self(observation)
+    }
+
     package init(_ level: LogLevel, _ event: String, _ fields: [LogField], _ message: String) {
         (self.level, content) = (level, .words(event: event, fields: fields, message: message))
     }

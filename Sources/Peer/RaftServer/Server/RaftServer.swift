@@ -267,28 +267,28 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             turn.output.steps.append(
                 NodeStep(input: turn.input, event: event, old: old, new: node, output: output))
         }
-        carryOut(output, &turn)
-        return output.proposal
-    }
-
-    private mutating func carryOut(_ output: Output, _ turn: inout Turn) {
         send(output.requests, &turn)
         let promises = output.release { turn.save($0) }
         for reply in promises.replies { send(reply, &turn) }
         apply(promises, &turn)
-        observe(output.observations, &turn)
+        observe(output.observations, isOrdered: event == nil, &turn)
+        return output.proposal
     }
 }
 
 extension RaftServer {
     /// Records the observations of a step, and reports changes of the leader.
-    private mutating func observe(_ observations: [Observation], _ turn: inout Turn) {
+    private mutating func observe(
+        _ observations: [Observation], isOrdered: Bool, _ turn: inout Turn
+    ) {
         for observation in observations {
             counters.note(observation)
             leaders.note(
                 observation, by: node.id, in: node.durable.term,
                 lastContact: peers.lastContact, at: turn.now)
-            if health.isNews(observation, at: turn.now) { turn.note(LogLine(observation)) }
+            if health.isNews(observation, at: turn.now) {
+                turn.note(LogLine(observation, of: node, isOrdered: isOrdered))
+            }
             if observation == .bootstrapped, settings.givesTokens { turn.note(.tokenBegins) }
         }
         leaders.learn(node.cause)

@@ -1,0 +1,38 @@
+import Raft
+import RaftWire
+import Testing
+
+@testable import RaftServer
+
+@Suite("The record of another peer")
+struct RecordExchangeTests {
+    /// A leader to which peer 2 has sent the record of a recovery without it.
+    private func leader(toldFrom source: SocketAddress) throws -> Rig {
+        var rig = Rig()
+        rig.lead()
+        var record = try #require(rig.server.node.record)
+        (record.ancestors, record.history) = ([record.history], 78)
+        (record.version, record.members[0].part) = (.init(Term(9), 2), .lost)
+        var file = Rig.settings().digest
+        file.standing = Standing(disk: Rig.disk(2), history: 78, version: record.version)
+        for offset in Piece.offsets(of: record.bytes.count, in: MembershipRecord.pieceBytes) {
+            let piece = Piece(of: record.bytes, at: offset, in: MembershipRecord.pieceBytes)
+            let bytes = try Rig.codec.encode(
+                .record(piece, from: NodeID(2), to: NodeID(1), configuration: file))
+            rig.take(.datagram(ArrivedDatagram(bytes, from: source)))
+        }
+        return rig
+    }
+
+    @Test("deposes a leader, whose log names the members and not the network")
+    func deposes() throws {
+        let rig = try leader(toldFrom: Rig.endpoint(2))
+        #expect(
+            rig.messages(of: "leadershipLost").last?.hasSuffix(": its disk is no member") == true)
+    }
+
+    @Test("does not count if a copy of that peer sends it from another port")
+    func rescuedCopy() throws {
+        #expect(try leader(toldFrom: Rig.endpoint(2).withPort(7_999)).server.node.isLeader)
+    }
+}
