@@ -23,7 +23,7 @@ extension RaftNode {
 
     /// Whether this peer may stand for election, within its voting rights and the last term.
     ///
-    /// It must want to lead, unless a candidate lacks entries that this peer has.
+    /// It must want to lead, unless no other peer may be able to.
     package var mayVoteForItself: Bool {
         guard abstention == nil else { return false }
         guard let votingRights, wantsToLead || role.follower?.isNeeded == true else { return false }

@@ -162,7 +162,14 @@ extension RaftNode {
             let asked = step.asked, asked >= leader.since
         else { return }
         handleRefusedOrder(by: peer, &step)
-        if role.leader?.transfer?.target == peer { abandonTransfer(to: peer, &step) }
+        guard role.leader?.transfer?.target == peer else { return }
+        abandonTransfer(to: peer, &step)
+        // The followers were drained since their last replies. Had this peer known, it would still lead.
+        guard isDrained, !isUnfit, !leader.isCaretaker, membership.priority(of: id) > 0,
+            !isCoolingDown(at: step.now), durable.term < .last
+        else { return }
+        role.follower?.isNeeded = true
+        reclaimedTerm = durable.term.next
     }
 
     /// Steps down after a failed transfer, and stands for election itself: an order that is still

@@ -38,6 +38,9 @@ public struct RaftNode: Hashable, Sendable {
     /// Under one record, an id has one disk.
     var isVoteRepeatable = true
 
+    /// The term in which this peer leads on although it is drained, because no follower took over.
+    var reclaimedTerm: Term?
+
     /// "Persistent state on all servers" (Figure 2): the term and the vote.
     public internal(set) var durable: DurableState
 

@@ -8,7 +8,8 @@ extension RaftNode {
                 since: step.now, cause: candidate.campaign.cause,
                 leaseFreeFrom: leaseFreeFrom(of: candidate, at: step.now),
                 followers: (others + learners).map(newProgress),
-                isCaretaker: !wantsToLead, failureDetector: trust(from: step.now)))
+                isCaretaker: !wantsToLead && !(isDrained && reclaimedTerm == durable.term),
+                failureDetector: trust(from: step.now)))
         step.observe(
             .leadershipWon(
                 durable.term, votes: candidate.campaign.granted.count,

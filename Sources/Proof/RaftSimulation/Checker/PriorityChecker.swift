@@ -18,6 +18,9 @@ struct PriorityChecker: Sendable {
     /// Whether each peer is drained: read from its disk at start, then updated by each request.
     var isDrained: [Bool]
 
+    /// The term in which each peer may lead on, because its successor has refused.
+    var reclaimedTerms: [Int: Term] = [:]
+
     /// The minimum time that a leader observes a peer before yielding to it.
     private static let patience = Duration.seconds(30)
 
@@ -38,7 +41,9 @@ struct PriorityChecker: Sendable {
 
     /// Notes who leads.
     mutating func note(_ node: RaftNode, _ index: Int, at now: Instant) -> [String] {
-        let isReluctant = isDrained[index] || priority(of: node.id, at: index) == 0
+        let isReluctant =
+            isDrained[index]
+            ? reclaimedTerms[index] != node.durable.term : priority(of: node.id, at: index) == 0
         if case .candidate = node.role, isReluctant, node.log.last == .zero {
             return ["it stands for election although it is drained or a witness"]
         }

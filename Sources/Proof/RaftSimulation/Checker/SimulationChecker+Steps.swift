@@ -29,6 +29,11 @@ extension SimulationChecker {
         if case .willingness(let isWilling) = step.event {
             priorities.isDrained[index] = !isWilling
         }
+        if case .received(.timeoutNowReply, _, _) = step.event, step.old.isLeader, !node.isLeader,
+            node.durable.term == step.old.durable.term
+        {
+            priorities.reclaimedTerms[index] = node.durable.term.next
+        }
         // A leader that begins to hand over gives its lease up.
         if case .transferRequested = step.event, node.isLeader, node.lease(at: instant) == nil {
             leases.noteEnd(of: index, at: now)

@@ -7,6 +7,18 @@ import Testing
 
 // A majority that is well has a leader.
 extension StoryTests {
+    @Test("if all peers are drained at once, the service goes on", arguments: [2, 3])
+    func allDrained(peers: Int) throws {
+        try begin(file(1...peers), isWriting: false)
+        try lead(by: 1)
+        world.run(for: .milliseconds(520))
+        for id in (1...peers).reversed() { world.ask(world[id], .drain) }
+        world.run(for: .seconds(5))
+        #expect(world.working.map(\.id) == [1], "\(world.story)")
+        world.ask(world[2], .undrain)
+        #expect(world.run { world.working.map(\.id) == [2] }, "\(world.story)")
+    }
+
     @Test("a change to a drained peer does not begin, so the previous file undoes it")
     func noWayBack() throws {
         try begin(three)
