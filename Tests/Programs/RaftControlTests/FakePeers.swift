@@ -31,6 +31,8 @@ final class FakePeers: Sendable {
         var command: CommandReport?
         /// What the followers report of their commands.
         var standby: CommandReport?
+        /// How far the followers are behind.
+        var catchUp: CatchUp?
         /// Whether the peers support store requests.
         var hasStore = true
 
@@ -179,6 +181,7 @@ extension FakePeers.World {
         report.isDiskFull = fullDisks.contains(peer)
         report.version = version
         report.command = standby
+        report.catchUp = leader == peer ? nil : catchUp
         guard leader == peer else { return report }
         report.command = command
         report.holdsLease = !tellsLease

@@ -197,6 +197,22 @@ struct FindingTests {
         #expect(try gates(servingView(of: 5) { $0[2].mayVote = false }) == [true, false])
     }
 
+    @Test("a rollout waits until the service has passed its health check")
+    func unchecked() throws {
+        #expect(try gates(servingView { $0[0].command?.isUnchecked = true }) == [true, false])
+    }
+
+    @Test("new disks that answer beside a leader are no reason to recover")
+    func newDisksBesideLeader() throws {
+        let view = try servingView { reports in
+            for index in 1...2 {
+                (reports[index].leader, reports[index].mayVote) = (nil, false)
+                reports[index].mayBootstrap = false
+            }
+        }
+        #expect(view.restraint == nil)
+    }
+
     @Test("a peer that is catching up is no successor")
     func catchingUp() throws {
         let behind = CatchUp.entries(missing: 600)

@@ -28,12 +28,15 @@ struct ReadinessCommandTests {
         }
     }
 
-    @Test("drain --all stops nothing while no other standby is warm")
-    func drainWithoutWarmSuccessor() throws {
+    @Test(
+        "drain --all stops nothing while no other standby is warm",
+        arguments: [nil, CatchUp.entries(missing: 600)])
+    func drainWithoutWarmSuccessor(_ catchUp: CatchUp?) throws {
         try with { peers in
             var standby = CommandReport(state: .running, since: .zero)
             standby.standby = .warming
             peers.change { [standby] world in
+                world.catchUp = catchUp
                 (world.command, world.standby) = (
                     CommandReport(state: .running, since: .zero), standby
                 )

@@ -173,13 +173,28 @@ struct CommandTests {
         #expect(page.changes.filter { $0.leader != NodeID(1) }.allSatisfy { $0.commandAge == nil })
     }
 
-    @Test("a follower whose command is missing warns at its start")
+    @Test("a follower whose command is missing says so at its start, in its log and its state")
     func missing() {
         var rig = Rig.commanding()
         rig.take(.prepared(commandProblem: "no such file", cleanupProblem: nil))
         #expect(
             rig.messages(of: "commandMissing")
                 == ["will not be able to start ./svc if this peer leads: no such file"])
+        #expect(rig.state()?.command?.state == .cannotStart)
+    }
+
+    @Test("a command is reported as unchecked until it has passed its health check")
+    func unchecked() {
+        let check = CheckPlan(
+            interval: .seconds(1), timeout: .seconds(1), failures: 3, grace: .seconds(9))
+        var rig = Rig(
+            command: CommandSettings(
+                name: "./svc", exitPolicy: .restart, plan: GuardPlan(check: check)))
+        rig.lead()
+        rig.take(.guardReport(.started(rig.server.node.durable.term, process: 812)))
+        #expect(rig.state()?.command?.isUnchecked == true)
+        rig.take(.guardReport(.checked(.passing)))
+        #expect(rig.state()?.command?.isUnchecked == false)
     }
 
     @Test("a clean-up that fails before startup is logged like any other")

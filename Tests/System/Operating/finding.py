@@ -113,6 +113,7 @@ def new_ports(stage):
         stage.finds_leader(earlier, later)
         wait(lambda: stage.expect(3, "metrics").count("raft_term{") == 3, "all peers give their metrics", seconds=5)
         stage.expect(3, "put colour red")
+    stage.expect(1, "members", "peer 2 answers only at 10.77.0.2:7001", status=1)
     stage.expect(1, "check", "peer 2 at 10.77.0.2:7002 answers only at 10.77.0.2:7001", status=1)
     stage.expect(2, "drain", "peer 2 is drained")
 
@@ -226,7 +227,8 @@ def refused_reload(stage):
     """If a peer has refused a reload, members says so, although the members are those of the file."""
     refuse_file(stage, 2)
     stage.configure()
-    stage.expect(1, "members", "peer 2 has refused its new file")
+    for words in ("members", "members --json"):
+        stage.expect(1, words, "peer 2 has refused its new file")
 
 
 def refused_recovery(stage):

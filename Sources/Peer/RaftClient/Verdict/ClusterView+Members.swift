@@ -69,7 +69,7 @@ extension ClusterView {
                 remedy: "start a member, or if all disks are new, remove the key for one start")
         }
         guard agreement.leadership == nil, newestMembers != nil, empty.isEmpty,
-            listedIDs.allSatisfy({ report(of: $0) != nil }),
+            !reports.contains(where: \.isLeader), listedIDs.allSatisfy({ report(of: $0) != nil }),
             reports.count(where: { $0.mayVote == true }) < quorum,
             reports.contains(where: { !$0.mayBootstrap })
         else { return nil }

@@ -91,8 +91,10 @@ extension ClusterView {
         }
     }
 
-    /// Why a peer cannot stand in for another one yet; `nil` if it votes, has the log, and could
-    /// take over the service at once.
+    /// Why a peer cannot stand in for another one yet; `nil` if it votes, has the log, and has
+    /// no standby that is warming.
+    ///
+    /// A failed start does not count: it stays in the report until the peer leads again.
     package func obstacleToReadiness(of peer: PeerView) -> String? {
         if let obstacle = obstacleToVoting(of: peer) { return obstacle }
         if let cut = cutPath(afterLossOf: ids(where: \.isLeader)), cut.peers.contains(peer.id) {

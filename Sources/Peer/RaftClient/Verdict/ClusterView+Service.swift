@@ -50,7 +50,12 @@ extension ClusterView {
                 .fault, [leader.id],
                 "the service does not work yet: its standby on peer \(leader.id) is warming")
         }
-        guard command.state != .running, command.trouble == nil else { return nil }
+        guard command.trouble == nil else { return nil }
+        guard command.state != .running else {
+            let cause = "the service has not passed its health check yet"
+            return command.isUnchecked
+                ? Finding(.warning, [leader.id], cause, holdsRollout: true) : nil
+        }
         return Finding(
             .fault, [leader.id], "the service does not run on peer \(leader.id) at present"
         ).unsummarized

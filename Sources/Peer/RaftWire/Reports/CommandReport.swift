@@ -63,6 +63,9 @@ package struct CommandReport: Hashable, Sendable {
     /// Whether the command may start processes as another user, which the peer may not kill.
     package var mayEscape = false
 
+    /// Whether this run has a health check, and has not passed it yet.
+    package var isUnchecked = false
+
     /// Whether a unit has lost its drop-in, so that it could start without the lease.
     package var lacksGate = false
 
@@ -110,6 +113,7 @@ extension CommandReport: WireObject {
         failures = try fields.numberIfPresent("failures")
         cleanup = try fields.textIfPresent("cleanup")
         mayEscape = try fields.flagIfPresent("mayEscape")
+        isUnchecked = try fields.flagIfPresent("unchecked")
         lacksGate = try fields.flagIfPresent("lacksGate")
         addresses = try fields.textIfPresent("ips")
         holdsAddresses = try fields.flagIfPresent("hasIPs")
@@ -128,6 +132,7 @@ extension CommandReport: WireObject {
         try fields.writeIfPresent(failures, "failures")
         fields.writeIfPresent(cleanup, "cleanup")
         fields.writeIfSet(mayEscape, "mayEscape")
+        fields.writeIfSet(isUnchecked, "unchecked")
         fields.writeIfSet(lacksGate, "lacksGate")
         fields.writeIfPresent(addresses, "ips")
         fields.writeIfSet(holdsAddresses, "hasIPs")

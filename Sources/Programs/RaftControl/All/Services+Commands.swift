@@ -135,8 +135,10 @@ extension CommandContext {
             guard let leader = view.agreement.leadership?.leader, ids.contains(leader) else {
                 return nil
             }
-            return view.changingReports { if ids.contains($0.id) { $0.isDrained = true } }
-                .withoutSuccessor
+            let drained = view.changingReports { if ids.contains($0.id) { $0.isDrained = true } }
+            // The leader hands over even to a follower that is catching up, if there is no other.
+            return drained.withoutSuccessor
+                ?? drained.changingReports { $0.catchUp = nil }.withoutSuccessor
         }
         let patience = waitingByDefault(.seconds(30))
         // Only a standby that is warming has no remedy but to wait.

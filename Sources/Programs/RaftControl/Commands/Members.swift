@@ -21,7 +21,7 @@ extension Command {
                 This shows the members, whether each peer's file lists the same ids as the local one,
                 and what a change waits for. Exits with 0 if the committed members are the peers of
                 the file, each with its present disk. A member that does not answer counts as having it.
-                Exits with 1 if a peer hears another cluster of this name.
+                Exits with 1 if a peer hears another cluster of this name, or answers only at its old address.
 
                 A cluster is fixed until all of its peers have answered with this version or a later
                 one. Until then, a change of the members needs restarts.
@@ -60,6 +60,9 @@ extension ClusterClient {
         var status = MembersStatus(configuration, try membersReports(until: .now + span))
         if let record = status.record, follow(record) {
             status = MembersStatus(configuration, try membersReports(until: .now + span))
+        }
+        status.moved = status.answering.compactMap { id in
+            index(of: id).flatMap(otherAddress).map { MovedPeer(id, at: "\($0)") }
         }
         guard status.needsStates else { return status }
         var query = query(.state)

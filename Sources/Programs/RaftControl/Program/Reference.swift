@@ -71,6 +71,8 @@ extension Raftctl {
             lacksGate, mayEscape
               in command: true if a unit has lost its drop-in; if raftd has CAP_SETUID without
               CAP_KILL
+            unchecked
+              in command: true until this run has passed its health check
             """),
         .init(
             "JSON of other commands",
@@ -81,7 +83,8 @@ extension Raftctl {
               id, address, term
             raftctl members
               members, wanted (the ids of the file), waitingFor (sentences), fixed; peers, each
-              with id, address, part, reachable, sameIds, disk, history
+              with id, address, part, reachable, sameIds, disk, history, and remark (why it has
+              refused a reload, or what its change waits for)
             raftctl watch, one object for each change
               time, leader, address, term, cause, text
             raftctl history, an array

@@ -109,6 +109,7 @@ extension CommandReport {
         if let waiting { json.write(waiting.rawValue, "standby") }
         if let cleanup { json.write(cleanup, "cleanup") }
         if mayEscape { json.write(true, "mayEscape") }
+        if isUnchecked { json.write(true, "unchecked") }
         if lacksGate { json.write(true, "lacksGate") }
         if let addresses {
             json.write(addresses, "floatingIPs")

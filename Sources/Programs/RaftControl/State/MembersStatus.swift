@@ -16,6 +16,9 @@ struct MembersStatus {
     /// The states of the peers, which show who leads, and where the members are heard.
     var states: [StateReport] = []
 
+    /// The peers that have answered, but not at their addresses in the file.
+    var moved: [MovedPeer] = []
+
     init(_ file: ClusterConfiguration, _ reports: [MembersReport]) {
         (self.file, self.reports) = (file, reports)
         record = reports.compactMap(\.record).max { $0.version < $1.version }
@@ -51,7 +54,11 @@ struct MembersStatus {
         let hearing = reports.filter { report in
             report.stranger?.kind != .member || !isLeaderHeard || !hasNewDisk(report)
         }
+        let misplaced = moved.filter { wanted.contains($0.id) }.map {
+            "peer \($0.id) answers only at \($0.address); restart it with this file, or start its new machine"
+        }
         return Stranger.findings(hearing.map { ($0.id, $0.stranger) }).map(\.text) + unfinished
+            + misplaced
     }
 
     private var unfinished: [String] {
@@ -76,7 +83,8 @@ struct MembersStatus {
         var reasons = absent.map { "peer \($0) does not answer" }
         if record.ids != wanted { reasons += otherFiles }
         reasons += reports.compactMap(\.waitingFor).filter { !reasons.contains($0) }
-        reasons += newDisks.compactMap { oldDisk(of: $0.id) }
+        // Only one at a time, because the old disks may be the majority.
+        reasons += newDisks.compactMap { oldDisk(of: $0.id) }.prefix(1)
         if !hasMajority, !isLeaderHeard {
             reasons.append(
                 "a majority of the members does not answer; start them, or see raftctl recover")
@@ -106,7 +114,7 @@ struct MembersStatus {
     /// Only a leader says what a change waits for, but any peer says that it has refused a reload.
     private var isLeaderHeard: Bool {
         reports.contains { $0.waitingFor != nil && !hasRefused($0) }
-            || states.contains { $0.leader != nil }
+            || states.contains { $0.leader.map($0.unheard.contains) == false }
     }
 
     private func hasRefused(_ report: MembersReport) -> Bool {
@@ -177,6 +185,7 @@ struct MembersStatus {
                 json.write(hasSameIDs(report), "sameIds")
                 json.write(report.file.standing?.disk, "disk")
                 json.write(report.file.standing?.history, "history")
+                if let remark = report.waitingFor { json.write(remark, "remark") }
             }
         }
     }

@@ -14,6 +14,7 @@ struct CommandRun: Hashable, Sendable {
     var hasAsked = false, isCalledSlow = false
     /// Whether the guard has asked the command to end, because its check has failed too often.
     var hasFailedCheck = false
+    var hasPassedCheck = false
     var leaseUntil: Instant
     var stage = Stage.starting
     var process: UInt32?

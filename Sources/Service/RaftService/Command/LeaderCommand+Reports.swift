@@ -63,6 +63,14 @@ extension LeaderCommand {
         return finishLost(&turn)
     }
 
+    /// Notes why the program cannot be started; clients see that until a start is tried.
+    mutating func noteMissing(_ problem: String, _ turn: inout ServiceTurn) {
+        turn.note(.commandMissing(settings.name, problem))
+        if phase == .idle {
+            enter(.cannotStart(.refused(errno: 0, because: problem)), at: turn.now)
+        }
+    }
+
     /// Notes why the command has no socket for the store; `nil` if it has one again.
     mutating func noteSocket(problem: String?, _ turn: inout ServiceTurn) {
         socketProblem = problem
@@ -107,6 +115,7 @@ extension LeaderCommand {
         let isFailing = result != .passing
         if isFailing != wasFailing { enter(.running(isFailingCheck: isFailing), at: turn.now) }
         run?.checkFailure = result.failure
+        if !isFailing { run?.hasPassedCheck = true }
         if case .failing(let count, _, _) = result, count == settings.plan.check?.failures {
             run?.hasFailedCheck = true
         }

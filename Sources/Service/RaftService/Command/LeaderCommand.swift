@@ -218,6 +218,7 @@ extension LeaderCommand {
             (report.state, report.process) = (run.state, run.process.map { UInt64($0) })
             report.reason =
                 run.trouble ?? survivor ?? socketProblem.map { "it has no socket: \($0)" }
+            report.isUnchecked = settings.plan.check != nil && !run.isStandby && !run.hasPassedCheck
             report.failures = attempts.failures(despiteRunOf: now - run.ordered)
         case .backingOff:
             (report.state, report.nextTry) = (.backingOff, nextTry)

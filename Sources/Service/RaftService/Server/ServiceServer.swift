@@ -100,9 +100,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             if let query = peer.take(input, &turn.peer) { answer(query, &turn) }
         case .signal(let signal): take(signal, &turn)
         case .prepared(let commandProblem, let cleanupProblem):
-            if let name = command?.settings.name, let commandProblem {
-                turn.note(.commandMissing(name, commandProblem))
-            }
+            if let commandProblem { command?.noteMissing(commandProblem, &turn) }
             guard let cleanupProblem else { return }
             if command == nil { turn.note(.cleanupFailed(cleanupProblem)) }
             command?.failCleanup(cleanupProblem, &turn)
