@@ -33,7 +33,9 @@ package enum Explorer {
         /// Whether peers take snapshots, at any time.
         package var takesSnapshots = false
 
-        /// The change of the members; `nil` if they are fixed. Only `.disk` has a wipe, and needs one.
+        /// The change of the members; `nil` if they are fixed.
+        ///
+        /// Only `.disk` has a wipe, and needs one.
         package var replacement: Replacement?
 
         /// Whether each instant gets its own date even if a shared date would do.
