@@ -58,8 +58,8 @@ extension MembersPolicy {
 
     /// The silent members without which this peer, which is no member, might recover.
     ///
-    /// They ignore its probes, so it must ask as a client. A rescued copy has another address, and
-    /// asks nobody: the members would not take its record.
+    /// They ignore its probes, so it must ask as a client. A removed peer at another address counts as
+    /// a rescued copy, and asks nobody: the members would not take its record.
     package func omittedMembers(_ node: RaftNode, _ file: ClusterFile, at now: Instant) -> [NodeID]
     {
         guard !node.isMember, isSearching(node, file), let record = node.record,
