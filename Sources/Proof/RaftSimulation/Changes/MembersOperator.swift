@@ -190,9 +190,13 @@ struct MembersOperator: Sendable {
             }
         }
         let before = cluster.peers[members[0]].disk.record?.members.map(\.disk)
+        let (node, now) = (cluster.peers[leader].node, cluster.clock(leader))
+        let hearsAll = node.vacancies.isEmpty && node.others.allSatisfy { node.hears($0, at: now) }
         pass(0...400)
-        if isSound, cluster.peers[members[0]].disk.record?.members.map(\.disk) != before {
-            cluster.report("the members change by themselves")
+        guard isSound, cluster.peers[members[0]].disk.record?.members.map(\.disk) != before else {
+            return
         }
+        // A change that was taken back may still replace a member that the leader does not hear yet.
+        if hearsAll { cluster.report("the members change by themselves") } else { settle() }
     }
 }
