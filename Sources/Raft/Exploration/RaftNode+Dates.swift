@@ -47,7 +47,7 @@ extension RaftNode {
 }
 
 extension Roster {
-    /// Who has saved a record matters only to the leader that has written it, until the next one.
+    /// Only a leader reads confirmations, and only those of its current record.
     fileprivate mutating func forgetEarlierRecords(hasOwnRecord: Bool) {
         if !hasOwnRecord { written = nil }
         for index in senders.indices where senders[index].confirmed != written?.version {
