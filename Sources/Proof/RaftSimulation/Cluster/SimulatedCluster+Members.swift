@@ -47,10 +47,10 @@ extension SimulatedCluster {
 
     /// Whether no change of the members is due or under way: every record counts the present disks.
     var hasSettledMembers: Bool {
-        peers.allSatisfy { peer in
-            guard let record = peer.disk.record else { return true }
+        peers.indices.allSatisfy { index in
+            guard let record = peers[index].disk.record else { return true }
             return record.phase == .settled
-                && peers.allSatisfy { record.counts($0.id, disk: $0.disk.id) }
+                && peers.indices.allSatisfy { record.counts(peers[$0].id, disk: peers[$0].disk.id) }
         }
     }
 

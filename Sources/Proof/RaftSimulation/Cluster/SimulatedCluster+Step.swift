@@ -73,7 +73,9 @@ extension SimulatedCluster {
             let isFlight = peers[index].reading.first.map { .peer($0.input) } == input
             let flight = isFlight ? peers[index].reading.removeFirst() : nil
             // The steps that follow from all inputs together count for the last one.
-            let steps = output.steps.filter { min($0.input, inputs.count - 1) == place }
+            let steps =
+                inputs.count == 1
+                ? output.steps : output.steps.filter { min($0.input, inputs.count - 1) == place }
             trace.recorder?.noteReading(of: flight?.datagram)
             trace.recorder?.noteStep(
                 of: index, by: input, steps,
@@ -95,7 +97,9 @@ extension SimulatedCluster {
             if let disk = flight.recordedDisk {
                 checker.machines[index].heard[flight.sender] = (disk, now)
             }
-            let events = steps.filter { inputs.count == 1 || $0.input == place }.compactMap(\.event)
+            let events = steps.indices.compactMap {
+                inputs.count == 1 || steps[$0].input == place ? steps[$0].event : nil
+            }
             let incarnation = peers[index].incarnation
             report(
                 checker.beliefs.note(events, of: index, in: incarnation, from: flight), by: index)
