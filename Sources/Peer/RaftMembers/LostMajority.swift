@@ -58,7 +58,7 @@ extension MembersPolicy {
     /// Whether the members that answer are sure to elect a leader.
     ///
     /// A peer that has lost its log votes only for a log that may be gone with the majority.
-    package func canElect(_ node: RaftNode, at now: Instant) -> Bool {
+    func canElect(_ node: RaftNode, at now: Instant) -> Bool {
         node.record?.membership().isQuorum { peer in
             isPresent(peer, to: node, at: now) && hasWholeLog(peer, node)
         } ?? true

@@ -79,7 +79,7 @@ package struct MembersPolicy: Hashable, Sendable {
         wait != nil || node.record?.isChanging == true
     }
 
-    package var isLeaderless: Bool { search != nil }
+    var isLeaderless: Bool { search != nil }
 
     /// Whether the node's disk has no place among the members, and no leader gives it the log.
     ///
@@ -136,10 +136,11 @@ package struct MembersPolicy: Hashable, Sendable {
         var orders: [Reconfiguration] = []
         let isBarred = isBarred(node, at: now)
         if isBarred != node.isBarred { orders.append(.barred(isBarred)) }
-        let mayBootstrap = file.mayBootstrap && !isBarred
-        if mayBootstrap != node.mayBootstrap, Phase(of: node) == .founding {
+        let mayBootstrap = file.mayBootstrap && !isBarred && !node.hasRecord
+        if mayBootstrap != node.mayBootstrap, node.durable.isEmpty || !file.mayBootstrap {
             orders.append(.bootstrap(mayBootstrap))
         }
+        guard node.disk != nil else { return orders }
         // A leaving peer may stand if its file has gone back, or if no peer that stays was elected.
         let leads = keepsLeading ?? (file.lists(node.id) || search?.isLong == true)
         if leads != node.leadsWhileLeaving { orders.append(.leadsWhileLeaving(leads)) }

@@ -4,7 +4,7 @@ extension RaftNode {
         var reply = Probe.Reply(
             term: durable.term, isLeader: isLeader, isEmpty: durable.isEmpty, lastLog: log.last,
             isLeaderless: isLeaderless(at: step.now))
-        if probe.isLogDamaged { reply.hasWholeLog = hasWholeLog }
+        if probe.isLogDamaged { reply.hasWholeLog = hasWholeLog && storage == .writable }
         step.answer(.probeReply(reply), to: peer)
         if recovery?.asksBack(peer, at: step.now) ?? false { self.probe(peer, &step) }
         if probe.isLeaderLate, probe.term == durable.term { verifyLeader(&step) }

@@ -26,6 +26,9 @@ package struct ClusterMemory: Hashable, Sendable {
 
 extension ClusterMemory {
     /// Why these peers may be an outdated set; `nil` if at most one id has changed.
+    ///
+    /// "If its file differs from them by more than one id, two majorities might share no peer, so the
+    /// peer does not vote."
     package func doubt(about membership: Membership) -> MembersDoubt? {
         guard !members.isEmpty else { return nil }
         let removed = members.count { !membership.contains($0) }

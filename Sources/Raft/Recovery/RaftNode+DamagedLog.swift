@@ -18,18 +18,24 @@ extension RaftNode {
         abandonCampaign(&step)
     }
 
-    /// Votes only for logs that reach this position, because this peer has lost its own log.
+    /// Gives up the damaged log, if the others' replies allow that.
     ///
-    /// Call this before the peer handles any message.
+    /// "It saves that it votes only for logs that are as up to date as the newest of theirs, and only
+    /// then drops its own."
     ///
-    /// - Returns: The change to save before the peer sends any reply; it replaces the whole log.
-    package mutating func replaceLostLog(reaching position: LogPosition) -> DurableChange {
+    /// - Returns: The change to save before the peer sends any reply, and the end of the newest log;
+    ///   `nil` if the peer has to wait.
+    package mutating func replaceDamagedLog(after repair: LogRepair, _ memory: ClusterMemory)
+        -> (change: DurableChange, newest: LogPosition)?
+    {
         precondition(log.last == .zero, "a peer that has lost its log has no entries")
+        guard repair.waits(of: self, memory).isEmpty else { return nil }
+        let newest = repair.answers(to: self).map(\.value.message.lastLog).max() ?? .zero
         let narrowed = durable.votingRights.map {
-            VotingRights(floor: $0.floor, log: max($0.log, position))
+            VotingRights(floor: $0.floor, log: max($0.log, newest))
         }
         durable.narrowVotingRights(to: narrowed)
-        return beginSaving(
-            DurableChange(state: durable, log: LogChange(start: LogIndex(1), entries: [])))
+        let emptied = LogChange(start: LogIndex(1), entries: [])
+        return (beginSaving(DurableChange(state: durable, log: emptied)), newest)
     }
 }

@@ -140,6 +140,32 @@ struct PolicyTests {
         #expect(bench.search(among: [2: 12, 3: 13]) == [])
     }
 
+    @Test(
+        "vouching for the file recovers only if the majority is lost",
+        arguments: [([:], .recovers), ([2: 2], .changesNothing)] as [([UInt64: UInt64], Vouching)])
+    func vouchForFile(_ disks: [UInt64: UInt64], _ expected: Vouching) {
+        var bench = Bench()
+        #expect(bench.search(among: disks) == [])
+        #expect(
+            bench.policy.vouching(isForFile: true, bench.node, bench.file, at: bench.now)
+                == expected)
+    }
+
+    @Test(
+        "an empty peer takes only the word that it never ran, and only if it may found a cluster",
+        arguments: [
+            (false, true, .settlesDoubt),
+            (true, true, .refused("its disk was empty or rolled back")),
+            (false, false, .refused("it has heard no cluster, and may found none")),
+        ] as [(Bool, Bool, Vouching)])
+    func vouchForEmpty(isForFile: Bool, mayBootstrap: Bool, _ expected: Vouching) {
+        var bench = Bench(isEmpty: true)
+        bench.file.mayBootstrap = mayBootstrap
+        let outcome = bench.policy.vouching(
+            isForFile: isForFile, bench.node, bench.file, at: bench.now)
+        #expect(outcome == expected)
+    }
+
     @Test("the time in which a process was paused does not count as listening")
     func pause() {
         var bench = Bench(Bench.file([1]))

@@ -13,15 +13,11 @@ struct RepairTests {
         LogPosition(term: Term(4), index: LogIndex(index))
     }
 
-    /// The reply of a peer whose log ends at this index; an earlier version has `isWhole: nil`.
-    static func reply(
-        _ index: UInt64, isWhole: Bool? = true, isLeader: Bool = false, term: UInt64 = 4,
-        isEmpty: Bool = false, remembers: Bool = true
-    ) -> Probe.Reply {
+    /// The reply of a follower whose whole log ends at this index.
+    static func reply(_ index: UInt64) -> Probe.Reply {
         var reply = Probe.Reply(
-            term: Term(term), isLeader: isLeader, isEmpty: isEmpty, lastLog: position(index))
-        reply.hasWholeLog = isWhole
-        reply.rememberedTerm = remembers ? Term(4) : nil
+            term: Term(4), isLeader: false, isEmpty: false, lastLog: position(index))
+        (reply.hasWholeLog, reply.rememberedTerm) = (true, Term(4))
         return reply
     }
 
@@ -94,41 +90,22 @@ struct RepairTests {
         #expect(rig.server.node.durable.term == Term(5) && rig.server.node.durable.vote == nil)
     }
 
-    @Test(
-        "in a fixed cluster, it waits for a silent, empty or incomplete peer, even under a leader")
-    func waits() {
-        let leader = Self.reply(9, isLeader: true)
-        expectWait([2: leader], for: [3], .silent)
-        expectWait([2: leader, 3: Self.reply(0, isWhole: false, isEmpty: true)], for: [3], .empty)
-        expectWait([2: leader, 3: Self.reply(9, isWhole: false)], for: [3], .incomplete)
+    @Test("its state, its metrics and its log say for which peers it waits, and why")
+    func waits() throws {
+        let replies = [UInt64(2): Self.reply(9), 3: Self.reply(9)]
+        expectWait([2: Self.reply(9)], for: [3], .silent)
+        expectWait(replies, for: [2, 3], .leaderless, members: [1, 2, 3, 4])
+        var newDisk = try #require(Rig.settings().introduction(of: 3).standing)
+        newDisk.disk = 999
+        expectWait(replies, for: [3], .replaced, Rig.settings(), standings: [3: newDisk])
     }
 
-    @Test("a peer of an earlier version counts only with the log of a leader that is recent enough")
-    func earlierVersion() {
-        let (old, leader) = (Self.reply(9, isWhole: nil), Self.reply(9, isLeader: true))
-        expectWait([2: Self.reply(9), 3: old], for: [3], .leaderless)
-        expectWait([2: Self.reply(9, isLeader: true, term: 3), 3: old], for: [3], .leaderless)
-        expectWait([2: leader, 3: Self.reply(8, isWhole: nil)], for: [3], .incomplete)
-        var rig = damaged(Rig.settings().fixed)
-        answer([2: leader, 3: old], to: &rig, seconds: 1)
-        #expect(rig.saved.count == 1)
-    }
-
-    @Test("it waits if the peers have changed and have no leader, or if they all began anew")
-    func otherCluster() {
-        expectWait(
-            [2: Self.reply(9), 3: Self.reply(9)], for: [2, 3], .leaderless, members: [1, 2, 3, 4])
-        let new = Self.reply(0, remembers: false)
-        expectWait([2: new, 3: new], for: [2, 3], .unacquainted)
-    }
-
-    @Test("a peer that has never had the right to vote does not wait to be remembered")
-    func neverHeard() {
-        let state = DurableState(term: Term(4), vote: nil, votingRights: nil)
-        var rig = damaged(Rig.settings().fixed, state)
-        let stranger = Self.reply(9, remembers: false)
-        answer([2: stranger, 3: stranger], to: &rig, seconds: 1)
-        #expect(rig.messages(of: "logReplaced").count == 1 && rig.saved.first?.state == state)
+    @Test("with a record, the reply of a former leader is enough")
+    func formerLeader() {
+        var (rig, reply) = (damaged(), Self.reply(9))
+        reply.ledTerm = Term(4)
+        answer([2: reply], to: &rig, seconds: 1)
+        #expect(rig.saved.first?.state?.votingRights?.log == Self.position(9))
     }
 
     @Test("a peer that has never been in a term has no entries, and waits for no other peer")
@@ -183,6 +160,21 @@ struct RepairTests {
             rig.take(.disk(.unwritable("gone", isReadOnly: false)))
             #expect(replyToDamagedPeer(&rig)?.hasWholeLog == false)
         }
+    }
+
+    @Test("a peer says which term it has led only while it runs and can save its log")
+    func ledTerm() {
+        var rig = Rig()
+        #expect(replyToDamagedPeer(&rig)?.ledTerm == nil)
+        rig.lead()
+        rig.run(for: .seconds(2))
+        #expect(!rig.server.node.isLeader && replyToDamagedPeer(&rig)?.ledTerm == Term(5))
+        var settings = Rig.settings()
+        settings.memory = rig.server.peer.memory.memory
+        var restarted = Rig(settings, restoring: rig.server.node.durable)
+        #expect(replyToDamagedPeer(&restarted).map(\.ledTerm) == .some(nil))
+        rig.take(.disk(.unwritable("gone", isReadOnly: false)))
+        #expect(replyToDamagedPeer(&rig).map(\.ledTerm) == .some(nil))
     }
 
     @Test("two empty peers do not begin a new cluster while a damaged one asks them")

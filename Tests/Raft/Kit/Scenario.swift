@@ -89,11 +89,11 @@ struct Scenario {
         return saving(outcome(of: output))
     }
 
-    /// Sets what the peer's owner knows about its standby.
-    mutating func keepEarlierPromises(of span: Duration) {
+    mutating func keepEarlierPromises(of span: Duration?) {
         node.keepEarlierPromises(of: span, at: now)
     }
 
+    /// Sets what the peer's owner knows about its standby.
     mutating func become(_ readiness: RaftNode.Readiness) { node.readiness = readiness }
 
     /// Takes one step, saves its change, and notifies the peer of the save.

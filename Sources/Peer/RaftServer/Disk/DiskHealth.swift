@@ -77,9 +77,6 @@ struct DiskHealth: Hashable, Sendable {
 extension RaftServer {
     var diskFault: DiskFault? { repair == nil ? disk.fault : .damaged }
 
-    /// Whether this peer can save a term or a vote.
-    var canSave: Bool { node.storage == .writable }
-
     /// Whether this peer has neither a term, a vote nor a record.
     var isEmpty: Bool { !node.hasRecord && node.durable.isEmpty }
 

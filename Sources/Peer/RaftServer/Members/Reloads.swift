@@ -89,7 +89,7 @@ extension RaftServer {
         case .postponed:
             (reloads.nextFile, change.file) = (file, nil)
             if !change.restartKeys.contains("peers") { change.restartKeys.append("peers") }
-            allowBootstrap(file.mayBootstrap, &turn)
+            settings.mayBootstrap = file.mayBootstrap
         case .refused(let mistake, let keepsNoMember):
             if keepsNoMember {
                 let unknown = file.peers.filter { !peers.ids.contains($0.id) && $0.id != node.id }
@@ -97,6 +97,7 @@ extension RaftServer {
             }
             return refuseReload(because: mistake, &turn)
         }
+        followOrders(&turn)
         accept(change, &turn)
     }
 
@@ -127,16 +128,9 @@ extension RaftServer {
 
     private mutating func use(_ file: ClusterFile, _ turn: inout Turn) {
         if file.isProbing != settings.timing.isProbing { step(.probing(file.isProbing), &turn) }
-        allowBootstrap(file.mayBootstrap, &turn)
         settings.file = file
         digest = settings.digest
         updateDirectory(&turn)
         step(.file(file.membership), &turn)
-    }
-
-    private mutating func allowBootstrap(_ isAllowed: Bool, _ turn: inout Turn) {
-        guard isAllowed != settings.mayBootstrap else { return }
-        settings.mayBootstrap = isAllowed
-        step(.bootstrap(isAllowed), &turn)
     }
 }

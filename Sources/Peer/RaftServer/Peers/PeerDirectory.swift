@@ -229,6 +229,10 @@ struct PeerDirectory: Hashable, Sendable {
     /// When a peer was last heard; `nil` if never.
     func lastContact(of id: NodeID) -> Instant? { index(of: id).flatMap { entries[$0].heard } }
 
+    func isSilent(_ id: NodeID, for span: Duration, at now: Instant) -> Bool {
+        lastContact(of: id).map { now >= $0 + span } ?? true
+    }
+
     /// The peers that were heard since this instant.
     func heard(since instant: Instant) -> [NodeID] {
         entries.filter { $0.heard.map { $0 >= instant } ?? false }.map(\.id)

@@ -20,6 +20,15 @@ extension LogLine {
                 + "Otherwise this peer votes when it hears a leader of these peers, \(remedy)")
     }
 
+    init(_ rollback: MemoryKeeper.Rollback) {
+        switch rollback {
+        case .own(let restored, let peer, let term):
+            self = .rolledBack(to: restored, peer, remembers: term)
+        case .termLedTwice(let term, let first, let second):
+            self = .termLedTwice(term, by: first, and: second)
+        }
+    }
+
     /// Another peer remembers a later answer of this peer than this peer's disk does.
     static func rolledBack(
         to restored: Term, _ peer: NodeID, remembers remembered: Term

@@ -55,10 +55,10 @@ extension RaftServer {
                 repair?.note(reply, from: from, configuration?.standing, sequence)
             }
             guard node.canAnswer(message) else { return nil }
-            // The answers of another disk say nothing about the member's.
-            let isTwin =
-                node.record?[from].map { $0.disk != configuration?.standing?.disk } ?? false
-            turn.note(memory.note(message, from: from, sequence, isTwin: isTwin, at: turn.now))
+            let rollback = memory.note(
+                message, from: from, disk: configuration?.standing?.disk, sequence, to: node,
+                at: turn.now)
+            turn.note(rollback.map(LogLine.init))
             guard !forgetPromises(&turn) else { return nil }
             // A follower that could not save its own vote does not offer to take over.
             if case .appendEntries = message, disk.isHung || !disk.isWritable {

@@ -32,7 +32,7 @@ extension RaftServer {
         switch query {
         case .state, .lease: return .state(asksForLease: query == .lease, client)
         case .paths:
-            tryPaths(at: turn.now)
+            paths.begin(node, peers, at: turn.now)
             return .state(asksForLease: false, client)
         case .metrics(let line): return .metrics(afterLine: line, client)
         case .store(let inquiry): return .store(inquiry, client)
@@ -167,29 +167,21 @@ extension RaftServer {
     /// Drains this peer, or ends that; the reply leaves when the change is saved.
     private mutating func drain(_ isDrained: Bool, _ turn: inout Turn) -> String? {
         guard isDrained != node.isDrained else { return nil }
-        guard canSave else { return "it cannot write its files" }
+        guard node.storage == .writable else { return "it cannot write its files" }
         step(.willingness(!isDrained), &turn)
         turn.save(DurableChange(state: nil, log: nil, isDrained: isDrained))
         turn.note(isDrained ? .drained : .undrained)
         return nil
     }
 
-    /// Takes the operator's word that no process has ever run under this id, or that the file is
-    /// the current one; each settles one doubt.
     private mutating func vouch(_ isForFile: Bool, _ request: UInt64, _ turn: inout Turn) -> String?
     {
-        guard canSave else { return "it cannot write its files" }
-        if node.hasRecord, isForFile, node.mayVote {
-            let isLost = members.isLeaderless && !members.canElect(node, at: turn.now)
-            return isLost ? recover(gone: nil, request: request, &turn) : nil
+        switch members.vouching(isForFile: isForFile, node, settings.file, at: turn.now) {
+        case .refused(let reason): return reason
+        case .recovers: return recover(gone: nil, request: request, &turn)
+        case .settlesDoubt: step(.firstRunVouched, &turn)
+        case .changesNothing: break
         }
-        if isEmpty, !settings.mayBootstrap { return "it has heard no cluster, and may found none" }
-        guard node.isMember else { return "it is no member yet; see raftctl members" }
-        guard node.mayVote || node.isDoubtingMembers == isForFile else {
-            return isForFile
-                ? "its disk was empty or rolled back" : "it has run; see --current-file"
-        }
-        step(.firstRunVouched, &turn)
         return nil
     }
 
@@ -205,7 +197,7 @@ extension RaftServer {
         report.electionTimer = node.electionDeadline.map { max(.zero, $0 - now) }
         report.awaitedPeers = awaitedPeers
         report.refusingPeers = peers.refusing(at: now)
-        (report.unheard, report.untried) = silentPaths(at: now)
+        (report.unheard, report.untried) = paths.results(node, peers, at: now)
         report.isChanging = members.isChanging(node)
         report.refusal = reloads.refusal
         report.restartKeys =

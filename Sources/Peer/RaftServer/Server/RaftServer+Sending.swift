@@ -64,18 +64,14 @@ extension RaftServer {
     mutating func complete(
         _ message: Message, to peer: NodeID, at now: Instant
     ) -> Message {
-        memory.noteSent(message, to: peer)
-        switch message {
+        switch memory.complete(message, to: peer, at: now) {
         case .probe(var probe):
-            probe.rememberedTerm = memory.memory.latestTerm(of: peer)
             probe.hasCommand = settings.hasCommand == true
             return .probe(probe)
         case .probeReply(var reply):
-            if reply.hasWholeLog == true, disk.isWritable { reply.ledTerm = memory.ledTerm }
-            reply.hasWholeLog = reply.hasWholeLog.map { $0 && disk.isWritable }
             members.complete(&reply, of: node, at: now)
             reply.hasCommand = settings.hasCommand == true
-            return .probeReply(memory.complete(reply, to: peer, at: now))
+            return .probeReply(reply)
         case .appendEntriesReply(var reply) where now < unpreferredUntil || disk.isFull:
             // Otherwise, a leader might stop a working service for a machine on which the service
             // fails each time, or which cannot save the service's last changes.

@@ -106,11 +106,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         memory = MemoryKeeper(settings.memory, restoring: durable, others: peers.ids, at: now)
         promise = SavedPromise(settings.promiseSpan)
         if repair != nil { _ = node.reconfigure(.storage(.damaged), at: now, using: &generator) }
-        if members.mayBeOutgrown(node, at: now) {
-            _ = node.reconfigure(.barred(true), at: now, using: &generator)
-        }
-        if !settings.mayBootstrap {
-            _ = node.reconfigure(.bootstrap(false), at: now, using: &generator)
+        for order in members.orders(for: node, settings.file, at: now) {
+            _ = node.reconfigure(order, at: now, using: &generator)
         }
         node.keepEarlierPromises(of: settings.promiseSpan, at: now)
         if settings.record == nil, let doubt = settings.memory.doubt(about: node.membership) {

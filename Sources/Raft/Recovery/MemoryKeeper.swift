@@ -1,10 +1,15 @@
-package import Raft
-
 /// Keeps this peer's memory of the others, and compares it with what they do and say.
 ///
 /// Changes are saved a moment later, and never while anybody waits for a vote.
-struct MemoryKeeper: Hashable, Sendable {
-    private(set) var memory: ClusterMemory
+package struct MemoryKeeper: Hashable, Sendable {
+    /// A sign that a disk went back to an earlier state.
+    package enum Rollback: Hashable, Sendable {
+        /// This peer's disk was at one term, and that peer remembers an answer in a later one.
+        case own(Term, NodeID, remembers: Term)
+        case termLedTwice(Term, by: NodeID, and: NodeID)
+    }
+
+    package private(set) var memory: ClusterMemory
 
     /// The term on the disk at the start; `nil` if that disk may have forgotten promises.
     private let restoredTerm: Term?
@@ -15,7 +20,7 @@ struct MemoryKeeper: Hashable, Sendable {
     /// The latest term that this process has led.
     ///
     /// It is not saved, because a leader may lose entries in a crash that its followers have saved.
-    private(set) var ledTerm: Term?
+    private var ledTerm: Term?
 
     /// When the process started, and when each peer first answered in its latest term.
     private let start: Instant
@@ -28,20 +33,20 @@ struct MemoryKeeper: Hashable, Sendable {
     private var saved: ClusterMemory
     private var changed: Instant?
 
-    /// The term whose second leadership is already in the log.
+    /// The term whose second leadership was already reported.
     private var disputedTerm: Term?
 
     /// Whether this peer has learned that its disk went back to an earlier state.
-    private(set) var isDisproved = false
+    package private(set) var isDisproved = false
 
-    /// Whether the algorithm does not know that yet.
-    private(set) var isUnsettled = false
+    /// Whether the node does not know that yet.
+    package private(set) var isUnsettled = false
 
     /// How long to wait for more changes, because an election changes the terms of all peers; the
     /// next step after this pause saves them.
-    static let pause = Duration.milliseconds(100)
+    package static let pause = Duration.milliseconds(100)
 
-    init(
+    package init(
         _ memory: ClusterMemory, restoring durable: DurableState, others: [NodeID], at now: Instant
     ) {
         (self.memory, saved, start) = (memory, memory, now)
@@ -52,30 +57,42 @@ struct MemoryKeeper: Hashable, Sendable {
 
     /// The peers that were just heard, but have not told yet what they remember of this one.
     ///
-    /// The algorithm may have stopped asking, because it heard a leader.
-    func peersToAsk(at now: Instant) -> [NodeID] {
+    /// The node may have stopped asking, because it heard a leader.
+    package func peersToAsk(at now: Instant) -> [NodeID] {
         untold.isEmpty ? [] : untold.filter { now < $0.value }.keys.sorted()
     }
 
-    mutating func noteSent(_ message: Message, to peer: NodeID) {
+    /// Notes a message that leaves, and adds what this peer remembers.
+    ///
+    /// "Each peer remembers the latest term in which each other peer answered it, and says so in each
+    /// probe and its reply."
+    package mutating func complete(_ message: Message, to peer: NodeID, at now: Instant) -> Message
+    {
         if message.isPromise, told[peer].map({ $0 < message.term }) ?? true {
             told[peer] = message.term
         }
+        switch message {
+        case .probe(var probe):
+            probe.rememberedTerm = memory.latestTerm(of: peer)
+            return .probe(probe)
+        case .probeReply(var reply):
+            if reply.hasWholeLog == true { reply.ledTerm = ledTerm }
+            if let term = memory.latestTerm(of: peer) {
+                reply.rememberedTerm = term
+                reply.rememberedSpan = .milliseconds((now - (heard[peer] ?? start)).milliseconds)
+            }
+            return .probeReply(reply)
+        default: return message
+        }
     }
 
-    /// Completes the reply to a probe by what this peer remembers of the receiver.
-    func complete(_ reply: Probe.Reply, to peer: NodeID, at now: Instant) -> Probe.Reply {
-        guard let term = memory.latestTerm(of: peer) else { return reply }
-        var reply = reply
-        reply.rememberedTerm = term
-        reply.rememberedSpan = .milliseconds((now - (heard[peer] ?? start)).milliseconds)
-        return reply
-    }
-
-    /// Notes a message of a peer, and returns the line for the log, if there is news.
-    mutating func note(
-        _ message: Message, from peer: NodeID, _ sequence: UInt64, isTwin: Bool, at now: Instant
-    ) -> LogLine? {
+    /// Notes a message from this disk of a peer, and returns what is news.
+    package mutating func note(
+        _ message: Message, from peer: NodeID, disk: UInt64?, _ sequence: UInt64, to node: RaftNode,
+        at now: Instant
+    ) -> Rollback? {
+        // The answers of another disk say nothing about the member's.
+        let isTwin = node.record?[peer].map { $0.disk != disk } ?? false
         if message.isPromise, !isTwin, memory.note(peer, answeringIn: message.term) {
             heard[peer] = now
         }
@@ -92,11 +109,11 @@ struct MemoryKeeper: Hashable, Sendable {
         }
     }
 
-    /// Checks whether a peer remembers an answer that an earlier process gave, and that the disk
-    /// has forgotten.
+    /// "If a peer once answered in a later term than its disk had at the start, it continues as if
+    /// the disk were empty."
     private mutating func disprove(
         _ remembered: Term?, for span: Duration, by peer: NodeID, at now: Instant
-    ) -> LogLine? {
+    ) -> Rollback? {
         guard !isDisproved, let restoredTerm, let remembered, remembered > restoredTerm else {
             return nil
         }
@@ -104,10 +121,10 @@ struct MemoryKeeper: Hashable, Sendable {
         let isOlder = span > (now - start) * 102 / 100
         guard isOlder || remembered > told[peer] ?? .zero else { return nil }
         (isDisproved, isUnsettled) = (true, true)
-        return .rolledBack(to: restoredTerm, peer, remembers: remembered)
+        return .own(restoredTerm, peer, remembers: remembered)
     }
 
-    private mutating func note(_ leadership: ClusterMemory.Leadership) -> LogLine? {
+    private mutating func note(_ leadership: ClusterMemory.Leadership) -> Rollback? {
         guard let other = memory.note(leadership), leadership.term != disputedTerm else {
             return nil
         }
@@ -115,14 +132,14 @@ struct MemoryKeeper: Hashable, Sendable {
         return .termLedTwice(leadership.term, by: other.leader, and: leadership.leader)
     }
 
-    /// Notes that the algorithm now knows about the forgotten promises.
-    mutating func settle() { isUnsettled = false }
+    /// Notes that the node now knows about the forgotten promises.
+    package mutating func settle() { isUnsettled = false }
 
     /// Notes which leader this peer follows, or that it leads, and returns the memory if it is time
     /// to save it.
     ///
     /// That is at once if the set of peers is new, and otherwise a moment after a change.
-    mutating func keep(_ node: RaftNode, at now: Instant) -> ClusterMemory? {
+    package mutating func keep(_ node: RaftNode, at now: Instant) -> ClusterMemory? {
         if node.isLeader { ledTerm = node.durable.term }
         if node.isLeader, memory.leadership?.term ?? .zero < node.durable.term {
             _ = memory.note(
@@ -144,35 +161,4 @@ extension Message {
         if case .requestVoteReply(let reply) = self, reply.isPreVote { return false }
         return kind != .request
     }
-}
-
-// The peers' memory of each other, and its consequences.
-extension RaftServer {
-    /// Asks the others what they remember of this peer, unless the algorithm asks them.
-    mutating func requestMemory(_ turn: inout Turn) {
-        guard !node.timing.isProbing, node.mayVote else { return }
-        for peer in node.others { probe(peer, &turn) }
-    }
-
-    /// Continues as if the disk were empty, if another peer has shown that the disk went back.
-    ///
-    /// A leader hands over first, so that the next fencing token is a new one. Returns whether the
-    /// algorithm has taken its step for this.
-    mutating func forgetPromises(_ turn: inout Turn) -> Bool {
-        guard memory.isUnsettled else { return false }
-        guard !node.isLeader else {
-            guard lifecycle == .running, canHandOver(at: turn.now) else { return false }
-            lifecycle = .transferring(to: nil)
-            return false
-        }
-        memory.settle()
-        step(.promisesForgotten, &turn)
-        return true
-    }
-
-    /// Whether this peer has learned that its disk went back to an earlier state.
-    package var isRolledBack: Bool { memory.isDisproved }
-
-    /// How long no leader should hand over to this peer for its priority alone.
-    package func unpreferred(at now: Instant) -> Duration { max(.zero, unpreferredUntil - now) }
 }

@@ -1,12 +1,9 @@
-internal import Raft
-internal import RaftWire
-
 /// The wait of a peer whose log is damaged, until the others can give it a new one.
 ///
 /// The damaged file may hold the last copy of a confirmed change. So the peer leaves it untouched
 /// until others show that they have its entries. Meanwhile it answers no peer, because it cannot
-/// say how far its log went (see "Why it is safe").
-struct LogRepair: Hashable, Sendable {
+/// say how far its log went (see <doc:Safety>).
+package struct LogRepair: Hashable, Sendable {
     /// The rounds of questions whose replies still count.
     private var rounds: [Round] = []
     private var replies: [NodeID: Reply] = [:]
@@ -33,25 +30,29 @@ struct LogRepair: Hashable, Sendable {
     }
 
     /// The pause between two rounds: shorter than a new cluster waits for a missing peer.
-    static let pause = Duration.milliseconds(100)
+    package static let pause = Duration.milliseconds(100)
 
     /// The least time for which a reply counts; a peer that has fallen silent may be damaged too.
     private static let leastPatience = Duration.seconds(1)
 
-    init(at now: Instant) { patientUntil = now + Self.leastPatience }
+    package init(at now: Instant) { patientUntil = now + Self.leastPatience }
 
-    /// Begins a round of questions, and returns its sequence number.
-    mutating func beginRound(of node: RaftNode, at now: Instant) -> UInt64 {
+    /// Begins a round, and returns its questions.
+    package mutating func beginRound(of node: RaftNode, at now: Instant) -> [Envelope] {
         let patience = max(Self.leastPatience, node.timing.electionTimeout.upperBound)
         rounds.removeAll { now - $0.at > patience }
         replies = replies.filter { now - $0.value.round.at <= patience }
         let round = Round(sequence: node.sequence(at: now), at: now)
         rounds.append(round)
-        return round.sequence
+        var probe = Probe(term: node.durable.term)
+        probe.isLogDamaged = true
+        return (node.others + node.vacancies).map {
+            Envelope(to: $0, sequence: round.sequence, message: .probe(probe))
+        }
     }
 
     /// Notes a reply, if it answers a recent question of this process.
-    mutating func note(
+    package mutating func note(
         _ reply: Probe.Reply, from peer: NodeID, _ standing: Standing?, _ sequence: UInt64
     ) {
         guard let round = rounds.first(where: { $0.sequence == sequence }),
@@ -61,7 +62,9 @@ struct LogRepair: Hashable, Sendable {
         if reply.isLeader { leadersLog = min(leadersLog ?? reply.lastLog, reply.lastLog) }
     }
 
-    /// The recent replies of the other peers; with a record, only those of the members' own disks.
+    /// The recent replies of the other peers.
+    ///
+    /// With a record, "only replies from the members' disks and from the same history count".
     func answers(to node: RaftNode) -> [NodeID: Reply] {
         replies.filter { peer, reply in
             guard let record = node.record else { return node.others.contains(peer) }
@@ -70,45 +73,13 @@ struct LogRepair: Hashable, Sendable {
         }
     }
 
-    /// The line for the log, if these waits are news.
-    mutating func report(_ waits: [NodeID: Wait], isRecorded: Bool, at now: Instant) -> LogLine? {
+    /// The present waits, if they are news for an operator.
+    package mutating func report(of node: RaftNode, _ memory: ClusterMemory, at now: Instant)
+        -> [NodeID: Wait]?
+    {
+        let waits = waits(of: node, memory)
         guard now >= patientUntil, waits != reported else { return nil }
         reported = waits
-        return .repairWaits(waits, isRecorded: isRecorded)
-    }
-}
-
-// A peer with a damaged log hands its node no message and no tick, so it saves nothing.
-extension RaftServer {
-    /// The peers that this peer waits for before it may vote.
-    var awaitedPeers: [NodeID] {
-        if let repair { return repair.waits(of: node, memory.memory).keys.sorted() }
-        guard !node.isMember, node.record?[node.id]?.votes == true else { return node.awaitedPeers }
-        return node.others.filter { peers.lastContact(of: $0) == nil }
-    }
-
-    /// Replaces the damaged log as soon as the others' replies allow it.
-    mutating func advanceRepair(_ turn: inout Turn) {
-        guard let repair, repair.waits(of: node, memory.memory).isEmpty else { return }
-        self.repair = nil
-        let logs = repair.answers(to: node).map(\.value.message.lastLog)
-        let newest = logs.max() ?? .zero
-        turn.save(node.replaceLostLog(reaching: newest))
-        reportStorage(&turn)
-        turn.note(.logReplaced(newest))
-    }
-
-    /// Asks the others about their logs, and reports for which of them this peer waits.
-    mutating func askForLogs(_ turn: inout Turn) {
-        guard var repair else { return }
-        let sequence = repair.beginRound(of: node, at: turn.now)
-        let waits = repair.waits(of: node, memory.memory)
-        turn.note(repair.report(waits, isRecorded: node.hasRecord, at: turn.now))
-        self.repair = repair
-        var probe = Probe(term: node.durable.term)
-        probe.isLogDamaged = true
-        for peer in node.others + node.vacancies {
-            send(Envelope(to: peer, sequence: sequence, message: .probe(probe)), &turn)
-        }
+        return waits
     }
 }

@@ -1,10 +1,7 @@
-internal import Raft
-internal import RaftWire
-
-// Decides whether the replies show that the damaged log is no longer needed (see "Why it is safe").
+// Decides whether the replies show that the damaged log is no longer needed (see <doc:Safety>).
 extension LogRepair {
     /// Why the damaged peer waits for another one.
-    enum Wait: String, Hashable, Sendable, CaseIterable {
+    package enum Wait: String, Hashable, Sendable, CaseIterable {
         case silent = "no answer; down, or damaged too"
         case empty = "an empty data directory"
         case incomplete = "still getting its log back, or unable to save it"
@@ -15,8 +12,8 @@ extension LogRepair {
     }
 
     /// The peers to wait for; empty if the damaged log is no longer needed.
-    func waits(of node: RaftNode, _ memory: ClusterMemory) -> [NodeID: Wait] {
-        // A peer saves a term before any entry.
+    package func waits(of node: RaftNode, _ memory: ClusterMemory) -> [NodeID: Wait] {
+        // "A peer that has never been in a term has no entries, and does not wait."
         guard !node.durable.isEmpty else { return [:] }
         return node.record.map { waits(of: node, under: $0) } ?? waits(ofFixed: node, memory)
     }
@@ -25,12 +22,14 @@ extension LogRepair {
 
     private func waits(of node: RaftNode, under record: MembershipRecord) -> [NodeID: Wait] {
         let answers = answers(to: node)
+        // "One member has led the damaged peer's term or a later one."
         guard
             !answers.values.contains(where: { $0.message.hasAllCommitted(upTo: node.durable.term) })
         else { return [:] }
         // Only a recovery, or a half that this peer makes up alone, keeps an entry on one disk.
         let mayHaveLastCopy =
             record.isUnanimous || record.ids == [node.id] || record.nextIDs == [node.id]
+        // "All other members answer under the same record, each with its whole log."
         var waits: [NodeID: Wait] = [:]
         for member in record.members where member.votes && member.id != node.id {
             if member.part == .replacing || node.membership.vacancies.contains(member.id) {
@@ -48,6 +47,7 @@ extension LogRepair {
 
     // MARK: In a fixed cluster
 
+    /// "All others must answer with their whole logs, even under a leader."
     private func waits(ofFixed node: RaftNode, _ memory: ClusterMemory) -> [NodeID: Wait] {
         let answers = answers(to: node).mapValues(\.message)
         // A leader of this peer's term or a later one has every entry that this peer helped commit.

@@ -1,0 +1,40 @@
+import Raft
+import Testing
+
+@Suite("The peers' memory shows a disk that went back")
+struct RollbackTests {
+    private let peer = Scenario(under: .of())
+
+    /// The memory of a peer that has started in term 5.
+    private var started: MemoryKeeper {
+        MemoryKeeper(ClusterMemory(), restoring: peer.disk, others: [1, 2], at: peer.now)
+    }
+
+    private func probe(remembering term: Term?) -> Message {
+        var probe = Probe(term: 9)
+        probe.rememberedTerm = term
+        return .probe(probe)
+    }
+
+    @Test(
+        "a probe names the last term in which the member's own disk has answered",
+        arguments: [(101, 7), (999, nil)] as [(UInt64, Term?)])
+    func tells(disk: UInt64, remembered: Term?) {
+        var memory = started
+        _ = memory.note(.voted(true, 7), from: 1, disk: disk, 0, to: peer.node, at: peer.now)
+        #expect(memory.complete(.probe(9), to: 1, at: peer.now) == probe(remembering: remembered))
+    }
+
+    @Test(
+        "a remembered answer proves a rollback if neither the disk nor this process has its term",
+        arguments: [(5, 0, false), (6, 0, true), (6, 6, false), (7, 6, true)]
+            as [(Term, Term, Bool)])
+    func proves(remembered: Term, answered: Term, isProof: Bool) {
+        var memory = started
+        _ = memory.complete(.voted(false, answered), to: 1, at: peer.now)
+        let rollback = memory.note(
+            probe(remembering: remembered), from: 1, disk: 101, 0, to: peer.node, at: peer.now)
+        #expect(rollback == (isProof ? .own(5, 1, remembers: remembered) : nil))
+        #expect(memory.isUnsettled == isProof)
+    }
+}

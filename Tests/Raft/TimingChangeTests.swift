@@ -1,0 +1,36 @@
+import Raft
+import Testing
+
+@Suite("A promise under a longer timeout outlasts a restart")
+struct TimingChangeTests {
+    @Test("a peer refuses votes and keeps the longer span on its disk until that has passed")
+    func shorterTimeout() {
+        var (peer, saved) = (Scenario(), SavedPromise(.seconds(2)))
+        peer.keepEarlierPromises(of: .seconds(2))
+        peer.wait(.milliseconds(1_999))
+        let refusal = peer.receive(.vote(6, for: 1), from: 1).observations.last
+        #expect(refusal == .voteRefused(1, 6, .leaderIsAlive(nil)))
+        #expect(saved.update(for: peer.node) == nil)
+        peer.wait(.milliseconds(1))
+        let present = peer.node.timing.electionTimeout.lowerBound
+        #expect(saved.update(for: peer.node)?.promiseSpan == present)
+    }
+
+    @Test("a peer saves a longer span at once, and only once")
+    func longerTimeout() {
+        let node = Scenario().node
+        var saved = SavedPromise(.milliseconds(1))
+        #expect(saved.update(for: node)?.promiseSpan == node.timing.electionTimeout.lowerBound)
+        #expect(saved.update(for: node) == nil)
+    }
+
+    @Test("without a saved span, a peer abstains until all others have answered")
+    func assumedSpan() {
+        var peer = Scenario()
+        peer.keepEarlierPromises(of: nil)
+        peer.receive(.told(5), from: 1)
+        #expect(peer.node.abstention == .earlierPromise)
+        peer.receive(.told(5), from: 2)
+        #expect(peer.node.abstention == nil)
+    }
+}
