@@ -136,9 +136,11 @@ package struct MembersPolicy: Hashable, Sendable {
         var orders: [Reconfiguration] = []
         let isBarred = isBarred(node, at: now)
         if isBarred != node.isBarred { orders.append(.barred(isBarred)) }
-        let mayBootstrap = file.mayBootstrap && !isBarred && !node.hasRecord
-        if mayBootstrap != node.mayBootstrap, node.durable.isEmpty || !file.mayBootstrap {
-            orders.append(.bootstrap(mayBootstrap))
+        if !file.mayBootstrap {
+            // If the operator has vouched for a peer, it bootstraps without that permission.
+            if node.mayBootstrap || node.isBootstrapping { orders.append(.bootstrap(false)) }
+        } else if node.mayBootstrap == isBarred, Phase(of: node) == .founding {
+            orders.append(.bootstrap(!isBarred))
         }
         guard node.disk != nil else { return orders }
         // A leaving peer may stand if its file has gone back, or if no peer that stays was elected.
@@ -180,7 +182,7 @@ package struct MembersPolicy: Hashable, Sendable {
         case .changing where leads, .recovering where leads:
             return follow(Outlook(self, node, circumstances).endOfChange())
         case .joining, .member, .changing, .recovering, .removed:
-            return search == nil ? [] : recoverUnattended(node, circumstances, using: &generator)
+            return recoverUnattended(node, circumstances, using: &generator)
         }
     }
 

@@ -73,7 +73,7 @@ public struct RaftNode: Hashable, Sendable {
     var recovery: Recovery?
 
     /// Whether this peer has learned that the cluster is new, and has not entered a term since.
-    var isBootstrapping = false
+    package internal(set) var isBootstrapping = false
 
     /// Whether a majority of empty peers is a new cluster; if not, this peer only joins one.
     package internal(set) var mayBootstrap = true
@@ -182,6 +182,9 @@ public struct RaftNode: Hashable, Sendable {
 
     /// Whether this peer leads.
     public var isLeader: Bool { if case .leader = role { true } else { false } }
+
+    /// Whether this peer has neither a term, a vote nor a record.
+    package var isEmpty: Bool { !hasRecord && durable.isEmpty }
 
     /// Takes one step: handles an event, and returns everything that follows from it.
     ///

@@ -47,7 +47,7 @@ extension LogRepair {
 
     // MARK: In a fixed cluster
 
-    /// "All others must answer with their whole logs, even under a leader."
+    /// "All others must answer with their whole logs, even under a leader".
     private func waits(ofFixed node: RaftNode, _ memory: ClusterMemory) -> [NodeID: Wait] {
         let answers = answers(to: node).mapValues(\.message)
         // A leader of this peer's term or a later one has every entry that this peer helped commit.

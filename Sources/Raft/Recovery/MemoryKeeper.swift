@@ -110,7 +110,7 @@ package struct MemoryKeeper: Hashable, Sendable {
     }
 
     /// "If a peer once answered in a later term than its disk had at the start, it continues as if
-    /// the disk were empty."
+    /// the disk were empty".
     private mutating func disprove(
         _ remembered: Term?, for span: Duration, by peer: NodeID, at now: Instant
     ) -> Rollback? {

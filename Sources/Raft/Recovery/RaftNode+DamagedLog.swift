@@ -21,7 +21,7 @@ extension RaftNode {
     /// Gives up the damaged log, if the others' replies allow that.
     ///
     /// "It saves that it votes only for logs that are as up to date as the newest of theirs, and only
-    /// then drops its own."
+    /// then drops its own." The peer must have started without entries, and have handled no message.
     ///
     /// - Returns: The change to save before the peer sends any reply, and the end of the newest log;
     ///   `nil` if the peer has to wait.

@@ -48,6 +48,8 @@ struct Bench {
         _ = node.reconfigure(order, at: now, using: &generator)
     }
 
+    mutating func vouch() { _ = node.handle(.firstRunVouched, at: now, using: &generator) }
+
     mutating func pass(_ span: Duration) {
         now = now + span
         policy.beginTurn(at: now)

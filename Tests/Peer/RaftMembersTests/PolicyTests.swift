@@ -180,4 +180,39 @@ struct PolicyTests {
         }
         #expect(record.ancestors == [7] && record.version.term == Term(1_000_005))
     }
+
+    @Test("bootstrap false also ends a founding for which the operator has vouched")
+    func vouchedFounding() {
+        var bench = Bench(isEmpty: true)
+        let elder = Standing(disk: 9, history: 8)
+        _ = bench.policy.sight(NodeID(9), at: Bench.address(9), elder, bench.node, bench.now)
+        #expect(bench.decide() == [])
+        bench.vouch()
+        #expect(bench.decide() == [] && bench.node.mayVote)
+        bench.file.mayBootstrap = false
+        #expect(bench.decide() == [] && !bench.node.mayVote)
+    }
+
+    @Test("no recovery begins while a missing member speaks from another address")
+    func livingMember() {
+        var bench = Bench(Bench.file([1]))
+        #expect(bench.search(among: [:]) == [])
+        let member = Standing(disk: 2, history: 7)
+        _ = bench.policy.sight(NodeID(2), at: Bench.address(9), member, bench.node, bench.now)
+        #expect(bench.recover(gone: [2, 3]) == .refused("peer 2 runs at 0.0.0.9:1"))
+    }
+
+    @Test("during a recovery, no peer tells a damaged one that its log is whole")
+    func noWholeLog() {
+        var bench = Bench()
+        var reply = Probe.Reply(term: Term(5), isLeader: false, isEmpty: false, lastLog: .zero)
+        reply.hasWholeLog = true
+        bench.policy.complete(&reply, of: bench.node, at: bench.now)
+        #expect(reply.hasWholeLog == true)
+        for case .recover(let record) in bench.search(among: [2: 12, 3: 13]) {
+            bench.order(.take(record))
+        }
+        bench.policy.complete(&reply, of: bench.node, at: bench.now)
+        #expect(reply.hasWholeLog == false)
+    }
 }

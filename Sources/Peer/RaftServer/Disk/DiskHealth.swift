@@ -77,9 +77,6 @@ struct DiskHealth: Hashable, Sendable {
 extension RaftServer {
     var diskFault: DiskFault? { repair == nil ? disk.fault : .damaged }
 
-    /// Whether this peer has neither a term, a vote nor a record.
-    var isEmpty: Bool { !node.hasRecord && node.durable.isEmpty }
-
     mutating func take(_ news: DiskNews, _ turn: inout Turn) {
         if case .room(let room) = news { snapshots.room = room }
         turn.note(disk.note(news, at: turn.now))

@@ -11,12 +11,12 @@ extension RaftServer {
         let hasPassedSession = [.stranger, .otherConfiguration].contains(reason)
         let mayTell =
             hasPassedSession || [.misaddressed, .unauthenticated].contains(reason)
-            || isEmpty && [.challenged, .replayed].contains(reason)
-        guard mayTell, node.disk != nil, isEmpty || node.hasRecord,
+            || node.isEmpty && [.challenged, .replayed].contains(reason)
+        guard mayTell, node.disk != nil, node.isEmpty || node.hasRecord,
             exchange.budget.spend(at: turn.now),
             let (from, to, standing) = (try? codec.decode(datagram.bytes))?.origin
         else { return }
-        guard !isEmpty else { return sight(from, at: datagram.source, standing, &turn) }
+        guard !node.isEmpty else { return sight(from, at: datagram.source, standing, &turn) }
         guard to == node.id else { return }
         var link = exchange.strangers.note(on: from, at: datagram.source, turn.now) ?? .init()
         let isAtOwnAddress = peers.peer(at: datagram.source) == from

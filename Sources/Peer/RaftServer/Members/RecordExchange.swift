@@ -78,7 +78,7 @@ extension RaftServer {
         let isAdmitted = node.admits(message, from: peer, standing)
         guard let version = node.record?.version else {
             guard standing?.history != nil else { return isAdmitted }
-            if isEmpty, let source = members.contacts[peer]?.source {
+            if node.isEmpty, let source = members.contacts[peer]?.source {
                 sight(peer, at: source, standing, &turn)
             }
             askForRecord(of: peer, &turn)

@@ -19,7 +19,7 @@ extension RaftServer {
     ///
     /// An empty peer asks without a signature, because the cluster there may have other keys.
     mutating func askForHistories(at places: [Place], _ turn: inout Turn) {
-        let (pause, now) = (isEmpty || !node.isMember ? Duration.zero : .seconds(1), turn.now)
+        let (pause, now) = (node.isEmpty || !node.isMember ? Duration.zero : .seconds(1), turn.now)
         historyQuestions = historyQuestions.filter {
             now < $1.asked + MembersPolicy.sightingSpan
         }
@@ -31,7 +31,7 @@ extension RaftServer {
             guard var bytes = try? codec.encode(.query(.state, sequence: question.sequence)) else {
                 continue
             }
-            if let ring = trust.authenticator?.ring, !isEmpty {
+            if let ring = trust.authenticator?.ring, !node.isEmpty {
                 var session =
                     last?.session
                     ?? ClientSession(
@@ -57,11 +57,11 @@ extension RaftServer {
         else { return false }
         let standing = report.configuration?.standing
         let hasOtherFile = report.configuration.map { digest.difference(of: $0) != nil } ?? false
-        guard standing?.history != nil || isEmpty && hasOtherFile && report.term > .zero else {
+        guard standing?.history != nil || node.isEmpty && hasOtherFile && report.term > .zero else {
             return true
         }
         let isTrusted = !trust.hasKeys || question.session != nil
-        if isTrusted || isEmpty {
+        if isTrusted || node.isEmpty {
             sight(peer, at: datagram.source, standing, isAnswer: isTrusted, &turn)
         }
         return true
