@@ -261,4 +261,14 @@ struct LeadershipTransferTests {
         #expect(node.node.state == .follower)
         #expect(node.patience >= .milliseconds(300), "it does not stand against its successor")
     }
+
+    @Test("the order says how long a client may still rely on the lease")
+    func leaseInUse() {
+        var peer = Scenario.leading()
+        peer.now = peer.now + .seconds(1)
+        peer.receive(.appended(true, 5), from: 1)
+        peer.useLease(.until(peer.now + .milliseconds(70)))
+        let order = TimeoutNow(term: 5, leader: 0, lease: .milliseconds(70))
+        #expect(peer.step(.transferRequested(to: 1)).messages(to: 1) == [.timeoutNow(order)])
+    }
 }

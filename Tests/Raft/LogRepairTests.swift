@@ -47,8 +47,9 @@ struct LogRepairTests {
             let rights = state.votingRights.map { _ in VotingRights(floor: 0, log: .at(9, term: 4))
             }
             let next = DurableState(term: state.term, vote: state.vote, votingRights: rights)
-            let saved = node.replaceDamagedLog(after: repair, memory)?.change.state
-            #expect(saved == (waits.isEmpty ? next : nil), sourceLocation: line)
+            let saved = node.replaceDamagedLog(after: repair, memory)?.change
+            let emptied = DurableChange(state: next, log: LogChange(start: 1, entries: []))
+            #expect(saved == (waits.isEmpty ? emptied : nil), sourceLocation: line)
         }
     }
 
@@ -157,5 +158,49 @@ struct LogRepairTests {
     func neverHeard() {
         Damage(state: DurableState(term: 4, vote: nil, votingRights: nil))
             .expect([1: stranger, 2: stranger])
+    }
+
+    @Test("a reply from another history does not count")
+    func otherHistory() {
+        Damage(record: .of(), standing: Standing(disk: 102, history: 8, version: .init(4, 1)))
+            .expect([1: whole, 2: whole], waits: [2: .silent])
+    }
+
+    @Test("a reply to an earlier incarnation does not count")
+    func earlierIncarnation() {
+        let peer = Scenario(peers: [0, 1])
+        var repair = LogRepair(at: peer.now)
+        for question in repair.beginRound(of: peer.node, at: peer.now) {
+            repair.note(whole, from: question.to, nil, question.sequence + 1)
+        }
+        #expect(repair.waits(of: peer.node, ClusterMemory()) == [1: .silent])
+    }
+
+    private var question: Message {
+        var probe = Probe(term: 4)
+        probe.isLogDamaged = true
+        return .probe(probe)
+    }
+
+    @Test("the probe of a damaged peer stops a founding")
+    func noFounding() {
+        var peer = Scenario.recovering()
+        peer.receive(.told(0, isEmpty: true), from: 1)
+        #expect(peer.node.abstention == nil)
+        peer.receive(question, from: 2)
+        #expect(peer.node.abstention == .forgottenPromises)
+    }
+
+    @Test(
+        "another peer calls its log whole only if it has the log of its rights, and can write",
+        arguments: [nil, VotingRights(floor: 0, log: .at(1, term: 4)), .unlimited],
+        [RaftNode.Storage.writable, .unwritable])
+    func wholeLog(_ rights: VotingRights?, _ storage: RaftNode.Storage) {
+        var peer = Scenario(restoring: DurableState(term: 4, vote: nil, votingRights: rights))
+        peer.reconfigure(.storage(storage))
+        let told = peer.receive(question, from: 2).messages(to: 2).compactMap {
+            if case .probeReply(let reply) = $0 { reply.hasWholeLog } else { nil }
+        }
+        #expect(told == [rights == .unlimited && storage == .writable])
     }
 }

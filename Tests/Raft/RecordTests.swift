@@ -167,6 +167,32 @@ struct RecordTests {
         #expect(peer.node.record?.version == .init(6, 2) && peer.node.record?.nextIDs == [0, 1])
     }
 
+    @Test("rule 2: a peer that has saved the record does not count if it is in a later term")
+    func savedInLaterTerm() throws {
+        var peer = leader()
+        try write(first, by: &peer)
+        peer.hear(reply(), from: 1, first.standing(of: 1))
+        peer.hear(.vote(7, for: 1), from: 1)
+        #expect(peer.node.isLeader && !peer.node.mayReplaceRecord(at: peer.now))
+    }
+
+    @Test("rule 5: a leader forgets what a disk has acknowledged when another one has its id")
+    func matchOfOtherDisk() {
+        var peer = leader()
+        peer.step(.proposed(command: [7]))
+        peer.hear(reply(match: peer.node.log.last.index), from: 1)
+        #expect(peer.node.hasCaughtUp(1, at: peer.now))
+        peer.reconfigure(.met(1, disk: 999))
+        #expect(!peer.node.hasCaughtUp(1, at: peer.now))
+    }
+
+    @Test("a fixed peer that has been in a term keeps its ids")
+    func fixedIDs() {
+        var peer = Scenario(under: nil)
+        peer.reconfigure(.file(Membership([0, 1])))
+        #expect(peer.node.others == [1, 2])
+    }
+
     @Test("rule 3: that majority must have the log")
     func logOfMajority() throws {
         var peer = leader()
@@ -291,5 +317,21 @@ struct RecordTests {
         var peer = leader()
         peer.step(.proposed(command: [7]))
         #expect(peer.reconfigure(.commitWholeLog) == .nothing)
+    }
+
+    @Test("the first vote in a new history reports the longest lease")
+    func leaseOfOldHistory() {
+        var record = MembershipRecord(history: 8, version: .init(6, 2), members: first.members)
+        (record.ancestors, record.phase) = ([7], .recovering)
+        var voter = Scenario(under: first)
+        voter.reconfigure(.take(record))
+        voter.hear(.vote(7, for: 1), from: 1)
+        #expect(voter.toldLease == voter.node.timing.electionTimeout.lowerBound)
+    }
+
+    @Test("a leader steps down if its cluster may not be the only one")
+    func barredLeader() {
+        var peer = leader()
+        #expect(peer.reconfigure(.barred(true)).observations == [.leadershipLost(6, .lostQuorum)])
     }
 }

@@ -37,4 +37,22 @@ struct RollbackTests {
         #expect(rollback == (isProof ? .own(5, 1, remembers: remembered) : nil))
         #expect(memory.isUnsettled == isProof)
     }
+
+    @Test("an answer that is older than this process proves a rollback, whatever its term is now")
+    func olderAnswer() {
+        var memory = started
+        _ = memory.complete(.voted(false, 6), to: 1, at: peer.now)
+        var reply = Probe.Reply(term: 6, isLeader: false, isEmpty: false, lastLog: .zero)
+        (reply.rememberedTerm, reply.rememberedSpan) = (6, .seconds(1))
+        let rollback = memory.note(
+            .probeReply(reply), from: 1, disk: 101, 0, to: peer.node, at: peer.now)
+        #expect(rollback == .own(5, 1, remembers: 6))
+    }
+
+    @Test("a peer saves the ids of its cluster as soon as it follows a leader")
+    func members() {
+        var memory = started
+        #expect(memory.keep(peer.node, at: peer.now) == nil)
+        #expect(memory.keep(Scenario.following(1).node, at: peer.now)?.members == [0, 1, 2])
+    }
 }

@@ -33,4 +33,13 @@ struct TimingChangeTests {
         peer.receive(.told(5), from: 2)
         #expect(peer.node.abstention == nil)
     }
+
+    @Test("no leader shortens a saved span, and meanwhile the peer answers no probe")
+    func savedSpan() {
+        var peer = Scenario()
+        peer.keepEarlierPromises(of: .seconds(2))
+        #expect(peer.receive(.probe(5), from: 2) == .nothing)
+        peer.receive(.append(5, by: 1), from: 1)
+        #expect(peer.node.abstention == .earlierPromise)
+    }
 }
