@@ -71,7 +71,8 @@ let package = Package(
             "Peer/RaftClient", "Raft", "RaftAuthentication", "RaftCommandLine", "RaftConfiguration",
             "RaftPOSIX", "RaftWire"),
         module(
-            "Peer/RaftServer", "Raft", "RaftAddress", "RaftAuthentication", "RaftMembers",
+            "Peer/RaftServer", "Raft", "RaftAddress", "RaftAuthentication", "RaftJSON",
+            "RaftMembers",
             "RaftWire"
         ),
         module("Peer/RaftStorage", "CRaftBytes", "Raft", "RaftPOSIX"),
@@ -127,7 +128,8 @@ let package = Package(
         program("Programs/raftctl", "RaftControl", "RaftPOSIX"),
         program(
             "Programs/raftd", "Raft", "RaftAuthentication", "RaftCommandLine", "RaftConfiguration",
-            "RaftDaemon", "RaftGuard", "RaftHost", "RaftPOSIX", "RaftResources", "RaftServer",
+            "RaftDaemon", "RaftGuard", "RaftHost", "RaftJSON", "RaftPOSIX", "RaftResources",
+            "RaftServer",
             "RaftService", "RaftStorage"),
         program(
             "Programs/raftsim", "Raft", "RaftCommandLine", "RaftExploration", "RaftPOSIX",

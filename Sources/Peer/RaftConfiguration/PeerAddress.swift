@@ -1,3 +1,4 @@
+internal import RaftJSON
 internal import RaftPOSIX
 
 /// The address of a peer: a host and a UDP port.
@@ -35,8 +36,8 @@ package struct PeerAddress: Sendable {
     }
 
     private init(_ text: String, ports: ClosedRange<UInt16>) throws(Refusal) {
-        if let scheme = text.firstRange(of: "://") {
-            throw Refusal(expected: "\"host:port\", without \(text[..<scheme.upperBound])")
+        if let scheme = text.parts(around: "://").dropLast().first {
+            throw Refusal(expected: "\"host:port\", without \(scheme)://")
         }
         guard let colon = text.lastIndex(of: ":") else {
             throw Refusal(expected: "\"host:port\"")

@@ -1,4 +1,5 @@
 import RaftCommandLine
+internal import RaftJSON
 import RaftResources
 import RaftPOSIX
 import Raft
@@ -104,7 +105,7 @@ struct RunOptions {
         guard !WholeFile.exists("\(local)/identity") else { return local }
         // A drop-in may add a directory for the service; systemd sorts all of them by name.
         let directories = Environment.inherited["STATE_DIRECTORY"]?.split(separator: ":") ?? []
-        let own = directories.first { $0.contains("/raft/") } ?? directories.first
+        let own = directories.first { $0.contains(text: "/raft/") } ?? directories.first
         return own.map(String.init) ?? local
     }
 }

@@ -1,3 +1,5 @@
+internal import RaftJSON
+
 extension ProgramSyntax {
     static let columns = 80
 
@@ -74,7 +76,7 @@ extension String {
     /// The text wrapped to the width of the help; an indented paragraph, such as a table, stays as
     /// it is.
     fileprivate var reflowed: String {
-        split(separator: "\n\n").map { paragraph in
+        parts(around: "\n\n").filter { !$0.isEmpty }.map { paragraph in
             guard !paragraph.hasPrefix(" ") else { return String(paragraph) }
             return String(paragraph).filled(width: ProgramSyntax.columns).joined(separator: "\n")
         }.joined(separator: "\n\n")

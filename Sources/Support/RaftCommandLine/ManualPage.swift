@@ -1,8 +1,10 @@
+internal import RaftJSON
+
 extension ProgramSyntax {
     /// The program's page for `man`, in the `man(7)` macros.
     var manualPage: String {
         let header = ".TH \(name.uppercased()) \(manualSection) \"\" \"raft \(Self.version)\""
-        let synopsis = usage().replacing("usage: ", with: "")
+        let synopsis = usage().replacing(text: "usage: ", with: "")
         var lines = [header, ".SH NAME", "\(name.roff) \\- \(summary.roff)", ".SH SYNOPSIS"]
         lines += Self.verbatim([synopsis])
         lines += [".SH DESCRIPTION"] + Self.paragraphs(explanation)
@@ -22,7 +24,7 @@ extension ProgramSyntax {
 
     private func entry(_ command: CommandSyntax) -> [String] {
         [".SS \(command.name.roff)", "\(command.summary.roff)."]
-            + Self.verbatim([usage(command.name).replacing("usage: ", with: "")])
+            + Self.verbatim([usage(command.name).replacing(text: "usage: ", with: "")])
             + Self.paragraphs(command.explanation) + command.shownFlags.flatMap(\.roff)
             + Self.entry(command.rest) + Self.verbatim(command.examples)
     }
@@ -64,7 +66,7 @@ extension Flag {
 extension String {
     /// The text with escapes, so that roff finds no commands in it.
     fileprivate var roff: String {
-        let text = replacing("\\", with: "\\e").replacing("-", with: "\\-")
+        let text = replacing(text: "\\", with: "\\e").replacing(text: "-", with: "\\-")
         return text.hasPrefix(".") || text.hasPrefix("'") ? "\\&\(text)" : text
     }
 }

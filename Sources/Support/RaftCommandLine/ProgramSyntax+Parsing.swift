@@ -1,3 +1,5 @@
+internal import RaftJSON
+
 /// The result of parsing a command line.
 package enum Invocation: Hashable, Sendable {
     /// Print this text on standard output, and exit with 0.
@@ -70,7 +72,9 @@ extension ProgramSyntax {
 
     /// The error for a surplus word; it suggests a flag if only one flag has such values.
     private func unexpected(_ word: String, _ command: String?) -> UsageError {
-        let takers = self.command(command)?.flags.filter { $0.valueName?.contains("ID") == true }
+        let takers = self.command(command)?.flags.filter {
+            $0.valueName?.contains(text: "ID") == true
+        }
         let flag =
             UInt64(word) != nil && takers?.count == 1
             ? takers?.first : flags.first { $0.value == .file && word.hasSuffix(".json") }

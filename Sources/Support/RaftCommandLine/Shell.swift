@@ -1,3 +1,5 @@
+internal import RaftJSON
+
 /// A shell that can complete command lines.
 package enum Shell: String, Hashable, Sendable, CaseIterable {
     case bash
@@ -24,7 +26,7 @@ extension CommandSyntax {
 
 extension String {
     /// The text for use between the single quotation marks of a shell.
-    fileprivate var escapedForShell: String { replacing("'", with: "'\\''") }
+    fileprivate var escapedForShell: String { replacing(text: "'", with: "'\\''") }
 
     /// The word with quotation marks if a shell needs them.
     package var inShell: String {
@@ -179,7 +181,8 @@ extension ProgramSyntax {
 extension Flag {
     /// The flag as an argument of `_arguments`.
     fileprivate var inZsh: String {
-        let text = summary.escapedForShell.replacing("[", with: "(").replacing("]", with: ")")
+        let text = summary.escapedForShell.replacing(text: "[", with: "(")
+            .replacing(text: "]", with: ")")
         return switch value {
         case .none: "'\(name)[\(text)]'"
         case .required(let value): "'\(name)=[\(text)]:\(value): '"

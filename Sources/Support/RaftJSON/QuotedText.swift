@@ -86,6 +86,6 @@ extension Unicode.Scalar {
     /// The character in words, such as `a no-break space`; `nil` for those on every keyboard.
     package var inWords: String? {
         guard !isASCII, let name = properties.name?.lowercased() else { return nil }
-        return ("aeiou".contains(name.prefix(1)) ? "an " : "a ") + name
+        return ("aeiou".contains { $0 == name.first } ? "an " : "a ") + name
     }
 }

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftJSON
 internal import RaftWire
 
 /// What a shell has found out about the data directory.
@@ -46,7 +47,7 @@ struct DiskHealth: Hashable, Sendable {
         isFull.toggle()
         guard let reason else { return .diskHasRoom }
         // A new log file waits for a descriptor as it waits for room, but the remedy is another one.
-        return reason.contains("open files") ? .outOfDescriptors(reason) : .diskFull(reason)
+        return reason.contains(text: "open files") ? .outOfDescriptors(reason) : .diskFull(reason)
     }
 
     mutating func note(_ news: DiskNews, at now: Instant) -> LogLine? {

@@ -2,6 +2,7 @@ internal import Raft
 internal import RaftAuthentication
 internal import RaftCommandLine
 internal import RaftConfiguration
+internal import RaftJSON
 internal import RaftPOSIX
 internal import RaftResources
 internal import RaftStorage
@@ -157,7 +158,7 @@ final class Installation {
         }
         let check = try SystemProgram(raftd, arguments + service.words)
         func lines(_ mark: Checklist.Mark) -> [String] {
-            check.output.replacing(file, with: paths.configuration).split(separator: "\n")
+            check.output.replacing(text: file, with: paths.configuration).split(separator: "\n")
                 .filter { $0.hasPrefix(mark.rawValue) }.map { String($0.dropFirst(2)) }
         }
         guard check.hasSucceeded else {

@@ -1,0 +1,16 @@
+import RaftJSON
+import Testing
+
+@Suite("The search for a text")
+struct TextSearchTests {
+    @Test(
+        "agrees with the standard library",
+        arguments: ["", "a", "ab", "aaa", "abab", "xaaby", "e\u{301}ab", "ab\u{301}"],
+        ["a", "aa", "ab", "e", "\u{e9}"])
+    func agrees(_ text: String, _ wanted: String) {
+        let parts = text.split(separator: wanted, omittingEmptySubsequences: false)
+        #expect(text.parts(around: wanted) == parts)
+        #expect(text.contains(text: wanted) == (parts.count > 1))
+        #expect(text.replacing(text: wanted, with: "-") == text.replacing(wanted, with: "-"))
+    }
+}
