@@ -47,6 +47,20 @@ struct PersistenceTests {
         #expect(voter.patience >= .milliseconds(300))
     }
 
+    @Test(
+        "a peer that saves a term campaigns only if that flush is not slow",
+        arguments: [false, true])
+    func slowTerm(isSlow: Bool) throws {
+        var peer = Scenario.waiting()
+        let change = try #require(
+            peer.stepWithoutDisk(request(.appended(false, 6), of: peer)).saved)
+        let campaign = [Observation.preVoteStarted(7, .timeout)]
+        peer.noteFlush(isSlow: isSlow)
+        #expect(peer.wait(.seconds(1)).observations == (isSlow ? [] : campaign))
+        peer.stepWithoutDisk(.persisted(change))
+        #expect(peer.wait(.seconds(1)).observations == campaign)
+    }
+
     @Test("a save from an earlier term does not count as a vote in the current term")
     func earlierTerm() throws {
         var node = Scenario.standing()

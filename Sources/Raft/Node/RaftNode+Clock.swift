@@ -14,8 +14,9 @@ extension RaftNode {
 
     private mutating func advanceFollower(_ follower: Follower, _ step: inout Step) {
         guard step.now < follower.timer.standsAt else {
-            guard isSavingVote else { return startPreVote(&step) }
-            // The candidate that gets this peer's vote may still win.
+            guard isSavingVote || isFlushSlow && isSavingState else { return startPreVote(&step) }
+            // The candidate that gets this peer's vote may still win. And a peer that still saves a
+            // term would save its own vote so long after its voters that they would elect a rival.
             role.follower?.resetTimer(timing, &step)
             return
         }

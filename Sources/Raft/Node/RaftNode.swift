@@ -113,6 +113,11 @@ public struct RaftNode: Hashable, Sendable {
     /// The leader then stops sending, as it does for a slow disk. The owner keeps this current.
     package var lastAcceptable: LogIndex?
 
+    /// Whether the present flush has taken longer than a heartbeat interval.
+    ///
+    /// The owner keeps this current.
+    package var isFlushSlow = false
+
     /// How many elections in a row this peer has lost.
     var failedElections = 0
 

@@ -32,6 +32,15 @@ struct SwarmTests {
         #expect(simulation.run().violations == [])
     }
 
+    @Test("elects a leader although two candidates with slow disks do not hear each other")
+    func slowRivals() {
+        var simulation = Simulation(peers: 5, seed: 95_017_419, seconds: 5)
+        (simulation.settings.pace, simulation.settings.storeClients) = (4, 0)
+        let cluster = simulation.run()
+        #expect(cluster.settings.voteFlush > 800_000 && cluster.settings.severedShare > 0)
+        #expect(cluster.violations == [])
+    }
+
     @Test("keeps every promise with standbys that ask, withdraw and freeze")
     func standbys() {
         var simulation = Simulation(peers: 3, seed: 1, seconds: 2)

@@ -96,6 +96,8 @@ struct Scenario {
     /// Sets what the peer's owner knows about its standby.
     mutating func become(_ readiness: RaftNode.Readiness) { node.readiness = readiness }
 
+    mutating func noteFlush(isSlow: Bool) { node.isFlushSlow = isSlow }
+
     mutating func useLease(_ use: LeaseUse) { node.leaseUse = use }
 
     /// Takes one step, saves its change, and notifies the peer of the save.

@@ -259,6 +259,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         deliverJoinedRequests(&turn)
         let old = settings.keepsSteps ? node : nil
         node.leaseUse = work == .stuck ? .unbounded : .until(toldUntil)
+        node.isFlushSlow =
+            turn.now - (disk.writingSince ?? turn.now) > node.timing.heartbeatInterval
         let output = step(&node, turn.now, &turn.generator)
         if let old {
             turn.output.steps.append(
