@@ -61,6 +61,7 @@ extension SimulatedCluster {
         guard members.count == file.hosts.count, let record = peers[members[0]].disk.record,
             record.phase == .settled,
             members.allSatisfy({ peers[$0].isRunning && peers[$0].disk.record == record }),
+            members.allSatisfy({ peers[$0].node.isRecordSaved }),
             record.ids == members.map({ peers[$0].id }), members.contains(where: isServing)
         else { return false }
         return zip(members, file.peers).allSatisfy { index, listed in
