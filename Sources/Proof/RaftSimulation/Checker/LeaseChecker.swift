@@ -38,6 +38,7 @@ struct LeaseChecker: Sendable {
 
     /// Checks one peer's lease, and returns any violations.
     mutating func note(_ index: Int, _ peers: [SimulatedPeer], at now: TrueTime) -> [String] {
+        // `SimulatedPeer.lease(at:)` would copy the whole peer in each step.
         guard peers[index].node.isLeader, peers[index].isUp, peers[index].process != .leaving,
             let left = peers[index].node.lease(at: peers[index].clock.instant(at: now))
         else {

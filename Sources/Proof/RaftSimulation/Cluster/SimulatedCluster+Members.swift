@@ -47,6 +47,7 @@ extension SimulatedCluster {
 
     /// Whether no change of the members is due or under way: every record counts the present disks.
     var hasSettledMembers: Bool {
+        // A loop over the peers themselves would copy each of them.
         peers.indices.allSatisfy { index in
             guard let record = peers[index].disk.record else { return true }
             return record.phase == .settled

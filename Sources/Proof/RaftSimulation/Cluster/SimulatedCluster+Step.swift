@@ -73,6 +73,7 @@ extension SimulatedCluster {
             let isFlight = peers[index].reading.first.map { .peer($0.input) } == input
             let flight = isFlight ? peers[index].reading.removeFirst() : nil
             // The steps that follow from all inputs together count for the last one.
+            // A filter copies both nodes of each step, so the usual single input does without it.
             let steps =
                 inputs.count == 1
                 ? output.steps : output.steps.filter { min($0.input, inputs.count - 1) == place }
