@@ -44,6 +44,35 @@ public struct Timing: Hashable, Sendable {
     }
 }
 
+// Silence proves nothing, so a longer timeout lets the service survive a longer pause.
+extension Timing {
+    /// The shortest election timeout of a new cluster on real machines.
+    package static let recommendedTimeout = Duration.seconds(3)
+
+    /// The timing of `raftctl init` for this shortest election timeout.
+    ///
+    /// If it can, the longest timeout leaves half a second of ``longestTimeout`` for the election.
+    package init(shortestTimeout: Duration) {
+        let shortest = shortestTimeout.milliseconds
+        let longest = max(min(shortest * 2, 4_500), (shortest * 3 + 1) / 2)
+        self.init(electionTimeout: .milliseconds(shortest) ... .milliseconds(longest))
+    }
+
+    /// The longest pause of machines or of a local network that never ends the service.
+    ///
+    /// A fifth of the timeout is for the service's stop and the clocks' rates. A heartbeat interval
+    /// may pass before the pause, and another one after it. The last 200 ms are a margin.
+    package var survivedPause: Duration {
+        let span = electionTimeout.lowerBound * 4 / 5 - heartbeatInterval * 2 - .milliseconds(200)
+        return .milliseconds(max(0, span.milliseconds) / 100 * 100)
+    }
+
+    /// How long a service has to stop when its lease runs out, with this shortest election timeout.
+    package static func stopTime(at timeout: Duration) -> Duration {
+        .microseconds(max(50_000, timeout.microseconds / 6))
+    }
+}
+
 extension Timing {
     /// The interval between the turns of two followers that suspect their leader at the same
     /// moment.
