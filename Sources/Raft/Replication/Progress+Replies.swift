@@ -62,6 +62,10 @@ extension Progress {
         switch flow {
         case .probe(let request?) where sent >= request.since:
             match = max(match, index)
+            // A later heartbeat has arrived, so the entries are most likely lost.
+            if sent > request.since, match < request.last, request.isLong {
+                return flow = .probe(nil)
+            }
             next = max(match, request.last).next
             flow = .replicate(ends: match < request.last ? [request.last] : [], since: sent)
         case .replicate(let ends, let since) where sent >= since:
@@ -82,6 +86,7 @@ extension Progress {
         switch flow {
         case .probe(let request?) where sent >= request.since:
             guard sent > request.since || !request.isAmbiguous else { return }
+            guard sent == request.since || !request.isLong else { return flow = .probe(nil) }
             match = max(match, request.last)
             next = request.last.next
             flow = .probe(nil)

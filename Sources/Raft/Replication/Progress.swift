@@ -61,10 +61,14 @@ struct Progress: Hashable, Sendable {
     struct Request: Hashable, Sendable {
         /// When the request was first sent; a reply to any later copy counts as well.
         var since: Instant
-        let previous, last: LogIndex
+        let previous: LogIndex
+        var last: LogIndex
 
         /// Whether another request left at `since`, and so has the same sequence number.
         var isAmbiguous: Bool
+
+        /// Whether heartbeats repeat it without its entries, so that their replies confirm none.
+        let isLong: Bool
     }
 
     /// A follower that is assumed to have everything: "initialized to leader last log index + 1".
@@ -97,6 +101,8 @@ extension Progress {
     /// Entries leave at once if no request is under way. Otherwise, they leave with the next reply,
     /// or when they fill a datagram, so they gather while a disk or the network is busy. The rest
     /// of a burst leaves with it: the end of a long command would otherwise need a second flush.
+    ///
+    /// A heartbeat is never long, so that the lease survives a path that drops long datagrams.
     mutating func nextRequest(
         from log: Log, within limits: ReplicationLimits, asHeartbeat: Bool, isInBurst: Bool = false,
         at now: Instant
@@ -105,19 +111,28 @@ extension Progress {
         func request(_ entries: ArraySlice<LogEntry>) -> Request {
             Request(
                 since: now, previous: previous, last: entries.last?.index ?? previous,
-                isAmbiguous: lastSent == now)
+                isAmbiguous: lastSent == now, isLong: limits.areLong(entries))
+        }
+        func nextEntries() -> ArraySlice<LogEntry> {
+            let entries = limits.fitting(log.suffix(after: previous))
+            return asHeartbeat && limits.areLong(entries) ? [] : entries
         }
         switch flow {
+        case .probe(var unanswered?) where asHeartbeat && unanswered.isLong:
+            if unanswered.since == now { unanswered.isAmbiguous = true }
+            flow = .probe(unanswered)
+            unanswered.last = unanswered.previous
+            return unanswered
         case .probe(let unanswered?): return asHeartbeat ? unanswered : nil
         case .probe(nil):
-            let request = request(limits.fitting(log.suffix(after: previous)))
+            let request = request(nextEntries())
             guard asHeartbeat || request.last > previous else { return nil }
             flow = .probe(request)
             if request.last > previous { scheduleResending(at: now) }
             return request
         case .replicate(var ends, let since):
             let hasRoom = window.hasRoom(inFlight: ends.count, at: now)
-            let entries = hasRoom ? limits.fitting(log.suffix(after: previous)) : []
+            let entries = hasRoom ? nextEntries() : []
             let isFull = entries.last.map { $0.index < log.last.index } ?? false
             guard asHeartbeat || isFull || (ends.isEmpty || isInBurst) && !entries.isEmpty else {
                 return nil

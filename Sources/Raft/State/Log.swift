@@ -175,4 +175,9 @@ public struct ReplicationLimits: Hashable, Sendable {
             return room >= 0
         }
     }
+
+    /// Whether these entries fill over half a request, which is then longer than a client's query.
+    func areLong(_ entries: ArraySlice<LogEntry>) -> Bool {
+        entries.reduce(0) { $0 + entryBytes + $1.command.count } * 2 > requestBytes
+    }
 }

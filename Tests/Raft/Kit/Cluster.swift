@@ -36,6 +36,9 @@ struct Cluster {
     let timing: Timing
     var machines: [Machine]
     var cut: Set<Link> = []
+
+    /// Which messages the network drops.
+    var drops: @Sendable (Message) -> Bool = { _ in false }
     private(set) var now = Instant(microseconds: 1_000_000)
     private(set) var trace: [(at: Instant, id: NodeID, what: Observation)] = []
     private(set) var winners: [Term: NodeID] = [:]
@@ -174,7 +177,9 @@ struct Cluster {
     }
 
     private mutating func send(_ envelope: Envelope, from id: NodeID) {
-        guard !cut.contains(Link(from: id, to: envelope.to)) else { return }
+        guard !cut.contains(Link(from: id, to: envelope.to)), !drops(envelope.message) else {
+            return
+        }
         let isRefused = self[envelope.to].node == nil
         guard !isRefused || self[envelope.to].isHostUp else { return }
         flights.append(
