@@ -114,26 +114,24 @@ struct ReadinessTests {
     }
 
     @Test(
-        "only a later will of the term before ends a standby's wait for the lease",
+        "only a later will of the term before ends the wait for the lease",
         arguments: [(Term(4), true, 0), (Term(3), true, 303), (Term(4), false, 303)])
     func laterWill(term: Term, isLeaderDead: Bool, wait: Int) {
         var leader = Scenario.leading()
-        leader.become(.ready)
         let order = TimeoutNow(term: term, leader: 1, lease: .zero, isLeaderDead: isLeaderDead)
         leader.receive(.timeoutNow(order), from: 1)
         #expect(leader.node.leaseFreeFrom == leader.now + .milliseconds(wait))
     }
 
-    @Test("a later will also counts if it arrives during the election")
-    func laterWillToCandidate() {
+    @Test("a later will also counts if it arrives during the election", arguments: [0, 100])
+    func laterWillToCandidate(told: Int) {
         var peer = Scenario.following(1)
-        peer.become(.ready)
-        for lease in [nil, Duration.zero] {
+        for lease in [nil, Duration.milliseconds(told), nil] {
             let order = TimeoutNow(term: 5, leader: 1, lease: lease, isLeaderDead: true)
             peer.receive(.timeoutNow(order), from: 1)
         }
         peer.receive(.voted(true, 6), from: 2)
-        #expect(peer.node.leaseFreeFrom == peer.now)
+        #expect(peer.node.leaseFreeFrom == peer.now + .milliseconds(told * 102 / 100))
     }
 
     @Test("a higher priority without a standby does not take over from a ready leader")

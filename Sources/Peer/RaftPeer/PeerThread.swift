@@ -47,7 +47,8 @@ struct PeerThread: Host, ~Copyable {
                 files, listening: listening, patience: .zero, unless: { mailbox.isAskedToStop })
         else { return }
         var (settings, generator) = (files.settings, SystemGenerator())
-        settings.timing.leaseNotice = LeaseOrder.notice
+        settings.timing.leaseNotice = Timing.stopTime(
+            at: settings.timing.electionTimeout.lowerBound)
         var loop = EventLoop(
             EmbeddedServer(
                 RaftServer(

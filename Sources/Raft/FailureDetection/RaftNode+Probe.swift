@@ -50,6 +50,8 @@ extension RaftNode {
     }
 
     /// Probes a leader whose heartbeat is late, and suspects it after several probes.
+    ///
+    /// While its silence is tolerated, the probes go on slowly: a refusal or a reply may end the wait.
     mutating func probeLeader(_ step: inout Step) {
         guard let follower = role.follower, let leader = follower.leader,
             let lastContact = follower.lastContact
@@ -58,8 +60,12 @@ extension RaftNode {
         // At an unknown distance, only a late heartbeat shows that the replies are late too.
         let lastPause = max(
             follower.lastProbePause, follower.roundTrip == nil ? due - step.now : .zero)
-        let probing = follower.failureDetector.probing(
+        var probing = follower.failureDetector.probing(
             at: step.now, pause: follower.probePause, lastPause: lastPause)
+        if probing == nil, case let end = lastContact + timing.toleratedSilence, step.now < end {
+            let next = min(step.now + timing.heartbeatPeriod, end)
+            probing = .probing(sent: FailureDetector.probes, next: next)
+        }
         guard let probing else { return suspect(.silent, &step) }
         let isLate = step.now >= due
         if follower.failureDetector.probesSent == 0, isLate {

@@ -21,7 +21,8 @@ extension RaftNode {
         guard let leader = role.leader else { return .notLeader(self.leader) }
         if let transfer = leader.transfer { return .underWay(to: transfer.target) }
         guard successor(of: leader, target, now) == nil else { return nil }
-        let live = liveFollowers(of: leader, leader.present(at: now)).map(\.peer)
+        let present = leader.present(at: now)
+        let live = leader.followers.filter { $0.isResponsive(at: present, timing) }.map(\.peer)
         let isHeard = target.map(live.contains) ?? !live.isEmpty
         return isHeard ? .unwilling(target) : .noLiveFollower(target)
     }
@@ -29,7 +30,7 @@ extension RaftNode {
     /// The followers that could take over now, the best first; empty if this peer does not lead or
     /// is handing over.
     ///
-    /// They answered within the minimum election timeout, and want to lead. First come those whose
+    /// They answered one of the last three rounds, and want to lead. First come those whose
     /// disks keep up with the log, and then the others, by what is on their disks. Among equals,
     /// those come first that answered one of the last two rounds. Then the readiness of their
     /// standbys decides, and then the priority.
@@ -60,7 +61,7 @@ extension RaftNode {
         var ranks: [(UInt64, Int, Int, Readiness, Int, peer: NodeID)] = []
         ranks.reserveCapacity(leader.followers.count)
         for follower in leader.followers
-        where follower.isWilling && follower.isLive(at: present, timing) {
+        where follower.isWilling && follower.isResponsive(at: present, timing) {
             let priority = membership.priority(of: follower.peer)
             guard priority > 0 else { continue }
             let isRecent = follower.answered ?? .zero >= recent
@@ -108,11 +109,11 @@ extension RaftNode {
     }
 
     /// Turns to a follower that has the whole log, if the one that this leader chose falls behind
-    /// before it gets the order.
+    /// or silent before it gets the order.
     private mutating func replaceLaggingTarget(_ step: inout Step) {
         guard let leader = role.leader, let transfer = leader.transfer, transfer.isOwnChoice,
-            !transfer.isTold, step.now < transfer.limit,
-            leader[transfer.target]?.keepsUp(at: step.now, timing) == false,
+            !transfer.isTold, step.now < transfer.limit, let target = leader[transfer.target],
+            !target.keepsUp(at: step.now, timing) || !target.isResponsive(at: step.now, timing),
             let best = successors(of: leader, step.now).first, leader[best]?.match == log.last.index
         else { return }
         role.leader?.transfer?.target = best
@@ -194,6 +195,15 @@ extension RaftNode {
 }
 
 extension Progress {
+    /// Whether the follower is live, and has answered one of the last three rounds.
+    ///
+    /// Under a long timeout, a follower counts as live for seconds after its death. The service must
+    /// not stop for such a successor.
+    func isResponsive(at now: Instant, _ timing: Timing) -> Bool {
+        let span = timing.heartbeatInterval * 3 + (roundTrip ?? .zero)
+        return isLive(at: now, timing) && now < (answered ?? .zero) + span
+    }
+
     /// Whether the follower has the whole log, except for entries that are under way.
     func isUpToDate(with log: Log) -> Bool {
         if case .replicate = flow { true } else { match == log.last.index }

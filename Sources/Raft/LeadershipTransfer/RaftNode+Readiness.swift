@@ -54,18 +54,18 @@ extension RaftNode {
     /// Waits less for the lease, because the predecessor's guard says that its command has ended.
     ///
     /// A large process ends only after the guard's first order has caused the election. No term
-    /// lies between the two leaders, so the order covers every earlier lease. A cold service takes
-    /// far longer to start than this could save.
+    /// lies between the two leaders, so the order covers every earlier lease.
     mutating func noteLaterWill(_ order: TimeoutNow, _ step: inout Step) {
-        guard readiness != .cold, order.isLeaderDead, order.term < durable.term,
-            order.term.next == durable.term
+        guard order.isLeaderDead, order.term < durable.term, order.term.next == durable.term
         else { return }
-        if role.candidate?.transfer?.leader == order.leader, order.isLeaseFree {
+        let wait = timing.leaseWait(after: order.lease)
+        if let first = role.candidate?.transfer, first.leader == order.leader,
+            wait < timing.leaseWait(after: first.lease)
+        {
             role.candidate?.transfer = order
         }
         guard let leader = role.leader else { return }
-        let told = step.now + timing.leaseWait(after: order.lease)
-        role.leader?.leaseFreeFrom = min(leader.leaseFreeFrom, told)
+        role.leader?.leaseFreeFrom = min(leader.leaseFreeFrom, step.now + wait)
     }
 
     /// Whether this peer leads, and knows which entries of earlier terms are committed (§8).

@@ -78,6 +78,15 @@ extension RaftNode {
         return now < end ? end - now : nil
     }
 
+    /// The part of the lease that a client is told of: at most 300 ms and the slowest round trip.
+    ///
+    /// A successor has to wait for what clients were told, even after a hand-over.
+    package func leaseForClient(at now: Instant) -> Duration? {
+        guard let leader = role.leader, let lease = lease(at: now) else { return nil }
+        let slowest = liveFollowers(of: leader, now).compactMap(\.roundTrip).max() ?? .zero
+        return min(lease, .milliseconds(300) + slowest)
+    }
+
     /// Whether a read that arrived at `asked` may be answered now, from the committed entries
     /// (dissertation §6.4).
     ///

@@ -67,6 +67,11 @@ extension Timing {
         return .milliseconds(max(0, span.milliseconds) / 100 * 100)
     }
 
+    /// How long a leader must be silent before a follower suspects it.
+    ///
+    /// A successor has to wait for the lease anyway, and the last 300 ms are enough to elect one.
+    var toleratedSilence: Duration { electionTimeout.lowerBound - .milliseconds(300) }
+
     /// How long a service has to stop when its lease runs out, with this shortest election timeout.
     package static func stopTime(at timeout: Duration) -> Duration {
         .microseconds(max(50_000, timeout.microseconds / 6))
@@ -122,7 +127,10 @@ extension Timing {
         let shortest = min((wanted + 9) / 10, longest * 2 / 3 / 10) * 10
         let timeout = Duration.milliseconds(shortest) ... .milliseconds(min(2 * shortest, longest))
         var timing = Timing(heartbeatInterval: heartbeatInterval, electionTimeout: timeout)
-        timing.leaseNotice = leaseNotice
+        // A service gets more time to stop under a longer lease.
+        let growth =
+            Self.stopTime(at: timeout.lowerBound) - Self.stopTime(at: electionTimeout.lowerBound)
+        timing.leaseNotice = leaseNotice > .zero ? leaseNotice + growth : .zero
         return timing.fits(roundTrip: roundTrip) ? timeout : nil
     }
 

@@ -6,9 +6,6 @@ package enum LeaseOrder: Hashable, Sendable {
     case start(Term, cancelAt: Instant)
     /// Cancel the work at this instant instead, which may have passed.
     case cancel(at: Instant)
-
-    /// How long before the end of its lease the work is cancelled, so that it has time to return.
-    package static let notice = Duration.milliseconds(50)
 }
 
 /// Decides when the leader's work starts, when it is cancelled, and how long a hand-over waits.
@@ -63,7 +60,8 @@ struct LeaderWork: Hashable, Sendable {
     {
         let now = turn.now
         lookedAt = now
-        let limit = node.lease(at: now).map { now + $0 - LeaseOrder.notice }
+        let notice = Timing.stopTime(at: node.timing.electionTimeout.lowerBound)
+        let limit = node.lease(at: now).map { now + $0 - notice }
         switch phase {
         case .waiting:
             guard isWanted, mayStart, let limit, limit >= now + Self.leastRun else { return nil }

@@ -75,7 +75,7 @@ extension RaftServer {
         _ report: consuming StateReport, withLease: Bool, to client: Correspondent,
         _ turn: inout Turn
     ) {
-        if withLease, let lease = node.lease(at: turn.now) {
+        if withLease, let lease = node.leaseForClient(at: turn.now) {
             report.lease = lease
             // The slack keeps many queries from causing many wills.
             if turn.now + lease > toldUntil { toldUntil = turn.now + lease + .milliseconds(100) }
