@@ -64,6 +64,7 @@ struct RunOptions {
             id = try given ?? file.ownPeer(named: path, owner: file.owner(of: directory))
             configuration = file
         }
+        options.guarding.electionTimeout = configuration.timing.electionTimeout.lowerBound
         options.configurationPath = path
         options.watchesConfiguration = arguments.has(.watchConfiguration)
         options.directory = chosen ?? Self.directory(configuration, id)

@@ -4,7 +4,8 @@ internal import Raft
 struct CheckSchedule: Hashable, Sendable {
     private enum Phase: Hashable {
         case waiting(until: Instant)
-        case running(limit: Instant)
+        /// The guard wakes at `nextLook`; if it is late, the machine was paused.
+        case running(limit: Instant, nextLook: Instant)
         /// The check took too long, and was killed.
         ///
         /// If its end does not arrive, the kernel cannot end it yet. That counts like another check
@@ -17,6 +18,17 @@ struct CheckSchedule: Hashable, Sendable {
     private var phase: Phase
     private var failures: UInt32 = 0
     private var isPassing = false
+
+    /// Whether the machine was paused during the present check.
+    private var wasPaused = false
+
+    /// Whether a pause has excused a failure since the last success.
+    ///
+    /// It excuses only one, or a machine that always stalls would keep a broken service.
+    private var hasExcused = false
+
+    /// How often the guard wakes during a check, and how late it may be.
+    private static let lookInterval = Duration.milliseconds(100)
 
     /// The next action for a check.
     enum Step: Hashable {
@@ -36,7 +48,7 @@ struct CheckSchedule: Hashable, Sendable {
     var deadline: Instant? {
         switch phase {
         case .waiting(let until): until
-        case .running(let limit): limit
+        case .running(let limit, let nextLook): min(limit, nextLook)
         case .killed(let next): next
         }
     }
@@ -49,15 +61,23 @@ struct CheckSchedule: Hashable, Sendable {
 
     /// Advances the schedule, and returns what is due.
     mutating func advance(at now: Instant) -> Step {
+        lookForPause(at: now)
         switch phase {
         case .waiting(let until) where now >= until:
-            phase = .running(limit: now + plan.timeout)
+            phase = .running(limit: now + plan.timeout, nextLook: now + Self.lookInterval)
+            wasPaused = false
             return .start
-        case .running(let limit) where now >= limit, .killed(next: let limit) where now >= limit:
+        case .running(let limit, _) where now >= limit, .killed(next: let limit) where now >= limit:
             phase = .killed(next: now + plan.interval)
             return .kill(fail(.tookTooLong, at: now))
         case .waiting, .running, .killed: return .nothing
         }
+    }
+
+    private mutating func lookForPause(at now: Instant) {
+        guard case .running(let limit, let nextLook) = phase else { return }
+        if now > nextLook + Self.lookInterval { wasPaused = true }
+        phase = .running(limit: limit, nextLook: now + Self.lookInterval)
     }
 
     /// Notes the end of a check; `failure` is `nil` if the check passed.
@@ -67,18 +87,23 @@ struct CheckSchedule: Hashable, Sendable {
         defer { phase = .waiting(until: now + plan.interval) }
         if case .killed = phase { return nil }
         guard let failure else { return pass() }
+        lookForPause(at: now)
         return fail(failure, at: now)
     }
 
     private mutating func fail(_ failure: TaskFailure, at now: Instant) -> CheckResult? {
         guard now >= graceUntil else { return nil }
+        if wasPaused, !hasExcused {
+            hasExcused = true
+            return nil
+        }
         isPassing = false
         failures += 1
         return .failing(inARow: failures, failure)
     }
 
     private mutating func pass() -> CheckResult? {
-        defer { (isPassing, failures) = (true, 0) }
+        defer { (isPassing, failures, hasExcused) = (true, 0, false) }
         return isPassing ? nil : .passing
     }
 }

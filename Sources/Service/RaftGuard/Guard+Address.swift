@@ -10,6 +10,8 @@ extension Guard {
         var announcements: [Instant] = []
         /// Whether the kernel has added the addresses.
         var isConfirmed = false
+        /// Since when the kernel has refused to renew them; `nil` after a success.
+        var refusedSince: Instant?
     }
 
     /// When the addresses next require an action.
@@ -35,10 +37,11 @@ extension Guard {
     /// Announces a new address, and lets the command go on if it waits for that address.
     mutating func noteAddress(isNew: Bool, at now: Instant, _ actions: inout [GuardAction]) {
         guard let held = address, let run else { return }
-        if isNew || !held.isConfirmed {
+        if isNew || !held.isConfirmed || held.refusedSince != nil {
             address?.announcements = GuardPlan.announcements.map { now + .milliseconds($0) }
         }
         address?.isConfirmed = true
+        address?.refusedSince = nil
         keepAddress(at: now, &actions)
         if address != nil { actions.append(.report(.address(isHeld: true))) }
         guard !held.isConfirmed else { return }
@@ -52,9 +55,17 @@ extension Guard {
     }
 
     /// Ends a command that cannot have its address, or does not start it.
+    ///
+    /// A renewal is retried first, because a network manager removes a network while it reloads.
     mutating func loseAddress(
         because reason: String, at now: Instant, _ actions: inout [GuardAction]
     ) {
+        let since = address?.refusedSince ?? now
+        if address?.isConfirmed == true, now < since + plan.networkPatience {
+            address?.refusedSince = since
+            address?.nextRenewal = now + GuardPlan.renewalRetry
+            return
+        }
         switch phase {
         case .starting(let run):
             let cause = "was not started: \(reason)"

@@ -26,7 +26,7 @@ extension Guard {
         guard !isBusy else { return }
         var run = Run(term: .zero, leaseUntil: .distantFuture)
         // A standby has taken nothing that belongs to the leader, so it needs no clean-up.
-        (run.isStandby, run.wasStandby, run.isCleanedUp) = (true, true, true)
+        (run.isStandby, run.isCleanedUp) = (true, true)
         phase = .starting(run)
         actions.append(.spawnStandby(run: number))
     }

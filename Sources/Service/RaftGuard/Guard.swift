@@ -46,8 +46,8 @@ package struct Guard: Hashable, Sendable {
         var term: Term
         var leaseUntil: Instant
         var process: UInt32 = 0
-        /// Whether the command has no lease yet, and whether it began without one.
-        var isStandby = false, wasStandby = false
+        /// Whether the command has no lease yet.
+        var isStandby = false
         var stopBy: Instant?
         var exit: ProcessEnd?
         /// What happened to a unit or the address, in words.
@@ -168,7 +168,8 @@ package struct Guard: Hashable, Sendable {
         case .quit:
             daemon = .gone(since: now)
             // No lease limits a standby.
-            stop(by: isStandingBy ? now + GuardPlan.notice : .distantFuture, at: now, &actions)
+            let span = isStandingBy ? plan.notice : GuardPlan.longestStopAtQuit
+            stop(by: now + span, at: now, &actions)
         }
     }
 
@@ -199,8 +200,7 @@ package struct Guard: Hashable, Sendable {
     /// Opens the will, sends the messages that are due, and ends the guard.
     ///
     /// The will opens when nothing is left of the command, or when that takes too long. In that
-    /// case it opens again at the end of a command that was a standby, because its successor is
-    /// warm and only waits for the lease.
+    /// case it opens again at the command's end, so that the successor does not wait for the lease.
     private mutating func carryOutWill(at now: Instant, _ actions: inout [GuardAction]) {
         if let until = laterWillUntil, case .told(let since, _, _, _) = daemon,
             hasCommandEnded || now >= until
@@ -211,7 +211,7 @@ package struct Guard: Hashable, Sendable {
         if case .gone(let since) = daemon, hasCommandEnded || now >= since + plan.patienceForEnd {
             daemon = .told(
                 since: since, opened: now, upTo: .microseconds(-1), isDone: false)
-            if !hasCommandEnded, let run, run.wasStandby {
+            if !hasCommandEnded, let run {
                 laterWillUntil = min(run.leaseUntil, since + GuardPlan.longestAfterDeath)
             }
         }

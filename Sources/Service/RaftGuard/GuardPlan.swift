@@ -1,3 +1,5 @@
+internal import Raft
+
 /// The tasks of a guard, as far as they are known when it starts.
 package struct GuardPlan: Hashable, Sendable {
     /// What runs under the lease.
@@ -32,11 +34,20 @@ package struct GuardPlan: Hashable, Sendable {
     /// The processes that it started get the signal when the main process has ended.
     package let stopsMainFirst: Bool
 
+    /// The shortest election timeout; the longer it is, the more patience the guard can afford.
+    let electionTimeout: Duration
+
+    /// The time between the request to end and the kill, if the lease runs out.
+    let notice: Duration
+
     package init(
         hasCleanup: Bool = false, check: CheckPlan? = nil, grace: Duration = .seconds(10),
         stopSignal: StopSignal = .terminate, stopsMainFirst: Bool = false,
-        service: Service = .command, holdsAddress: Bool = false
+        service: Service = .command, holdsAddress: Bool = false,
+        electionTimeout: Duration = .milliseconds(300)
     ) {
+        self.electionTimeout = electionTimeout
+        notice = Timing.stopTime(at: electionTimeout)
         self.service = service
         self.holdsAddress = holdsAddress
         self.hasCleanup = hasCleanup
@@ -50,9 +61,6 @@ package struct GuardPlan: Hashable, Sendable {
 extension GuardPlan {
     /// How long before the lease ends the command is killed, because killing takes time, too.
     static let margin = Duration.milliseconds(10)
-
-    /// The time between the request to end and the kill.
-    static let notice = Duration.milliseconds(50)
 
     /// The time before the end of the lease that is reserved for a clean-up.
     static let cleanupTime = Duration.milliseconds(50)
@@ -75,6 +83,9 @@ extension GuardPlan {
     /// How long a guard outlives its daemon at most.
     package static let longestAfterDeath = Duration.milliseconds(900)
 
+    /// How long a command has to end if its daemon quits, so that it ends before the guard does.
+    static let longestStopAtQuit = Duration.milliseconds(600)
+
     /// How often a guard looks whether a signal has stopped its command.
     ///
     /// It wakes up for this only while its command is a standby.
@@ -91,6 +102,21 @@ extension GuardPlan {
     /// How often the guard renews the address; each time, every program that watches netlink wakes.
     static let renewalInterval = Duration.seconds(1)
 
+    /// How soon the guard tries again if the kernel refuses a renewal.
+    static let renewalRetry = Duration.milliseconds(50)
+
+    /// How long a running service may lack the network of its addresses.
+    ///
+    /// That is about as long as it may lack its peers.
+    package var networkPatience: Duration { electionTimeout - notice }
+
+    /// How long the daemon waits for the next renewal.
+    ///
+    /// An address that expires in a pause comes back, so only a pause that outlasts a lease counts.
+    var renewalLimit: Duration {
+        max(.seconds(Self.addressLifetime), Self.renewalInterval + electionTimeout)
+    }
+
     /// When the guard announces a new address, in milliseconds after it was added.
     ///
     /// An announcement may get lost, and a frozen machine may answer for the address for 3 s.
@@ -102,7 +128,7 @@ extension GuardPlan {
     /// How long before the end of its lease a command is asked to end.
     ///
     /// An extension that comes later has no effect, so the daemon must not count on one.
-    package var noticeBeforeEnd: Duration { killBeforeEnd + Self.notice }
+    package var noticeBeforeEnd: Duration { killBeforeEnd + notice }
 
     /// How long the will waits for the end of the command.
     var patienceForEnd: Duration { hasCleanup ? Self.patienceWithCleanup : Self.patience }

@@ -95,7 +95,7 @@ package struct GuardSupervisor: Hashable, Sendable {
     /// Supervises the first guard, which has just started with this plan.
     package init(_ plan: GuardPlan, at now: Instant) {
         self.plan = plan
-        phase = .present(LeaseWatchdog(at: now))
+        phase = .present(LeaseWatchdog(plan, at: now))
     }
 
     /// Whether the daemon may end, because there is nothing left to wait for.
@@ -215,7 +215,7 @@ package struct GuardSupervisor: Hashable, Sendable {
 
     private mutating func replace(at now: Instant) -> [Action] {
         pauseEnd = now + Self.retryPause
-        phase = .present(LeaseWatchdog(at: now, isCleaningUp: uncleanedTerm != nil))
+        phase = .present(LeaseWatchdog(plan, at: now, isCleaningUp: uncleanedTerm != nil))
         return [.start(cleaningUpAfter: uncleanedTerm)]
             + (will.messages.isEmpty ? [] : [.tell(.will(will))])
     }

@@ -22,8 +22,9 @@ struct LeaseWatchdog: Hashable, Sendable {
 
     private var phase: Phase
 
-    /// When the floating addresses expire, unless the guard renews them; `nil` if it holds none.
+    /// When the guard must have renewed the floating addresses; `nil` if it holds none.
     private var addressUntil: Instant?
+    private let renewalLimit: Duration
 
     /// The next action of the daemon.
     enum Step: Hashable {
@@ -56,7 +57,8 @@ struct LeaseWatchdog: Hashable, Sendable {
     static let killPause = Duration.milliseconds(1)
 
     /// Watches a guard that has just started, and that may have to clean up first.
-    init(at now: Instant, isCleaningUp: Bool = false) {
+    init(_ plan: GuardPlan, at now: Instant, isCleaningUp: Bool = false) {
+        renewalLimit = plan.renewalLimit
         let cleanup = isCleaningUp ? GuardPlan.longestCleanup : .zero
         phase = .starting(readyBy: now + cleanup + Self.longestStart)
     }
@@ -100,7 +102,7 @@ struct LeaseWatchdog: Hashable, Sendable {
     mutating func note(_ report: GuardReport, at now: Instant) {
         switch (report, phase) {
         case (.address(let isHeld), _):
-            addressUntil = isHeld ? now + .seconds(GuardPlan.addressLifetime) : nil
+            addressUntil = isHeld ? now + renewalLimit : nil
         case (.repeated, .standingBy): break
         case (.started, .standingBy(let stopBy, _)):
             phase = .standingBy(stopBy: stopBy, startBy: nil)

@@ -17,6 +17,7 @@ struct GuardTasksTests {
                 interval: .seconds(1), timeout: .seconds(2), failures: 3, grace: .seconds(4)),
             grace: .seconds(5))
         options.lostTerm = Term(6)
+        options.electionTimeout = .seconds(3)
         #expect(GuardOptions(options.arguments) == options)
         #expect(GuardOptions(GuardOptions().arguments) == GuardOptions())
         #expect(GuardOptions(["--id", "1"]) == nil)

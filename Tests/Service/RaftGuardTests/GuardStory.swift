@@ -49,6 +49,9 @@ struct GuardStory {
         now = end
     }
 
+    /// Lets time pass while the guard stands still.
+    mutating func pauses(to end: UInt64) { now = end }
+
     /// Starts a command in term 7 with a lease that ends at `until`.
     mutating func runs(until: UInt64) {
         #expect(

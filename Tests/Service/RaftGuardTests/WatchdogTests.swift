@@ -7,7 +7,7 @@ import Testing
 struct WatchdogTests {
     /// A watchdog whose guard was ordered at 0 ms to start a command, with a lease until 300 ms.
     private func watchdog(_ orders: GuardOrder...) -> LeaseWatchdog {
-        var watchdog = LeaseWatchdog(at: instant(0))
+        var watchdog = LeaseWatchdog(GuardPlan(), at: instant(0))
         watchdog.note(.ready, at: instant(0))
         watchdog.note(.start(Term(7), leaseUntil: instant(300)), at: instant(0))
         for order in orders { watchdog.note(order, at: instant(0)) }
@@ -98,7 +98,7 @@ struct WatchdogTests {
         #expect(watchdog.deadline == instant(5_000))
         #expect(watchdog.advance(at: instant(4_999)) == .nothing)
         #expect(watchdog.advance(at: instant(5_000)) == .replaceGuard)
-        let cleaning = LeaseWatchdog(at: instant(0), isCleaningUp: true)
+        let cleaning = LeaseWatchdog(GuardPlan(), at: instant(0), isCleaningUp: true)
         #expect(cleaning.deadline == instant(15_000))
     }
 
@@ -112,7 +112,7 @@ struct WatchdogTests {
 
     @Test("a guard that does not report ready within five seconds is replaced")
     func notReady() {
-        var watchdog = LeaseWatchdog(at: instant(0))
+        var watchdog = LeaseWatchdog(GuardPlan(), at: instant(0))
         #expect(watchdog.deadline == instant(5_000))
         #expect(watchdog.advance(at: instant(4_999)) == .nothing)
         #expect(watchdog.advance(at: instant(5_000)) == .replaceGuard)
@@ -120,7 +120,7 @@ struct WatchdogTests {
 
     @Test("there is no deadline without a start order")
     func idle() {
-        var watchdog = LeaseWatchdog(at: instant(0))
+        var watchdog = LeaseWatchdog(GuardPlan(), at: instant(0))
         watchdog.note(.ready, at: instant(1))
         watchdog.note(.stop(by: .zero), at: instant(2))
         watchdog.note(.extend(until: .zero), at: instant(2))

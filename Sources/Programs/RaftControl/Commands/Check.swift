@@ -133,7 +133,8 @@ extension Checklist {
         guard let longest = roundTrips.max() else { return }
         var timing = timing
         if view.reports.contains(where: { $0.command != nil }) {
-            timing.leaseNotice = GuardPlan().noticeBeforeEnd
+            let plan = GuardPlan(electionTimeout: timing.electionTimeout.lowerBound)
+            timing.leaseNotice = plan.noticeBeforeEnd
         }
         guard !timing.fits(roundTrip: longest) else {
             return add(.good, "the longest round trip, \(longest.inWords), fits the timing")

@@ -51,8 +51,8 @@ struct GateWatch {
 
 /// Tells systemd that the event loop turns, if the unit has `WatchdogSec=`.
 struct SystemdWatchdog {
-    /// A quarter of the timeout, so that only a stall of most of it kills the peer.
-    private let interval = ServiceManager.watchdogTimeout.map { $0 / 4 }
+    /// A small part of the timeout, because a pause may begin just before the next report.
+    private let interval = ServiceManager.watchdogTimeout.map { min($0 / 4, .milliseconds(200)) }
     private var next = Instant.zero
 
     var deadline: Instant? { interval == nil ? nil : next }

@@ -32,6 +32,9 @@ package struct GuardOptions: Hashable, Sendable {
     /// Whether only the main process gets the stop signal at first, and the others after its end.
     package var stopsMainFirst = false
 
+    /// The shortest election timeout of the cluster.
+    package var electionTimeout = Timing().electionTimeout.lowerBound
+
     /// The term of a lost guard's command, if this guard has to clean up after that first.
     var lostTerm: Term?
 
@@ -43,7 +46,7 @@ package struct GuardOptions: Hashable, Sendable {
         GuardPlan(
             hasCleanup: cleanup != nil, check: check == nil ? nil : checkPlan, grace: grace,
             stopSignal: stopSignal, stopsMainFirst: stopsMainFirst, service: service,
-            holdsAddress: !addresses.isEmpty)
+            holdsAddress: !addresses.isEmpty, electionTimeout: electionTimeout)
     }
 
     private var service: GuardPlan.Service {
@@ -121,22 +124,24 @@ extension GuardOptions {
             + [cleanup.map { "cleanup \($0)" } ?? "-", check.map { "check \($0)" } ?? "-"]
             + ["\(stopSignal)", stopsMainFirst ? "main-first" : "-"]
             + [addresses.map(\.description).joined(separator: " ")]
-            + [units.map { "\($0.name) \($0.controlGroup)" }.joined(separator: "\n")] + command
+            + [units.map { "\($0.name) \($0.controlGroup)" }.joined(separator: "\n")]
+            + ["\(electionTimeout.microseconds)"] + command
     }
 
     /// Reads the arguments of a guard; `nil` if these are not.
     init?(_ arguments: [String]) {
-        guard arguments.count >= 13, arguments[0] == Self.flag else { return nil }
+        guard arguments.count >= 14, arguments[0] == Self.flag else { return nil }
         let spans = arguments[1...4].compactMap { Int64($0).map { Duration.microseconds($0) } }
         guard spans.count == 4, let failures = UInt32(arguments[5]),
-            let stopSignal = StopSignal(arguments[9])
+            let stopSignal = StopSignal(arguments[9]), let timeout = Int64(arguments[13])
         else { return nil }
         self.init(
-            command: Array(arguments[13...]), cleanup: Self.value(of: "cleanup ", in: arguments[7]),
+            command: Array(arguments[14...]), cleanup: Self.value(of: "cleanup ", in: arguments[7]),
             check: Self.value(of: "check ", in: arguments[8]),
             checkPlan: CheckPlan(
                 interval: spans[1], timeout: spans[2], failures: failures, grace: spans[3]),
             grace: spans[0], stopSignal: stopSignal, stopsMainFirst: arguments[10] == "main-first")
+        electionTimeout = .microseconds(timeout)
         addresses = arguments[11].split(separator: " ").compactMap { FloatingAddress(String($0)) }
         units = arguments[12].split(separator: "\n").compactMap { line in
             let name = line.prefix { $0 != " " }

@@ -5,8 +5,19 @@ internal import RaftWire
 
 // The floating addresses, which the guard holds beside the command.
 extension LeaderCommand {
+    struct NetworkDoubt: Hashable {
+        let problem: String
+        let until: Instant
+    }
+
     /// Notes whether the interfaces allow this machine to serve at the addresses.
+    ///
+    /// While this machine has the addresses, a problem counts only if it lasts: a carrier may blink.
     mutating func noteNetwork(problem: String?, _ turn: inout ServiceTurn) {
+        let until = networkDoubt.take()?.until ?? turn.now + settings.plan.networkPatience
+        if let problem, holdsAddress, networkProblem == nil, turn.now < until {
+            return networkDoubt = NetworkDoubt(problem: problem, until: until)
+        }
         guard problem != networkProblem else { return }
         networkProblem = problem
         turn.note(problem.map { .addressUnusable($0) } ?? .addressUsable)

@@ -25,6 +25,8 @@ struct LeaderCommand: Hashable, Sendable {
     var socketProblem: String?
     /// Why this machine could not serve at the floating addresses; `nil` if it could.
     var networkProblem: String?
+    /// A problem of the network that may still pass, and when it begins to count.
+    var networkDoubt: NetworkDoubt?
     /// Whether this machine has the floating addresses, as the guard has reported.
     var holdsAddress = false
     /// Whether a unit could start without the lease.

@@ -42,7 +42,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
 
     package var deadline: Instant {
         peer.deadline.orEarlier(command?.deadline(of: peer.node)).orEarlier(front.deadline)
-            .orEarlier(notifier?.deadline)
+            .orEarlier(notifier?.deadline).orEarlier(command?.networkDoubt?.until)
     }
 
     /// When the command has certainly ended, even if this process dies.
@@ -65,6 +65,9 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             take(input, &turn)
             align(&turn)
             turn.peer.input += 1
+        }
+        if let doubt = command?.networkDoubt {
+            take(.networkChanged(problem: doubt.problem), &turn)
         }
         command?.giveUpWaiting(&turn)
         align(&turn)
@@ -130,7 +133,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         case .socketRestored: command?.noteSocket(problem: nil, &turn)
         case .networkChanged(let problem):
             command?.noteNetwork(problem: problem, &turn)
-            peer.isUnfit = problem != nil
+            peer.isUnfit = command?.networkProblem != nil
         case .gateChanged(let isLost): command?.lacksGate = isLost
         case .hookEnded: notifier?.end()
         case .hookFailed(let reason):

@@ -1,0 +1,53 @@
+import Raft
+import RaftGuard
+import Testing
+
+@testable import RaftServer
+
+@Suite("The network of a floating address")
+struct NetworkTests {
+    private let loss = ServiceInput.networkChanged(problem: "eth0 has no carrier")
+    private var rig: Rig
+
+    init() {
+        let plan = GuardPlan(holdsAddress: true)
+        rig = Rig(command: CommandSettings(name: "./svc", exitPolicy: .resign, plan: plan))
+        rig.lead()
+        rig.take(.guardReport(.address(isHeld: true)))
+        rig.take(.guardReport(.started(Term(5), process: 812)))
+    }
+
+    private var isStopping: Bool {
+        rig.orders.contains { if case .stop = $0 { true } else { false } }
+    }
+
+    @Test("a network that blinks, even again and again, does not end the command")
+    mutating func blink() {
+        for _ in 1...3 {
+            rig.take(loss)
+            rig.leadOn(for: .milliseconds(240))
+            rig.take(.networkChanged(problem: nil))
+        }
+        rig.leadOn(for: .seconds(1))
+        #expect(!isStopping)
+        #expect(rig.messages(of: "floatingIPUnusable") == [])
+    }
+
+    @Test("a problem counts after five sixths of the timeout, even if its words change")
+    mutating func lasting() {
+        rig.take(loss)
+        rig.leadOn(for: .milliseconds(249))
+        rig.take(.networkChanged(problem: "eth0 is down"))
+        #expect(!isStopping)
+        #expect(rig.server.deadline <= rig.now + .milliseconds(1))
+        rig.pass(.milliseconds(1))
+        #expect(isStopping)
+    }
+
+    @Test("a problem counts at once when the machine no longer has the address")
+    mutating func released() {
+        rig.take(loss)
+        rig.take(.guardReport(.address(isHeld: false)))
+        #expect(rig.server.peer.isUnfit)
+    }
+}
