@@ -172,7 +172,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
     ///
     /// The work starts only when the state machine has applied every confirmed command.
     ///
-    /// The work is cancelled 50 ms before the lease can end, before a hand-over, and with the calling
+    /// The work is cancelled shortly before the lease can end, before a hand-over, and with the calling
     /// task. A hand-over waits until the work has returned, but at most 10 s. A second call waits
     /// until the first has returned.
     ///

@@ -27,7 +27,8 @@ extension Flag {
     package static let grace = Flag(
         "--grace", .required("TIME"),
         "how long the command, with everything that it started, may take to exit after the stop "
-            + "signal (default 10s). When the lease runs out, it has 50 ms")
+            + "signal (default 10s). When the lease runs out, it has a sixth of the election "
+            + "timeout, and at least 50 ms")
     package static let stopSignal = Flag(
         "--stop-signal", .required("SIGNAL"),
         "the signal that asks the command, and everything that it started, to exit (default "

@@ -228,7 +228,7 @@ def upgrade(walk):
 def change_the_timing(walk):
     walk.file["electionTimeoutMilliseconds"] = [400, 800]
     walk.put_file()
-    walk.type_in_turn("Change the configuration", "systemctl restart")
+    walk.type_in_turn("Change the timing", "systemctl restart")
     walk.settles()
 
 
