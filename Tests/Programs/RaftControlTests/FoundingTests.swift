@@ -33,6 +33,38 @@ struct FoundingTests {
         #expect(file.keyFile == "/etc/raft/web.key")
     }
 
+    @Test(
+        "the file has the timing of --election-timeout, by default 3 s",
+        arguments: [
+            ("", 3_000, 4_500), ("200", 200, 400), ("300ms", 300, 600), ("2.5s", 2_500, 4_500),
+            ("3333ms", 3_333, 5_000),
+        ])
+    func timing(_ time: String, _ shortest: Int, _ longest: Int) throws {
+        let flag = time.isEmpty ? "" : "--election-timeout \(time)"
+        let founding = try founding("web db1 \(flag)")
+        let wanted = Timing(electionTimeout: .milliseconds(shortest) ... .milliseconds(longest))
+        #expect(try file(founding.configuration).timing == wanted)
+        #expect(founding.service.words == [])
+    }
+
+    @Test(
+        "init says which pause the service survives, and how long a power cut takes",
+        arguments: [
+            ("db3", "The service survives a pause of 2.0 s; it moves about 3.0 s"),
+            (
+                "db3 --election-timeout 300ms",
+                "Even a short pause can restart the service; it moves about 300 ms"
+            ),
+            (
+                "",
+                "The service survives a pause of 2.0 s; with more machines, it would move about 3.0 s"
+            ),
+        ])
+    func timingInWords(_ words: String, _ sentence: String) throws {
+        let founding = try founding("web db1 db2 \(words)")
+        #expect(founding.timingInWords == "\(sentence) after a power cut.")
+    }
+
     @Test("the founder is alone in its file, and invites all others")
     func founder() throws {
         let founding = try founding("web db1 db2 db3 --port 7005")
@@ -60,7 +92,8 @@ struct FoundingTests {
         arguments: [
             "web", "../web db1", ".. db1", "web.json db1", "web db1 DB1", "web db1:7001",
             "web root@db1", "web db1 --port 0", "web db1 --unit a -- app", "web db1 --grace soon",
-            "web db1 --data-dir here", "web db1 --",
+            "web db1 --data-dir here", "web db1 --", "web db1 --election-timeout 199ms",
+            "web db1 --election-timeout 3334ms", "web db1 --election-timeout 3",
         ])
     func mistakes(_ line: String) {
         #expect(#expect(throws: UsageError.self) { try founding(line) }?.command == "init")

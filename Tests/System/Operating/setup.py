@@ -97,7 +97,10 @@ def init_is_finished_by_typing_it_again(setup):
     refuses(first, "raftctl invite jobs", "init has not finished")
     check("status 3" in first.type("sh init", status=1), "it says why the service fails")
     history = setup.history()
-    first.type("rm /srv/broken; sh init")
+    first.write("/root/init", INIT.replace("--port", "--election-timeout 300ms --port"))
+    said = first.type("rm /srv/broken; sh init")
+    check("300 ms after a power cut" in said and "[300, 600]" in first.read("/etc/raft/jobs.json"),
+          f"the last timing counts: {said}")
     runs_as_typed(first)
     check((first.read("/etc/raft/jobs.key"), setup.history()) == (key, history), "one key, and one founding")
     refuses(first, INIT, "init runs once")

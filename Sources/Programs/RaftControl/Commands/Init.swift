@@ -11,6 +11,9 @@ extension Flag {
     static let port = Flag("--port", .required("N"), "the UDP port of all peers (default 7001)")
     static let witness = Flag(
         "--witness", .required("MACHINE"), "a machine that votes, and never runs the service")
+    static let electionTimeout = Flag(
+        "--election-timeout", .required("TIME"),
+        "how long a leader can be silent before it is replaced, from 200ms to 3333ms (default 3s)")
     fileprivate static let force = Flag("--force", "go on although other machines are silent")
 
     /// The flags of `raftctl` that name a cluster in another way than NAME, or choose a format.
@@ -26,14 +29,19 @@ extension Command {
                 ids are 1, 2, 3 in this order. The other flags are those of raftd about the service, but
                 --on-exit is resign unless you give it.
 
+                With the default --election-timeout, the service survives a pause of 2 s, of a machine
+                or of the network, and moves 3 s after a power cut. With 300ms it moves sooner, but even
+                a short pause restarts it.
+
                 It writes /etc/raft/NAME.json, a new key and the drop-ins for systemd, and enables and
                 starts raftd@NAME. It returns when the service runs (default --timeout 60s), and prints
-                the next commands. If it is interrupted or the service fails, type it again.
+                the next commands. If it is interrupted or the service fails, type it again. A unit that
+                runs already is stopped for some seconds, while the new peer listens for other members.
 
                 It changes nothing and exits with 1 if this machine has the cluster already, or if
                 another machine has the floating address or does not refuse the port.
                 """,
-            flags: [.port, .witness, .force] + ServiceOptions.flags,
+            flags: [.port, .witness, .electionTimeout, .force] + ServiceOptions.flags,
             operands: [.init("NAME"), .init("MACHINE", isRepeated: true)],
             rest: .init("COMMAND ARG...", "run on the leader, as the user raft"),
             excluding: Flag.foreignToSetup,
@@ -74,6 +82,7 @@ extension Command {
             context.console.note(
                 "\(gate) blocks a unit that is not part of the service; remove the file")
         }
+        try context.console.write(lines: [founding.timingInWords])
         let subject = founding.service.words.isEmpty ? "leads" : "runs the service of"
         try context.console.write(
             lines: ["This machine \(subject) \(founding.name), as peer \(id). Next, type:", ""]

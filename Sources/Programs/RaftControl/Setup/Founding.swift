@@ -16,10 +16,15 @@ struct Founding {
 
     let service: Service
 
+    private let timing: Timing
+
     /// Reads the arguments; a witness that is not among the machines comes after them.
     init(_ arguments: ParsedArguments) throws(UsageError) {
         name = try arguments.instanceName()
         service = try Service(founding: arguments)
+        let timeouts = Timing().heartbeatInterval * 2...Timing.longestPromise
+        let timeout = try arguments.duration(.electionTimeout, in: timeouts, unit: .milliseconds)
+        timing = Timing(shortestTimeout: timeout ?? Timing.recommendedTimeout)
         let port = try arguments.number(.port, in: 1...65_535) ?? 7001
         func address(_ machine: String) throws(UsageError) -> PeerAddress {
             let host = machine.contains(":") && machine.first != "[" ? "[\(machine)]" : machine
@@ -42,11 +47,13 @@ struct Founding {
     /// The file for all machines, with which no peer founds a cluster.
     var configuration: String {
         let peers = machines.indices.map { "    \(peer(at: $0))" }
+        let timeouts = [timing.electionTimeout.lowerBound, timing.electionTimeout.upperBound]
         return """
             {
               "cluster": \(name.quoted),
               "keyFile": "\(name).key",
               "bootstrap": false,
+              "electionTimeoutMilliseconds": \(timeouts.map(\.milliseconds)),
               "peers": [
             \(peers.joined(separator: ",\n"))
               ]
@@ -56,6 +63,8 @@ struct Founding {
     }
 
     /// The file with which this peer founds a cluster of one; it never reaches `/etc/raft`.
+    ///
+    /// It keeps the short timing, because that peer has no other peer to wait for.
     func configuration(ofFounder id: NodeID) -> String {
         #"{ "cluster": \#(name.quoted), "peers": [\#(peer(at: Int(id.number) - 1))] }"#
     }
@@ -82,6 +91,17 @@ struct Founding {
         return "the cluster may exist already, because there is no refusal from "
             + "\(silent.listed(with: "and")); check that each machine runs, that its firewall lets UDP "
             + "and ICMP pass, and that the port is free. If you are sure, add --force"
+    }
+
+    /// Which pause the service survives, and how long a power cut takes.
+    var timingInWords: String {
+        let pause =
+            timing.survivedPause > .zero
+            ? "The service survives a pause of \(timing.survivedPause.inWords)"
+            : "Even a short pause can restart the service"
+        let canMove = machines.count >= 3 && machines.count { !witnesses.contains($0) } >= 2
+        return "\(pause); \(canMove ? "it moves" : "with more machines, it would move") about "
+            + "\(timing.electionTimeout.lowerBound.inWords) after a power cut."
     }
 
     /// The commands to type next, each on a line.
