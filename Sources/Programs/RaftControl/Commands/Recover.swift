@@ -25,12 +25,17 @@ extension Command {
                 Exits with 0 when there is a leader. It changes nothing and exits with 1 if a leader is
                 heard, a majority is left, a named peer answers, or a remaining one does not. This
                 needs the key file. If the cluster has no keys, run it on a remaining peer's machine.
+
+                The default --timeout grows with the election timeout, from 15s to 30.6s with the
+                default timing of init.
                 """,
             flags: [.gone], examples: ["raftctl recover --gone 2,3"])
     ) { given in
+        let gone = try given.goneIDs()
+        let client = try given.connect()
+        // Three timeouts until the recovery begins, and one for its election.
         let context = given.waitingByDefault(.seconds(15))
-        let gone = try context.goneIDs()
-        let client = try context.connect()
+            .allowing(electionTimeouts: 4, of: client.configuration.timing)
         let remaining = client.configuration.peers.map(\.id)
         if let id = gone.first(where: remaining.contains) {
             throw CommandError(

@@ -2,6 +2,7 @@ internal import RaftCommandLine
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
+internal import RaftConfiguration
 internal import RaftWire
 
 extension Flag {
@@ -20,7 +21,8 @@ extension Command {
             "wait", "wait until a majority agrees on a leader",
             explanation: """
                 Returns as soon as a majority agrees on a leader, and prints it; exits with 1 if
-                --timeout runs out first.
+                --timeout runs out first. Its default grows with the election timeout, from 500ms to
+                8.3s with the default timing of init.
 
                 With --here it returns when this machine's peer leads and holds the lease. This machine's peer
                 has one of its addresses, or the given ID.
@@ -36,11 +38,13 @@ extension Command {
                 "raftctl wait --here --timeout 86400000 && ./only-on-the-leader",
                 "systemctl restart raftd@cluster && raftctl wait --ready",
             ])
-    ) { context in
-        guard !context.arguments.has(.ready) else {
-            return try context.waitingByDefault(.seconds(60)).waitUntilReady()
+    ) { given in
+        guard !given.arguments.has(.ready) else {
+            return try given.waitingByDefault(.seconds(60)).waitUntilReady()
         }
-        let client = try context.connect()
+        let client = try given.connect()
+        // One timeout to notice a silent death, and one for a split vote.
+        let context = given.allowing(electionTimeouts: 2, of: client.configuration.timing)
         let term = try context.arguments.number(.termAfter, in: 0...Term.last.number)
         let other = try context.id(.not, client)
         let own = try context.id(.here, client)

@@ -37,6 +37,14 @@ struct CommandContext {
         return context
     }
 
+    /// The same context for a command that may have to wait for this many election timeouts.
+    ///
+    /// The default for `--timeout` suits the default timing, and grows with a longer one.
+    func allowing(electionTimeouts count: Int, of timing: Timing) -> CommandContext {
+        let excess = timing.electionTimeout.upperBound - Timing().electionTimeout.upperBound
+        return waitingByDefault(timeout + max(.zero, excess) * count)
+    }
+
     /// The same context with the whole timeout ahead of it.
     var restarted: CommandContext {
         var context = self
