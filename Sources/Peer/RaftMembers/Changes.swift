@@ -202,8 +202,12 @@ extension Outlook {
             $0.id == node.id || $0.priority > 0 && successors.contains($0.id)
         }
         guard hasLeader else { return noSuccessorReason }
-        let young = new.first { now < (policy.contacts[$0]?.since ?? now) + Self.probation }
-        return young.map { "peer \($0) has not answered for 2 s yet" }
+        return new.first(where: isOnProbation).map { "peer \($0) has not answered for 2 s yet" }
+    }
+
+    private func isOnProbation(_ peer: NodeID) -> Bool {
+        guard let contact = policy.contacts[peer] else { return true }
+        return now < contact.since + Self.probation || now >= contact.heard + node.shortestBreak
     }
 
     /// What a peer lacks to get a vote; `nil` if it lacks nothing.

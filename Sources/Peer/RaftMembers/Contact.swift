@@ -27,9 +27,9 @@ package struct Contact: Hashable, Sendable {
 
     /// Notes what the peer says; an AppendEntries has no version, so the last one stays.
     fileprivate mutating func hear(
-        _ told: ConfigurationDigest?, at source: SocketAddress, _ now: Instant, _ patience: Duration
+        _ told: ConfigurationDigest?, at source: SocketAddress, _ now: Instant, _ gap: Duration
     ) {
-        if now >= heard + patience { since = now }
+        if now >= heard + gap { since = now }
         (self.source, heard) = (source, now)
         var told = told
         if told?.standing?.version == nil, told?.standing?.history == standing?.history,
@@ -59,7 +59,7 @@ extension MembersPolicy {
         if let index = contacts.index(forKey: peer),
             contacts.values[index].standing?.disk == file?.standing?.disk
         {
-            contacts.values[index].hear(file, at: source, now, node.patience)
+            contacts.values[index].hear(file, at: source, now, node.shortestBreak)
             return .sameDisk
         }
         if let known = contacts[peer], known.source != source, now < known.heard + node.patience,
@@ -109,6 +109,11 @@ extension MembersPolicy {
 extension RaftNode {
     /// How long a peer counts as answering after it was heard.
     package var patience: Duration { timing.electionTimeout.upperBound }
+
+    /// The silence after which a new peer's probation begins again.
+    ///
+    /// A long election timeout exceeds the whole probation, so a dead peer would pass it.
+    var shortestBreak: Duration { min(patience, timing.heartbeatInterval * 6) }
 }
 
 extension Message {

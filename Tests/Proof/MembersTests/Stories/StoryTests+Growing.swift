@@ -67,6 +67,28 @@ extension StoryTests {
         #expect(world.run { leader.record?.ids.count == 5 })
     }
 
+    @Test(
+        "under a long timeout, a new peer that keeps crashing is added only once it stays",
+        arguments: [1_200, 2_500])
+    func crashingNewcomer(millisecondsDown: Int) throws {
+        let (two, timing) = (file(1...2), Timing(shortestTimeout: Timing.recommendedTimeout))
+        world.isWriting = false
+        world.install(one, on: 1).file.timing = timing
+        world.start(world[1])
+        try settle(on: one)
+        world.install(two, on: 2).file.timing = timing
+        world.reload(world[1], with: two)
+        for _ in 1...3 {
+            world.start(world[2])
+            world.run(for: .milliseconds(500))
+            world.crash(world[2])
+            world.run(for: .milliseconds(millisecondsDown))
+        }
+        #expect(world[1].record?.nextIDs == [NodeID(1)])
+        world.start(world[2])
+        try settle(on: two)
+    }
+
     @Test("a peer that never answers is not added")
     func absent() throws {
         try begin(three)
