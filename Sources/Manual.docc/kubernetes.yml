@@ -1,5 +1,21 @@
-# Three peers as a StatefulSet. The ConfigMap "raft" holds cluster.json, with full names such as
-# raft-0.raft.default.svc.cluster.local:7001. A pod has its own full name in /etc/hosts, so its probes work without DNS.
+# Three peers as a StatefulSet. Outside the namespace "default", change the addresses.
+apiVersion: v1
+kind: ConfigMap
+metadata: { name: raft }
+data:
+  # Keep the full names: a pod has its own in /etc/hosts, so its probes work without DNS.
+  # With this timing, the service survives a pause of 2 s, such as that of a throttled pod.
+  cluster.json: |
+    {
+      "cluster": "scheduler",
+      "electionTimeoutMilliseconds": [3000, 4500],
+      "peers": [
+        { "id": 1, "address": "raft-0.raft.default.svc.cluster.local:7001" },
+        { "id": 2, "address": "raft-1.raft.default.svc.cluster.local:7001" },
+        { "id": 3, "address": "raft-2.raft.default.svc.cluster.local:7001" }
+      ]
+    }
+---
 apiVersion: v1
 kind: Service
 metadata: { name: raft }
