@@ -130,6 +130,13 @@ class Machine(subprocess.Popen):
                          stdin=subprocess.DEVNULL, start_new_session=True)
         atexit.register(self.cut_power)
 
+    def pause(self, seconds):
+        """Stops all its processes for a while, as a snapshot of a virtual machine does."""
+        with open(f"{self.group}/cgroup.freeze", "wb", buffering=0) as file:
+            file.write(b"1")
+            time.sleep(seconds)
+            file.write(b"0")
+
     def cut_power(self):
         """Ends all its processes at once, and removes its control group."""
         atexit.unregister(self.cut_power)

@@ -64,9 +64,13 @@ class Client(threading.Thread):
         return 1000 * max(later - earlier for earlier, later in itertools.pairwise(times))
 
 
-def runs_nginx(host):
+def nginx_processes(host):
     processes = read(f"{host.process.group}/system.slice/nginx.service/cgroup.procs").split()
-    return any(read(f"/proc/{process}/comm") == "nginx\n" for process in processes)
+    return {process for process in processes if read(f"/proc/{process}/comm") == "nginx\n"}
+
+
+def runs_nginx(host):
+    return bool(nginx_processes(host))
 
 
 def has_address(host):
@@ -162,6 +166,16 @@ class Start:
         end = self.client.hears(lambda name: name != leader.name, "another machine answers")
         return leader, self.client.gap(begin, end)
 
+    def survives(self, fault):
+        """Lets a fault hit the leader, and checks that nginx keeps its processes."""
+        leader = self.settles()
+        processes, begin = nginx_processes(leader), self.client.answers[-1][0]
+        fault(leader)
+        # By then, every lease from before the fault has run out.
+        time.sleep(3)
+        check(self.settles() is leader and nginx_processes(leader) == processes, "nginx keeps its processes")
+        return f"the client's gap is {self.client.gap(begin, time.monotonic()):.0f} ms"
+
     def edit_peers(self, change):
         file = json.loads(self.hosts[0].read(CONFIG))
         self.hosts[0].write(CONFIG, json.dumps({**file, "peers": change(file["peers"])}))
@@ -191,13 +205,26 @@ def three_commands(start):
     start.client = Client(ADDRESS)
     start.watch.hosts.append(start.hosts[0])
     said = start.type(start.hosts[0], "Start the cluster on three machines")
-    for words in ("  raftctl invite web | ssh db3 raftctl join\n", "waits: peer 3 does not answer"):
+    for words in ("  raftctl invite web | ssh db3 raftctl join\n", "waits: peer 3 does not answer",
+                  "survives a pause of 2.0 s"):
         check(words in said, f"{words}: {said}")
     start.settles()
     key = start.hosts[0].read("/etc/raft/web.key").strip()
     for host in start.hosts:
         check(key not in said + host.type("journalctl --no-pager; systemctl cat raftd@web"), "the key stays secret")
     start.hosts[0].type("raftctl --timeout 30s check")
+
+
+def nginx_survives_a_pause_of_its_machine(start):
+    return start.survives(lambda leader: leader.process.pause(1.5))
+
+
+def nginx_survives_a_short_loss_of_the_carrier(start):
+    def fault(leader):
+        call("ip", "link", "set", leader.port, "down")
+        time.sleep(0.5)
+        call("ip", "link", "set", leader.port, "up")
+    return start.survives(fault)
 
 
 def transfer(start):
@@ -326,7 +353,8 @@ def remove_the_package(start):
     check("nginx.service cannot start while its gate /etc/systemd/system/nginx.service.d/raft-web.conf" in said, said)
 
 
-STEPS = [install, restart_nginx_alone, three_commands, transfer, crash, freeze, cut, power_cut, reboot_a_follower,
+STEPS = [install, restart_nginx_alone, three_commands, nginx_survives_a_pause_of_its_machine,
+         nginx_survives_a_short_loss_of_the_carrier, transfer, crash, freeze, cut, power_cut, reboot_a_follower,
          upgrade_nginx, break_the_configuration, run_a_job_once, grow_to_five, replace_a_machine, remove_a_machine,
          change_the_service, remove_the_package]
 
