@@ -73,6 +73,7 @@ raftctl members --json
 raftctl members --wait --timeout 2000
 raftctl recover --gone 2 --timeout 50
 raftctl check
+raftctl wait --ready
 raftd --version
 raftd --help
 raftd --config {config} --id 9 --data-dir {dir}/x --listen 127.0.0.1:0 --log-level debug --log-format json \
