@@ -143,7 +143,7 @@ def leave_keeps_the_data(setup):
     check("remove peer 3 from /etc/raft/jobs.json" in said, said)
     check(not witness.type("find /etc/systemd/system -name '*raft*'").strip(), "no drop-in is left")
     refuses(witness, "raftctl leave other", "no cluster other")
-    witness.type("rm -r /etc/raft/* /var/lib/raft/jobs; raftctl init jobs db3 --port 7003")
+    witness.type("rm -r /etc/raft/* /var/lib/raft/jobs; raftctl init jobs db3 --port 7003 --election-timeout 300ms")
     refuses(witness, "raftctl join", "another history", given=setup.invitation())
 
 
@@ -152,7 +152,7 @@ def a_witness_stops_its_copy_of_a_unit(setup):
     for host in (first, witness):
         host.write("/etc/systemd/system/app.service", "[Service]\nExecStart=sleep infinity\n")
         host.type("systemctl start app")
-    first.type("raftctl init app db1 --witness db3 --port 7005 --unit app --force")
+    first.type("raftctl init app db1 --witness db3 --port 7005 --unit app --force --election-timeout 300ms")
     joins(witness, first.enter("raftctl", "invite", "app").stdout)
     witness.type("systemctl start app; systemctl is-active app", status=3)
 
