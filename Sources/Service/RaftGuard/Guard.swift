@@ -201,12 +201,13 @@ package struct Guard: Hashable, Sendable {
     ///
     /// The will opens when nothing is left of the command, or when that takes too long. In that
     /// case it opens again at the command's end, so that the successor does not wait for the lease.
+    /// If the clean-up has failed, the rest of the lease is left for its repeats.
     private mutating func carryOutWill(at now: Instant, _ actions: inout [GuardAction]) {
         if let until = laterWillUntil, case .told(let since, _, _, _) = daemon,
             hasCommandEnded || now >= until
         {
             laterWillUntil = nil
-            if hasCommandEnded { daemon = .gone(since: since) }
+            if hasCommandEnded, uncleanedTerm == nil { daemon = .gone(since: since) }
         }
         if case .gone(let since) = daemon, hasCommandEnded || now >= since + plan.patienceForEnd {
             daemon = .told(

@@ -148,7 +148,7 @@ struct CleanupTests {
         #expect(story.sent.first == "390: wait to 2")
         story.happens(.descendantsGone)
         story.passes(to: 500)
-        #expect(story.sent.dropFirst() == ["391: free to 2", "396: free to 2", "431: free to 3"])
+        #expect(story.sent.dropFirst() == ["395: free to 2", "430: free to 3"])
     }
 
     @Test("after the daemon dies, the clean-up is killed before the guard exits")

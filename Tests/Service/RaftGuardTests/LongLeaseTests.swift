@@ -52,6 +52,19 @@ struct LongLeaseTests {
         #expect(story.time(of: .killAll) == 600)
     }
 
+    @Test("the will does not release the lease after a clean-up that was killed for its time")
+    func slowCleanup() {
+        var story = GuardStory(GuardPlan(hasCleanup: true, electionTimeout: .seconds(3)))
+        story.ordered(.will(.example()))
+        story.runs(until: 3_000)
+        story.happens(.daemonDied)
+        story.happens(.taskEnded(.command, .signal(9)))
+        story.happens(.descendantsGone)
+        story.passes(to: 891)
+        #expect(story.happens(.descendantsGone).last == .exit)
+        #expect(story.sent == ["100: wait to 2", "105: wait to 2", "140: wait to 3"])
+    }
+
     @Test("refused renewals of the address end the command only after 2.5 s in a row")
     func refusedRenewal() {
         var story = GuardStory(withAddress)
