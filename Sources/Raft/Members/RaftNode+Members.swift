@@ -94,6 +94,11 @@ extension RaftNode {
         case .probing(let isProbing): setProbing(isProbing, &step)
         case .bootstrap(let isAllowed): allowBootstrap(isAllowed, &step)
         case .barred(let isBarred):
+            // An only member has no leader to wait for, and its timer may just have begun anew.
+            if self.isBarred, !isBarred, others.isEmpty {
+                let turn = turn(after: nil, &step)
+                role.follower?.timer.turn = turn
+            }
             self.isBarred = isBarred
             if isBarred { withdraw(&step) }
         case .leadsWhileLeaving(let leads):

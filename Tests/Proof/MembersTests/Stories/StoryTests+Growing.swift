@@ -89,6 +89,18 @@ extension StoryTests {
         try settle(on: two)
     }
 
+    @Test("an only member leads as soon as it has listened for the other peers of its file")
+    func onlyMemberLeadsAfterListening() throws {
+        try begin(one, isWriting: false)
+        world.crash(world[1])
+        world.install(three, on: 1).file.timing = Timing(shortestTimeout: Timing.recommendedTimeout)
+        world.start(world[1])
+        world.run(for: .seconds(4))
+        #expect(!world[1].isLeader)
+        world.run(for: .seconds(1))
+        #expect(world[1].isWorking)
+    }
+
     @Test("a peer that never answers is not added")
     func absent() throws {
         try begin(three)
