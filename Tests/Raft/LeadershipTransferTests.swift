@@ -18,7 +18,7 @@ struct LeadershipTransferTests {
     func order(_ id: NodeID) {
         var node = leader(id, peers: [id, 1, 2])
         let outcome = node.step(.transferRequested(to: 2))
-        #expect(outcome.messages == node.requests(.timeoutNow(5, from: id), to: [2]))
+        #expect(outcome.messages == node.requests(.timeoutNow(5, from: id, lease: 303), to: [2]))
         #expect(outcome.observations == [.transferStarted(to: 2, 5)])
         #expect(outcome.saved == nil)
         #expect(node.node.lease(at: node.now) == nil)
@@ -68,7 +68,8 @@ struct LeadershipTransferTests {
         var heartbeats = 0
         while node.now < began + .milliseconds(290) {
             let outcome = node.waitForDeadline()
-            orders += outcome.messages.count { $0.message == .timeoutNow(5, from: 0) && $0.to == 2 }
+            let order = Message.timeoutNow(5, from: 0, lease: 303 - (node.now - began).milliseconds)
+            orders += outcome.messages.count { $0.message == order && $0.to == 2 }
             heartbeats += outcome.messages.count { $0.message.brief == "append5" && $0.to == 2 }
         }
         #expect(orders == 30)
@@ -132,7 +133,7 @@ struct LeadershipTransferTests {
         node.step(.transferRequested(to: 2))
         #expect(node.step(.connectionRefused(by: 1)) == .nothing, "not the one that was told")
         let outcome = node.step(.connectionRefused(by: 2))
-        #expect(outcome.messages == node.requests(.timeoutNow(5, from: 0), to: [1]))
+        #expect(outcome.messages == node.requests(.timeoutNow(5, from: 0, lease: 303), to: [1]))
         #expect(outcome.observations == [.transferStarted(to: 1, 5)])
         let taken = node.receive(.vote(6, for: 1, isLeadershipTransfer: true), from: 1)
         #expect(taken.observations.first == .leadershipLost(5, .transferred(to: 1)))

@@ -97,7 +97,7 @@ struct LeaseTests {
     func transfer() {
         var early = leader(rounds: 1)
         let before = early.step(.transferRequested(to: 1))
-        #expect(before.messages(to: 1) == [.timeoutNow(5, from: 0, isLeaseFree: false)])
+        #expect(before.messages(to: 1) == [.timeoutNow(5, from: 0, lease: 201)])
         var late = leader(rounds: 3)
         let after = late.step(.transferRequested(to: 1))
         #expect(after.messages(to: 1) == [.timeoutNow(5, from: 0, isLeaseFree: true)])

@@ -61,13 +61,15 @@ struct LongTimeoutTests {
         #expect(node.transferRefusal(to: others[0], at: cluster.now) == .noLiveFollower(others[0]))
     }
 
-    @Test("a hand-over turns to another follower if its own choice dies before it has the log")
-    func dyingSuccessor() throws {
+    @Test(
+        "a hand-over turns to another follower if its target dies before it has the log",
+        arguments: [false, true])
+    func dyingSuccessor(isNamed: Bool) throws {
         var (cluster, leader) = try settled()
         let successors = try #require(cluster[leader].node?.successors(at: cluster.now))
         cluster.unplug(successors[0])
         cluster.handle(.proposed(command: [1]), at: leader)
-        cluster.handle(.transferRequested(to: nil), at: leader)
+        cluster.handle(.transferRequested(to: isNamed ? successors[0] : nil), at: leader)
         cluster.run(for: .milliseconds(350))
         #expect(cluster.leader == successors[1])
     }
@@ -76,6 +78,38 @@ struct LongTimeoutTests {
     func toldLease() throws {
         let (cluster, leader) = try settled()
         #expect(cluster[leader].node?.leaseForClient(at: cluster.now) == .milliseconds(301))
+    }
+
+    @Test("a pause of a follower does not lengthen the lease that clients are told")
+    func toldAfterPause() {
+        var leader = Scenario.leading(timing: timing)
+        leader.wait(.seconds(4))
+        leader.receive(.appended(true, 5), from: 1, asked: leader.now - .seconds(2))
+        leader.receive(.appended(true, 5), from: 1)
+        #expect(leader.node.leaseForClient(at: leader.now) == .milliseconds(300))
+    }
+
+    @Test("followers that are paused stay in the will")
+    func pausedFollowers() throws {
+        var (cluster, leader) = try settled()
+        let others = cluster.others(than: leader)
+        cluster.cut(leader, others)
+        cluster.run(for: .seconds(2))
+        #expect(cluster[leader].node?.successors(at: cluster.now) == [])
+        #expect(cluster[leader].node?.successorsAfterDeath(at: cluster.now) == others)
+    }
+
+    @Test("a leader that still waits for an earlier lease hands on only the rest of that wait")
+    func secondHandOver() throws {
+        var (cluster, first) = try settled()
+        cluster.unplug(first)
+        let second = try cluster.elect(otherThan: first).leader
+        let end = try #require(cluster[second].node?.leaseFreeFrom)
+        cluster.run(for: .milliseconds(10))
+        cluster.handle(.transferRequested(to: nil), at: second)
+        let third = try cluster.elect(otherThan: second).leader
+        let start = try #require(cluster[third].node?.leaseFreeFrom)
+        #expect((end...end + .milliseconds(20)).contains(start))
     }
 
     @Test("no timeout is advised whose time to stop leaves no room for the round trip")

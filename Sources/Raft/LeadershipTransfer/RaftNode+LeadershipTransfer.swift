@@ -6,8 +6,7 @@ extension RaftNode {
         }
         guard let leader = role.leader, let successor = successor(of: leader, target, step.now)
         else { return }
-        var order = TimeoutNow(
-            term: durable.term, leader: id, lease: step.now >= leader.leaseFreeFrom ? .zero : nil)
+        var order = TimeoutNow(term: durable.term, leader: id, lease: nil)
         order.isLeaderDeaf = leader.isDeaf
         role.leader?.transfer = LeadershipTransfer(
             target: successor, isOwnChoice: target == nil, since: step.now,
@@ -37,6 +36,16 @@ extension RaftNode {
     public func successors(at now: Instant) -> [NodeID] {
         guard let leader = role.leader, leader.transfer == nil else { return [] }
         return successors(of: leader, now)
+    }
+
+    /// The followers to order if this leader dies: the successors, or else the last ones.
+    ///
+    /// Followers that have just fallen silent may be paused, and get the order when they wake.
+    package func successorsAfterDeath(at now: Instant) -> [NodeID] {
+        let present = successors(at: now)
+        guard present.isEmpty, let leader = role.leader else { return present }
+        let heard = liveFollowers(of: leader, now).filter(\.isWilling).compactMap(\.answered)
+        return heard.lazy.map(successors(at:)).first { !$0.isEmpty } ?? []
     }
 
     /// Whether this follower, or any if `nil`, can be expected to get the whole log in a transfer.
@@ -108,12 +117,13 @@ extension RaftNode {
         step.send(.timeoutNow(order(of: transfer, at: step.now)), to: target)
     }
 
-    /// Turns to a follower that has the whole log, if the one that this leader chose falls behind
-    /// or silent before it gets the order.
+    /// Turns to a follower that has the whole log, if the target falls silent before it gets the
+    /// order, or if one that this leader chose falls behind.
     private mutating func replaceLaggingTarget(_ step: inout Step) {
-        guard let leader = role.leader, let transfer = leader.transfer, transfer.isOwnChoice,
+        guard let leader = role.leader, let transfer = leader.transfer,
             !transfer.isTold, step.now < transfer.limit, let target = leader[transfer.target],
-            !target.keepsUp(at: step.now, timing) || !target.isResponsive(at: step.now, timing),
+            transfer.isOwnChoice && !target.keepsUp(at: step.now, timing)
+                || !target.isResponsive(at: step.now, timing),
             let best = successors(of: leader, step.now).first, leader[best]?.match == log.last.index
         else { return }
         role.leader?.transfer?.target = best

@@ -7,12 +7,11 @@ package enum LeaseUse: Hashable, Sendable {
 }
 
 extension RaftNode {
-    /// The order to take over; it says that no lease is running only if none is in use.
+    /// The order to take over; it says how long an earlier lease may run, or this one is in use.
     func order(of transfer: LeadershipTransfer, at now: Instant) -> TimeoutNow {
-        guard transfer.order.isLeaseFree else { return transfer.order }
         let lease: Duration? =
             switch leaseUse {
-            case .until(let end): max(.zero, end - now)
+            case .until(let end): max(now, end, leaseFreeFrom ?? now) - now
             case .unbounded: nil
             }
         var order = TimeoutNow(term: transfer.order.term, leader: id, lease: lease)
@@ -80,10 +79,11 @@ extension RaftNode {
 
     /// The part of the lease that a client is told of: at most 300 ms and the slowest round trip.
     ///
-    /// A successor has to wait for what clients were told, even after a hand-over.
+    /// A successor has to wait for what clients were told, even after a hand-over. Only the latest
+    /// replies count, because those after a pause make a follower seem far away.
     package func leaseForClient(at now: Instant) -> Duration? {
         guard let leader = role.leader, let lease = lease(at: now) else { return nil }
-        let slowest = liveFollowers(of: leader, now).compactMap(\.roundTrip).max() ?? .zero
+        let slowest = liveFollowers(of: leader, now).map(\.window.latestRoundTrip).max() ?? .zero
         return min(lease, .milliseconds(300) + slowest)
     }
 

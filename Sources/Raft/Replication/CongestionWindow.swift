@@ -14,6 +14,9 @@ package struct CongestionWindow: Hashable, Sendable {
     /// The round trip without a queue, in microseconds.
     private var baseRoundTrip: Int64?
 
+    /// The round trip of the latest reply.
+    var latestRoundTrip: Duration { .microseconds((baseRoundTrip ?? 0) + queue) }
+
     /// How much longer the last round trip was, in microseconds.
     private var queue: Int64 = 0
 

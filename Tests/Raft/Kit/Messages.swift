@@ -69,6 +69,11 @@ extension Message {
         .timeoutNow(TimeoutNow(term: term, leader: leader, lease: isLeaseFree ? .zero : nil))
     }
 
+    /// The order of a leader that waits this many milliseconds for an earlier lease.
+    static func timeoutNow(_ term: Term, from leader: NodeID, lease: Int64) -> Message {
+        .timeoutNow(TimeoutNow(term: term, leader: leader, lease: .milliseconds(lease)))
+    }
+
     static func timeoutNowReply(_ term: Term) -> Message {
         .timeoutNowReply(TimeoutNow.Reply(term: term))
     }

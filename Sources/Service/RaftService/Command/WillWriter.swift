@@ -54,7 +54,8 @@ struct WillWriter: Hashable, Sendable {
     private mutating func subject<Machine>(
         of peer: RaftServer<Machine>, _ node: RaftNode, at now: Instant
     ) -> Subject {
-        guard node.isLeader, case let successors = node.successors(at: now), !successors.isEmpty,
+        guard node.isLeader, case let successors = node.successorsAfterDeath(at: now),
+            !successors.isEmpty,
             let leaseFreeFrom = node.leaseFreeFrom
         else { return Subject() }
         // If the others probe, they notice the death by themselves as soon as the guard has closed
