@@ -15,6 +15,8 @@ package final class Cluster {
     /// The peers, in the order of `cluster.json`.
     package let peers: [PeerProcess]
 
+    package let timing: Timing
+
     /// The proxy for the datagrams between the peers, if there is one.
     package let proxy: DatagramProxy?
 
@@ -44,6 +46,7 @@ package final class Cluster {
                 to: "cluster-\(id).json")
         }
         configuration = try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
+        timing = plan.timing
         peers = zip(plan.ids, layout.addresses).map { id, address in
             PeerProcess(
                 id, at: address, command: plan.command(id, in: directory), in: directory.path)

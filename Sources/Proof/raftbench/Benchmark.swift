@@ -48,6 +48,9 @@ extension Flag {
     static let bytes = Flag(
         "--bytes", .required("N"), "the size of each value or command (default 100)")
     static let busy = Flag("--busy", .required("N"), "keep N other processes busy")
+    static let electionTimeout = Flag(
+        "--election-timeout", .required("TIME"),
+        "use the timing that raftctl init writes for TIME, such as 3s (default 300ms)")
 
     static func signal(_ signals: [Signal]) -> Flag {
         Flag("--signal", .choice(signals.map(\.shortName)), "which signal to send (default KILL)")

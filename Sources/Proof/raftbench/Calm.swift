@@ -9,12 +9,12 @@ import RaftWire
 extension Benchmark {
     static let calm = Benchmark(
         syntax: CommandSyntax(
-            "calm", "how often the leader changes although it should not",
+            "calm", "how often the leader changes or the service restarts without need",
             explanation: """
-                Counts changes of leader while the network loses and delays datagrams, followers
-                restart, or other processes keep the machine busy.
+                Counts changes of leader and restarts of a guarded command while the network loses
+                and delays datagrams, followers restart, or other processes keep the machine busy.
                 """,
-            flags: [.minutes, .loss, .delay, .restarts, .busy, .against],
+            flags: [.minutes, .loss, .delay, .restarts, .busy, .against, .electionTimeout],
             examples: ["raftbench calm --loss 10 --delay 27 --minutes 10"]),
         measure: Calm.measure)
 }
@@ -26,6 +26,7 @@ struct Calm {
     private let options: Options
     private let start = Instant.now
     private let first: Leadership
+    private let earlierStarts: Int
     private var newest: Leadership
     private var highestTerm: Term
     private var changes: [(after: Duration, to: Leadership, cause: String)] = []
@@ -56,10 +57,13 @@ struct Calm {
     private init(_ variant: Variant, _ options: Options, _ progress: Progress) throws {
         var plan = options.plan(variant)
         plan.isProxied = options.loss > 0 || options.delay > 0
-        cluster = try .started(plan)
+        cluster = try .started(plan, guarding: CommandStart.stamp)
         self.options = options
         self.progress = progress
         first = try cluster.waitUntilCalm()
+        earlierStarts = try cluster.wait(for: "the command to start", upTo: .seconds(20)) {
+            [cluster] _ in cluster.commandStarts.isEmpty ? nil : cluster.commandStartCount
+        }
         newest = first
         highestTerm = first.term
         cluster.proxy?.isRecording = false
@@ -118,9 +122,11 @@ struct Calm {
         if options.delay > 0 { conditions.append("0 to \(options.delay) ms delay") }
         if options.restarts > 0 { conditions.append("\(options.restarts) restarts of followers") }
         if options.busy > 0 { conditions.append("\(options.busy) busy processes") }
+        let serviceRestarts = cluster.commandStartCount - earlierStarts
         let head = [
             conditions.joined(separator: ", ") + variant.title,
             "  changes of leader: \(changes.count), terms used: \(terms)",
+            "  restarts of the service: \(serviceRestarts)",
         ]
         let lines = changes.map { "  after \($0.after.inMilliseconds) ms: \($0.to), \($0.cause)" }
         return Report(lines: head + lines) { [options, changes] json in
@@ -132,6 +138,7 @@ struct Calm {
             json.write(UInt64(options.busy), "busy")
             json.write(span.wholeMicroseconds, "span")
             json.write(terms, "terms")
+            json.write(UInt64(serviceRestarts), "serviceRestarts")
             json.writeList(of: changes, "changes") { change, json in
                 json.write(change.after.wholeMicroseconds, "after")
                 json.write(change.to.leader.number, "leader")

@@ -13,12 +13,12 @@ extension Cluster {
         return cluster
     }
 
-    /// Waits until all peers have agreed on a leader for a second without a break.
+    /// Waits until all peers have agreed on a leader for a second, or for an election timeout.
     ///
     /// A restarted peer does not vote until it is sure not to break a promise. After a longer calm
     /// period, the cluster behaves as if no peer had restarted.
     func waitUntilCalm() throws -> Leadership {
-        let span = Duration.seconds(1)
+        let span = max(.seconds(1), timing.electionTimeout.upperBound)
         var since: (leadership: Leadership, start: Instant)?
         let found = try poll(for: .seconds(30), every: .milliseconds(25)) {
             reports -> Leadership? in

@@ -17,7 +17,7 @@ struct CommandStart {
     /// Like `stamp`, but the command first reads its cursor from the store.
     static let stampWithCursor = "--stamp-with-cursor"
 
-    private static let mark = "raftbench-stamp"
+    fileprivate static let mark = "raftbench-stamp"
 
     /// Runs as the guarded command: reports the start, and waits to be killed.
     static func tellAndWait(hasCursor: Bool) throws -> Never {
@@ -48,6 +48,12 @@ struct CommandStart {
 extension Cluster {
     /// The last start of the guarded command on each peer.
     var commandStarts: [CommandStart] { peers.compactMap { CommandStart.last(in: $0.log) } }
+
+    /// How often the guarded command has started, on all peers together.
+    var commandStartCount: Int {
+        peers.flatMap { $0.log.utf8.split(separator: UInt8(ascii: "\n")) }
+            .count { $0.starts(with: CommandStart.mark.utf8) }
+    }
 
     /// Waits until the guarded command has reported the store's socket, and returns its path.
     func storeSocket() throws -> String {

@@ -17,8 +17,7 @@ extension Benchmark {
                 """,
             flags: [
                 .rounds, .signal([.kill, .terminate, .stop]), .deaf, .compare, .against, .keys,
-                .memory,
-                .withGuard,
+                .memory, .withGuard, .electionTimeout,
             ],
             examples: [
                 "raftbench failover --peers 5 --rounds 200 --signal KILL",
@@ -34,7 +33,10 @@ extension Benchmark {
                 Measures from a signal to the leader until the command that it guards has
                 started elsewhere; the command itself exits at once.
                 """,
-            flags: [.rounds, .signal([.kill, .terminate, .stop]), .deaf, .withGuard, .against],
+            flags: [
+                .rounds, .signal([.kill, .terminate, .stop]), .deaf, .withGuard, .against,
+                .electionTimeout,
+            ],
             examples: [
                 "raftbench service --signal TERM", "raftbench service --signal STOP --with-guard",
             ]),

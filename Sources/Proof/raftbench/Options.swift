@@ -22,6 +22,7 @@ struct Options {
     let busy: Int
     let megabytes: Int
     let bytes: Int
+    let timing: Timing
 
     init(_ arguments: ParsedArguments) throws(UsageError) {
         guard let benchmark = Benchmark.all.first(where: { $0.syntax.name == arguments.command })
@@ -48,12 +49,15 @@ struct Options {
         megabytes = try arguments.count(.megabytes, in: 0...4_096, default: 10)
         bytes = try arguments.count(.bytes, in: 0...65_536, default: 100)
         busy = try arguments.count(.busy, in: 1...1_024, default: 0)
+        let timeout = try arguments.duration(
+            .electionTimeout, in: .milliseconds(200)...Timing.longestPromise, unit: .seconds)
+        timing = timeout.map(Timing.init(shortestTimeout:)) ?? Timing()
     }
 
     /// The requested cluster in this variant.
     func plan(_ variant: Variant = Variant()) -> ClusterPlan {
         var plan = ClusterPlan(variant.program ?? program, peers: peers)
-        plan.timing = Timing(isProbing: variant.isProbing)
+        plan.timing = Timing(electionTimeout: timing.electionTimeout, isProbing: variant.isProbing)
         plan.isInMemory = variant.isInMemory
         plan.isProxied = fault == .deafness
         if variant.hasKeys { plan.keys = [String(repeating: "0f", count: 32)] }
