@@ -42,6 +42,11 @@ extension Flag {
         "--resources", .none, "hold a floating address: with a command, with a unit, or alone")
     static let verdict = Flag(
         "--verdict", .none, "test what raftctl check says, by killing each peer in a copy")
+    static let hiccups = Flag(
+        "--hiccups", .none, "inject only pauses and other hiccups, which must not end the service")
+    static let electionTimeout = Flag(
+        "--election-timeout", .required("TIME"),
+        "give every run the timing that raftctl init writes for TIME, such as 3s")
     static let jobs = Flag(
         "--jobs", .required("N"), "how many processes share the work of --seeds (default 1)")
     static let with = Flag(
@@ -79,10 +84,8 @@ let syntax = ProgramSyntax(
     flags: [],
     withoutCommand: [
         .seed, .seeds, .shrink, .stories, .speed, .peers, .seconds, .pace, .clients, .burst, .jobs,
-        .standby, .resources, .changes, .fixed, .verdict, .with, .without, .trace, .details, .page,
-        .picture,
-        .worker,
-        .noBytes, .members,
+        .standby, .resources, .changes, .fixed, .verdict, .hiccups, .electionTimeout, .with,
+        .without, .trace, .details, .page, .picture, .worker, .noBytes, .members,
     ],
     commands: [Explore.syntax, Distance.syntax],
     sections: [

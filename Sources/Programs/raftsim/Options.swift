@@ -1,3 +1,4 @@
+import Raft
 import RaftCommandLine
 import RaftSimulation
 
@@ -19,7 +20,10 @@ struct Options {
     /// How often the members change in each run; `nil` if the machines stay the same.
     let changes: Int?
 
-    let hasStandbys, hasResources, isFixed, checksVerdict: Bool
+    /// The shortest election timeout; `nil` if each seed draws a timing.
+    let timeout: Duration?
+
+    let hasStandbys, hasResources, isFixed, checksVerdict, hasHiccups: Bool
     let showsTrace: Bool
     let showsDetails: Bool
     let page, picture: String?
@@ -36,6 +40,9 @@ struct Options {
         hasResources = arguments.has(.resources)
         isFixed = arguments.has(.fixed)
         checksVerdict = arguments.has(.verdict)
+        hasHiccups = arguments.has(.hiccups)
+        timeout = try arguments.duration(
+            .electionTimeout, in: .milliseconds(200)...Timing.longestPromise, unit: .seconds)
         changes = try arguments.count(.changes, in: 1...100)
         showsTrace = arguments.has(.trace)
         showsDetails = arguments.has(.details)
@@ -43,11 +50,13 @@ struct Options {
         picture = arguments.value(.picture)
         with = try arguments.faultKinds(.with)
         without = try arguments.faultKinds(.without)
-        let unfit: [Flag] = [
-            .fixed, .verdict, .resources, .page, .picture, .with, .burst, .pace, .seconds,
+        let ordinary: [Flag] = [.verdict, .resources, .with, .burst, .pace, .seconds]
+        let unfit: KeyValuePairs<Flag, [Flag]> = [
+            .changes: [.fixed, .page, .picture], .hiccups: [.changes, .standby],
         ]
-        if changes != nil, let flag = unfit.first(where: arguments.has) {
-            throw UsageError("\(flag.name) does not work with \(Flag.changes.name)")
+        for (mode, flags) in unfit where arguments.has(mode) {
+            guard let flag = (ordinary + flags).first(where: arguments.has) else { continue }
+            throw UsageError("\(flag.name) does not work with \(mode.name)")
         }
     }
 }
@@ -108,6 +117,7 @@ extension Options {
         simulation.settings.storeClients = clients ?? simulation.settings.storeClients
         simulation.settings.keepsWholeTrace = showsTrace
         simulation.settings.recordsDatagrams = page != nil || picture != nil
+        if let timeout { simulation.settings.useTimeout(timeout) }
         if let burst { simulation.settings.proposeInBursts(of: burst) }
         for kind in with { simulation.settings.require(kind) }
         if hasStandbys { simulation.settings.useStandbys() }
@@ -119,7 +129,8 @@ extension Options {
     }
 
     private func drawn(peers: Int, seed: UInt64) -> Simulation {
-        changes.map { Simulation(peers: peers, seed: seed, changes: $0) }
+        if hasHiccups { return Simulation(hiccupsAmong: peers, seed: seed) }
+        return changes.map { Simulation(peers: peers, seed: seed, changes: $0) }
             ?? Simulation(peers: peers, seed: seed, seconds: seconds)
     }
 
@@ -141,14 +152,16 @@ extension Options {
             kinds.isEmpty ? nil : kinds.map(\.rawValue).joined(separator: ",")
         }
         let values: KeyValuePairs<Flag, String?> = [
-            .peers: peers, .seconds: changes == nil ? "\(seconds)" : nil,
+            .peers: peers, .seconds: changes == nil && !hasHiccups ? "\(seconds)" : nil,
             .changes: changes?.description, .pace: pace == 1 ? nil : "\(pace)",
             .clients: clients?.description, .burst: burst?.description, .with: list(with),
-            .without: list(without),
+            .without: list(without), .electionTimeout: timeout.map { "\($0.milliseconds)ms" },
+        ]
+        let switches: KeyValuePairs<Flag, Bool> = [
+            .standby: hasStandbys, .fixed: isFixed, .verdict: checksVerdict,
+            .resources: hasResources, .hiccups: hasHiccups,
         ]
         return values.flatMap { flag, value in value.map { [flag.name, $0] } ?? [] }
-            + (hasStandbys ? [Flag.standby.name] : []) + (isFixed ? [Flag.fixed.name] : [])
-            + (checksVerdict ? [Flag.verdict.name] : [])
-            + (hasResources ? [Flag.resources.name] : [])
+            + switches.filter(\.value).map(\.key.name)
     }
 }

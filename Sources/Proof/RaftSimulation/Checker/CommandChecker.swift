@@ -43,6 +43,9 @@ struct CommandChecker: Sendable {
     /// How many commands have had to end because their lease was not renewed in time.
     private(set) var lateRenewals = 0
 
+    /// How often a peer has ordered its guard to start something.
+    private(set) var startOrders = 0
+
     /// The minimum delay before restarting a command that exited by itself.
     private static let leastPause = Duration.milliseconds(100)
 
@@ -81,6 +84,7 @@ struct CommandChecker: Sendable {
 
     private mutating func noteOrderToStart(of index: Int, at now: Instant) -> [String] {
         stopped.remove(index)
+        startOrders += 1
         guard let end = ownEnds[index], now < end + Self.leastPause else { return [] }
         return ["it starts its command again \((now - end).milliseconds) ms after its end"]
     }

@@ -59,8 +59,9 @@ extension SimulationChecker {
         let node = peers[index].node
         var broken: [String] = []
         let isRepaired = output.log.contains { $0.level == .warning && $0.event == "logReplaced" }
-        // The server keeps the readiness current without a step.
+        // The server keeps the readiness and the fitness current without a step.
         nodes[index]?.readiness = node.readiness
+        nodes[index]?.isUnfit = node.isUnfit
         if let old = nodes.updateValue(node, forKey: index), output.steps.isEmpty, old != node,
             !isRepaired
         {

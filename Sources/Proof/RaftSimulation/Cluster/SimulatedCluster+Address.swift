@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftGuard
+internal import RaftService
 
 /// The floating address on one machine.
 struct SimulatedFloatingAddress: Sendable {
@@ -11,6 +12,7 @@ struct SimulatedFloatingAddress: Sendable {
 extension SimulatedCluster {
     mutating func holdAddress(at index: Int) -> GuardInput {
         if suffers(.commandEnd), chance.processes.oneIn(32) { return .addressRefused("no network") }
+        if now < peers[index].offlineUntil { return .addressRefused("no network") }
         let isNew = peers[index].address == nil
         // The kernel may be a second late.
         let lifetime = Int64(GuardPlan.addressLifetime) * 1_000_000
@@ -22,6 +24,14 @@ extension SimulatedCluster {
         if isNew { record(.told(.command, "adds the floating address"), at: index) }
         report(checker.commands.noteAddress(of: index, at: clock(index)), by: index)
         return .addressHeld(isNew: isNew)
+    }
+
+    /// Removes the address and its network for a while, as a network manager does when it reloads.
+    mutating func loseNetwork(at index: Int, until end: TrueTime) {
+        peers[index].offlineUntil = end
+        removeAddress(at: index)
+        take(.networkChanged(problem: "no network"), at: index)
+        plan(at: end) { $0.take(.networkChanged(problem: nil), at: index) }
     }
 
     mutating func removeAddress(at index: Int) {

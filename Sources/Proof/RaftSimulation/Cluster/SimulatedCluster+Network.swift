@@ -83,6 +83,9 @@ extension SimulatedCluster {
                 from: sender, to: receiver, isReply: isReply, at: departure + delay,
                 &statistics.faults)
         }
+        if bytes.count > Link.narrowBytes, now < network[sender, receiver].narrowUntil {
+            times = []
+        }
         times = network.applyRules(to: flight, times)
         if settings.changesMachines, times.first ?? .never > now + settings.latency.upperBound {
             noteMiss(between: sender, and: receiver)

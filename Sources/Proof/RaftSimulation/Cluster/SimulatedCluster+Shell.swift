@@ -64,6 +64,13 @@ extension SimulatedCluster {
         plan(after: span) { $0.endShell(index, run) }
     }
 
+    /// Postpones the end of a check or clean-up; a new number cancels the end that was planned.
+    mutating func pauseShell(of index: Int, for span: Int64) {
+        children += 1
+        peers[index].guardian?.shell?.run = children
+        planShellEnd(of: index, after: span)
+    }
+
     /// Kills a check or clean-up; if blocked on a disk, it exits much later despite further kills.
     mutating func killShell(of index: Int) {
         guard let shell = peers[index].guardian?.shell, shell.end != .signal(9) else { return }

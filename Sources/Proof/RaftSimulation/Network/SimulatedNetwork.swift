@@ -148,6 +148,10 @@ struct Link: Hashable, Sendable {
     /// Until when everything is held back.
     var cloggedUntil = TrueTime.zero
 
+    /// Until when datagrams of more than ``narrowBytes`` are dropped, as by a tunnel.
+    var narrowUntil = TrueTime.zero
+    static let narrowBytes = 1_000
+
     /// Until when the link goes up and down.
     var flapsUntil = TrueTime.zero
 

@@ -176,6 +176,7 @@ extension Operator {
     private mutating func randomOtherTiming() -> Timing {
         let spans: [(heartbeat: Int64, shortest: Int64, longest: Int64)] = [
             (100, 200, 400), (100, 300, 600), (200, 1_000, 2_000), (500, 3_000, 5_000),
+            (100, 3_000, 4_500),
         ]
         let timings = spans.map { heartbeat, shortest, longest in
             Timing(

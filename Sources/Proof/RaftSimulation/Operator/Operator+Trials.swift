@@ -25,7 +25,7 @@ extension Operator {
         )
     }
 
-    private mutating func begin(_ trial: Trial, _ leader: Int) {
+    mutating func begin(_ trial: Trial, _ leader: Int) {
         let others = peers.indices.filter { $0 != leader }.shuffled(using: &chance)
         switch trial {
         case .firstStart: break

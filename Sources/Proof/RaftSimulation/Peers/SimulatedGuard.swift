@@ -73,7 +73,7 @@ struct SimulatedShell: Sendable {
     let task: GuardTask
 
     /// The serial number of the process.
-    let run: Int
+    var run: Int
 
     /// The exit status or signal that it will end with.
     var end = ProcessEnd.status(0)

@@ -84,6 +84,9 @@ struct SimulatedPeer: Sendable {
     var unit = SimulatedUnit()
     var address: SimulatedFloatingAddress?
 
+    /// Until when the machine lacks the network of the floating address.
+    var offlineUntil = TrueTime.zero
+
     /// The socket for the service of the leadership that this peer has, or has just had.
     var storeService: StoreService?
 

@@ -48,7 +48,28 @@ extension Settings {
         }
         // A ledger's snapshot has 16 bytes.
         if logChance.oneIn(3) { settings.appliedBytesPerTurn = 15 }
+        if logChance.oneIn(8) { settings.useTimeout(Timing.recommendedTimeout) }
         return settings
+    }
+
+    /// A cluster as `raftctl init` installs it on a local network, with any kind of service.
+    static func installed(peers: Int, seed: UInt64) -> Settings {
+        var settings = Settings(peers: peers, seed: seed)
+        var chance = SeededGenerator(seed: seed ^ 0x494E_4954_0000_0000)
+        settings.useTimeout(Timing.recommendedTimeout)
+        settings.latency = chance.pick([50...250, 100...1_000, 2_000...5_000])
+        settings.flush = chance.pick([0, 300, 3_000])
+        (settings.hasKeys, settings.usesNames) = (chance.oneIn(2), chance.oneIn(3))
+        (settings.storeClients, settings.clientPause) = (chance.below(2), 100_000)
+        settings.requireCommand(hasCheck: chance.oneIn(2))
+        if chance.oneIn(4) { settings.useStandbys() }
+        if !chance.oneIn(3) { settings.useResources() }
+        return settings
+    }
+
+    /// Uses the timing that `raftctl init` writes for this shortest election timeout.
+    package mutating func useTimeout(_ timeout: Duration) {
+        timing = Timing(shortestTimeout: timeout)
     }
 
     /// A cluster for random changes of its members, with a command, drift, and mostly clients.

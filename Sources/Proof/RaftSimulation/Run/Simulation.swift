@@ -14,6 +14,15 @@ package struct Simulation: Hashable, Sendable {
     /// Whether the run tests the verdict of `raftctl check`, in place of the trials.
     package var checksVerdict = false
 
+    /// Whether the run has only hiccups, which the service must survive.
+    private var hasHiccups = false
+
+    /// A run with each kind of hiccup, and no other faults.
+    package init(hiccupsAmong peers: Int, seed: UInt64) {
+        (settings, faultyMilliseconds) = (.installed(peers: peers, seed: seed), 0)
+        hasHiccups = true
+    }
+
     /// A run with the mix of faults that a seed draws, which strike for this many seconds.
     package init(peers: Int, seed: UInt64, seconds: Double = 20) {
         settings = .swarm(peers: peers, seed: seed)
@@ -29,7 +38,8 @@ package struct Simulation: Hashable, Sendable {
     /// Runs to the end, or to the first violation.
     package func run() -> SimulatedCluster {
         var cluster =
-            changes.map(changeMembers) ?? (checksVerdict ? testVerdict() : strikeAndHeal())
+            changes.map(changeMembers)
+            ?? (hasHiccups ? testHiccups() : checksVerdict ? testVerdict() : strikeAndHeal())
         cluster.statistics[.runs] = 1
         cluster.statistics[.simulatedMilliseconds] = Int(cluster.now.microseconds / 1_000)
         for lineage in cluster.checker.lineages {
@@ -49,6 +59,14 @@ package struct Simulation: Hashable, Sendable {
         run.proveTrial()
         run.proveMemory()
         run.proveStore()
+        return run.cluster
+    }
+
+    private func testHiccups() -> SimulatedCluster {
+        var run = Operator(settings)
+        run.startInPeace()
+        run.proveHiccups()
+        run.cluster.checkOperations()
         return run.cluster
     }
 
