@@ -5,7 +5,7 @@ internal import RaftService
 
 // The guard's side: a process of its own, which outlives the peer's for a moment.
 extension SimulatedCluster {
-    var guardPlan: GuardPlan { settings.command?.plan ?? GuardPlan() }
+    var guardPlan: GuardPlan { settings.guardPlan(at: settings.timing) }
 
     /// A random delay between one process writing and another reading, in microseconds.
     private mutating func channelDelay() -> Int64 {
@@ -16,7 +16,8 @@ extension SimulatedCluster {
         guard settings.hasGuards else { return }
         serial += 1
         peers[index].guardian = SimulatedGuard(
-            subject: Guard(guardPlan), incarnation: serial,
+            subject: Guard(settings.guardPlan(at: peers[index].firstFile.timing)),
+            incarnation: serial,
             peerIncarnation: peers[index].incarnation)
         write(.begun(cleaningUpAfter: term), toGuardOf: index, after: 1_000)
     }

@@ -95,7 +95,8 @@ extension SimulatedCluster {
         server.leastLogBytes = settings.leastLogBytes
         server.appliedBytesPerTurn = settings.appliedBytesPerTurn
         return ServiceServer(
-            server, command: settings.command(of: index), hasHook: settings.mix[.hook] > 0,
+            server, command: settings.command(of: index)?.adapted(to: file.timing),
+            hasHook: settings.mix[.hook] > 0,
             restoring: disk.state, log: disk.readable.log, snapshot: disk.readable.snapshot,
             machine: newStateMachine, at: clock.instant(at: now), using: &chance.starts)
     }

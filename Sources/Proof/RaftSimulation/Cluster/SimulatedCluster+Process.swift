@@ -161,7 +161,8 @@ extension SimulatedCluster {
 
     /// The first steps of a process that has just started.
     mutating func begin(_ index: Int) {
-        peers[index].supervisor = GuardSupervisor(guardPlan, at: clock(index))
+        let plan = settings.guardPlan(at: peers[index].firstFile.timing)
+        peers[index].supervisor = GuardSupervisor(plan, at: clock(index))
         peers[index].guardEvents = EventQueue()
         clearResources(at: index)
         startGuard(of: index)

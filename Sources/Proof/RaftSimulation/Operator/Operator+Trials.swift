@@ -9,7 +9,7 @@ extension Operator {
     private static let patience: Int64 = 30_000_000
 
     /// A leader that still leads after this many microseconds has survived the trial.
-    private static let survival: Int64 = 3_000_000
+    private var survival: Int64 { max(3_000_000, settings.longestTimeout) }
 
     /// Runs a trial until a peer is elected or the leader has survived.
     ///
@@ -103,7 +103,7 @@ extension Operator {
         while isSound, now - start < Self.patience {
             cluster.advance()
             if cluster.statistics[.won] > won { return now - start }
-            if now - start >= Self.survival, cluster.leader != nil { return 0 }
+            if now - start >= survival, cluster.leader != nil { return 0 }
         }
         return nil
     }

@@ -15,7 +15,8 @@ extension Settings {
         case .kill, .silence, .restart:
             // With two peers, there is no majority until the leader returns.
             let comeback = peers < 3 ? 2 * longestTimeout : 0
-            return (isGivenUp ? 3 : 2, detection + comeback + (isGivenUp ? patience : 0))
+            let usual = (trial == .silence ? silenceDetection : detection) + comeback
+            return (isGivenUp ? 3 : 2, usual + (isGivenUp ? patience : 0))
         case .firstStart: return (2, detection)
         case .restartAll: return (2, 2 * longestTimeout + detection)
         case .transfer: return (2, 150_000 + elections)
@@ -51,6 +52,9 @@ extension Settings {
 
     /// The time to detect a missing leader and elect another.
     private var detection: Int64 { 200_000 + 4 * heartbeat + elections }
+
+    /// The same for a silent leader, whose successor is not needed until its lease ends.
+    private var silenceDetection: Int64 { max(detection, shortestTimeout + elections) }
 
     /// Whether the old leader is the only eligible peer apart from its successor.
     private var isOnlyOneLeft: Bool { (0..<peers).count { priority(of: $0) > 0 } <= 2 }

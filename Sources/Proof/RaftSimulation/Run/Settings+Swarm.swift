@@ -127,16 +127,9 @@ extension Settings {
     /// Adds a floating address: to the command, to a unit in its place, or alone, as the seed says.
     package mutating func useResources() {
         requireCommand(hasCheck: false)
-        guard let old = command else { return }
-        let services = GuardPlan.Service.allCases
-        let plan = GuardPlan(
-            hasCleanup: old.plan.hasCleanup, check: old.plan.check, grace: old.plan.grace,
-            stopsMainFirst: old.plan.stopsMainFirst,
-            service: old.isStandby ? .command : services[Int(seed % UInt64(services.count))],
-            holdsAddress: true)
-        command = CommandSettings(
-            name: old.name, exitPolicy: old.exitPolicy, plan: plan, isStandby: old.isStandby)
-        command?.addresses = ["10.0.1.99"]
+        let services = isStandby ? [.command] : GuardPlan.Service.allCases
+        let service = services[Int(seed % UInt64(services.count))]
+        command = command?.adapted(to: timing, addressFor: service)
     }
 
     private mutating func requireCommand(hasCheck: Bool) {
@@ -204,7 +197,7 @@ extension Settings {
     /// Whether a lease lasts long enough at this distance for a command to start.
     var leavesTimeForService: Bool {
         var timing = timing
-        timing.leaseNotice = (command?.plan ?? GuardPlan()).noticeBeforeEnd + .milliseconds(40)
+        timing.leaseNotice = guardPlan(at: timing).noticeBeforeEnd + .milliseconds(40)
         return isTimingFit && timing.fits(roundTrip: .microseconds(longestRoundTrip))
     }
 
@@ -212,9 +205,9 @@ extension Settings {
     ///
     /// A standby that keeps losing its lease is warming again, so its leader keeps handing over.
     var isTimingFit: Bool {
-        if let command, command.isStandby {
+        if isStandby {
             var timing = timing
-            timing.leaseNotice = command.plan.noticeBeforeEnd
+            timing.leaseNotice = guardPlan(at: timing).noticeBeforeEnd
             guard timing.fits(roundTrip: .microseconds(longestRoundTrip)) else { return false }
         }
         let heard = longestRoundTrip + timing.heartbeatInterval.microseconds * 103 / 100

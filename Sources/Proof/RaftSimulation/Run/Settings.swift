@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftGuard
 internal import RaftService
 internal import RaftServer
 
@@ -167,8 +168,26 @@ package struct Settings: Hashable, Sendable {
         return command
     }
 
+    func guardPlan(at timing: Timing) -> GuardPlan {
+        command?.adapted(to: timing).plan ?? GuardPlan()
+    }
+
     func timing(of index: Int) -> Timing {
         timings.indices.contains(index) ? timings[index] : timing
+    }
+}
+
+extension CommandSettings {
+    /// The same command with the plan of a peer that has this timing, and perhaps with an address.
+    func adapted(to timing: Timing, addressFor service: GuardPlan.Service? = nil) -> Self {
+        let plan = GuardPlan(
+            hasCleanup: plan.hasCleanup, check: plan.check, grace: plan.grace,
+            stopsMainFirst: plan.stopsMainFirst, service: service ?? plan.service,
+            holdsAddress: plan.holdsAddress || service != nil,
+            electionTimeout: timing.electionTimeout.lowerBound)
+        var command = Self(name: name, exitPolicy: exitPolicy, plan: plan, isStandby: isStandby)
+        command.addresses = plan.holdsAddress ? ["10.0.1.99"] : []
+        return command
     }
 }
 
