@@ -28,7 +28,9 @@ struct CheckSchedule: Hashable, Sendable {
     private var hasExcused = false
 
     /// How often the guard wakes during a check, and how late it may be.
-    private static let lookInterval = Duration.milliseconds(100)
+    ///
+    /// A pause that goes unnoticed takes at most half of the check's time.
+    private var lookInterval: Duration { min(.milliseconds(100), plan.timeout / 4) }
 
     /// The next action for a check.
     enum Step: Hashable {
@@ -64,7 +66,7 @@ struct CheckSchedule: Hashable, Sendable {
         lookForPause(at: now)
         switch phase {
         case .waiting(let until) where now >= until:
-            phase = .running(limit: now + plan.timeout, nextLook: now + Self.lookInterval)
+            phase = .running(limit: now + plan.timeout, nextLook: now + lookInterval)
             wasPaused = false
             return .start
         case .running(let limit, _) where now >= limit, .killed(next: let limit) where now >= limit:
@@ -76,8 +78,8 @@ struct CheckSchedule: Hashable, Sendable {
 
     private mutating func lookForPause(at now: Instant) {
         guard case .running(let limit, let nextLook) = phase else { return }
-        if now > nextLook + Self.lookInterval { wasPaused = true }
-        phase = .running(limit: limit, nextLook: now + Self.lookInterval)
+        if now > nextLook + lookInterval { wasPaused = true }
+        phase = .running(limit: limit, nextLook: now + lookInterval)
     }
 
     /// Notes the end of a check; `failure` is `nil` if the check passed.

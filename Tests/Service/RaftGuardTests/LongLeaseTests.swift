@@ -103,6 +103,17 @@ struct LongLeaseTests {
         #expect(story.time(of: .terminateAll) == nil)
     }
 
+    @Test("a short pause excuses a check whose timeout is even shorter")
+    func shortTimeout() {
+        let check = CheckPlan(timeout: .milliseconds(100), failures: 1, grace: .zero)
+        var story = running(check: check, until: 60_000)
+        story.passes(to: 1_000)
+        story.pauses(to: 1_150)
+        story.passes(to: 1_150)
+        #expect(story.deeds.last?.action == .kill(.check))
+        #expect(story.time(of: .terminateAll) == nil)
+    }
+
     @Test("pauses excuse one failed check after each success")
     func stalls() {
         var story = running(check: CheckPlan(failures: 1, grace: .zero), until: 60_000)
