@@ -69,14 +69,16 @@ struct PartitionStories {
             &cluster,
             tells: """
                 50 peer 1 * loses its power
-                198 peer 2 suspects leader 1: the leader's heartbeat is late and probes go unanswered
-                198 peer 3 suspects leader 1: the leader's heartbeat is late and probes go unanswered
-                666 peer 3 stands for election in term 2, because the leader's heartbeat is late and \
-                probes go unanswered
-                667 peer 2 votes for peer 3 in term 2
-                668 peer 3 leads term 2 with 2 of 3 votes, because the leader's heartbeat is late \
+                198 peer 2 suspects leader 1: the leader's heartbeat is late and probes go \
+                unanswered
+                208 peer 3 suspects leader 1: the leader's heartbeat is late and probes go \
+                unanswered
+                676 peer 2 stands for election in term 2, because the leader's heartbeat is late \
                 and probes go unanswered
-                669 peer 2 follows peer 3, the leader of term 2, elected because the leader's \
+                677 peer 3 votes for peer 2 in term 2
+                678 peer 2 leads term 2 with 2 of 3 votes, because the leader's heartbeat is late \
+                and probes go unanswered
+                679 peer 3 follows peer 2, the leader of term 2, elected because the leader's \
                 heartbeat is late and probes go unanswered
                 """)
     }
@@ -93,7 +95,7 @@ struct PartitionStories {
                 unanswered
                 198 peer 4 suspects leader 1: the leader's heartbeat is late and probes go \
                 unanswered
-                198 peer 5 suspects leader 1: the leader's heartbeat is late and probes go \
+                208 peer 5 suspects leader 1: the leader's heartbeat is late and probes go \
                 unanswered
                 211 peer 3 stands for election in term 2, because the leader's heartbeat is late \
                 and probes go unanswered
@@ -121,7 +123,8 @@ struct PartitionStories {
         expect(
             &cluster,
             tells: """
-                198 peer 3 suspects leader 1: the leader's heartbeat is late and probes go unanswered
+                208 peer 3 suspects leader 1: the leader's heartbeat is late and probes go \
+                unanswered
                 """)
         #expect(cluster.node(1).isLeader)
     }
@@ -134,8 +137,10 @@ struct PartitionStories {
         expect(
             &cluster,
             tells: """
-                198 peer 4 suspects leader 1: the leader's heartbeat is late and probes go unanswered
-                198 peer 5 suspects leader 1: the leader's heartbeat is late and probes go unanswered
+                198 peer 4 suspects leader 1: the leader's heartbeat is late and probes go \
+                unanswered
+                208 peer 5 suspects leader 1: the leader's heartbeat is late and probes go \
+                unanswered
                 """)
         #expect(cluster.node(1).isLeader)
     }

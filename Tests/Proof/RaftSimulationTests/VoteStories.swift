@@ -118,14 +118,16 @@ struct VoteStories {
             &cluster,
             tells: """
                 50 peer 1 * loses its power
-                198 peer 2 suspects leader 1: the leader's heartbeat is late and probes go unanswered
-                198 peer 3 suspects leader 1: the leader's heartbeat is late and probes go unanswered
-                201 peer 2 stands for election in term 2, because the leader's heartbeat is late and \
-                probes go unanswered
-                202 peer 3 votes for peer 2 in term 2
-                208 peer 2 leads term 2 with 2 of 3 votes, because the leader's heartbeat is late \
+                198 peer 2 suspects leader 1: the leader's heartbeat is late and probes go \
+                unanswered
+                208 peer 3 suspects leader 1: the leader's heartbeat is late and probes go \
+                unanswered
+                216 peer 2 stands for election in term 2, because the leader's heartbeat is late \
                 and probes go unanswered
-                209 peer 3 follows peer 2, the leader of term 2, elected because the leader's \
+                217 peer 3 votes for peer 2 in term 2
+                223 peer 2 leads term 2 with 2 of 3 votes, because the leader's heartbeat is late \
+                and probes go unanswered
+                224 peer 3 follows peer 2, the leader of term 2, elected because the leader's \
                 heartbeat is late and probes go unanswered
                 """)
     }
@@ -142,7 +144,8 @@ struct VoteStories {
                 50 peer 2 * is killed
                 50 peer 3 * is killed
                 50 peer 4 * is killed
-                198 peer 5 suspects leader 1: the leader's heartbeat is late and probes go unanswered
+                208 peer 5 suspects leader 1: the leader's heartbeat is late and probes go \
+                unanswered
                 313 peer 1 no longer leads term 1: no majority answered within an election timeout
                 """)
     }
