@@ -22,10 +22,11 @@ struct CheckSchedule: Hashable, Sendable {
     /// Whether the machine was paused during the present check.
     private var wasPaused = false
 
-    /// Whether a pause has excused a failure since the last success.
-    ///
-    /// It excuses only one, or a machine that always stalls would keep a broken service.
-    private var hasExcused = false
+    /// How many failures pauses have excused since the last success.
+    private var excuses = 0
+
+    /// Without a limit, a machine that always stalls would keep a broken service.
+    private static let mostExcuses = 5
 
     /// How often the guard wakes during a check, and how late it may be.
     ///
@@ -95,8 +96,8 @@ struct CheckSchedule: Hashable, Sendable {
 
     private mutating func fail(_ failure: TaskFailure, at now: Instant) -> CheckResult? {
         guard now >= graceUntil else { return nil }
-        if wasPaused, !hasExcused {
-            hasExcused = true
+        if wasPaused, excuses < Self.mostExcuses {
+            excuses += 1
             return nil
         }
         isPassing = false
@@ -105,7 +106,7 @@ struct CheckSchedule: Hashable, Sendable {
     }
 
     private mutating func pass() -> CheckResult? {
-        defer { (isPassing, failures, hasExcused) = (true, 0, false) }
+        defer { (isPassing, failures, excuses) = (true, 0, 0) }
         return isPassing ? nil : .passing
     }
 }

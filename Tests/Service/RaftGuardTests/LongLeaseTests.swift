@@ -114,14 +114,14 @@ struct LongLeaseTests {
         #expect(story.time(of: .terminateAll) == nil)
     }
 
-    @Test("pauses excuse one failed check after each success")
+    @Test("pauses excuse five failed checks after each success")
     func stalls() {
         var story = running(check: CheckPlan(failures: 1, grace: .zero), until: 60_000)
-        for status: UInt32 in [1, 0, 1, 1] {
+        for status: UInt32 in [1, 0, 1, 1, 1, 1, 1, 1] {
             story.passes(to: story.now + 1_000)
             story.pauses(to: story.now + 500)
             story.happens(.taskEnded(.check, .status(status)))
         }
-        #expect(story.time(of: .terminateAll) == 6_000)
+        #expect(story.time(of: .terminateAll) == 12_000)
     }
 }

@@ -16,8 +16,8 @@ struct HealthChecker: Sendable {
     /// Whether the command has reached the failure limit.
     private var hasFailed = false
 
-    /// Whether one of the present failures spans a pause; the guard may then wait for one more.
-    private var hasPausedFailure = false
+    /// How many of the present failures span a pause; the guard may ignore five of them.
+    private var pausedFailures: UInt32 = 0
 
     /// Whether the service is a unit, whose checks begin before it is active.
     private var isUnit = false
@@ -35,7 +35,7 @@ struct HealthChecker: Sendable {
         guard let plan else { return [] }
         var broken = take(input, at: now, plan)
         for action in actions { broken += take(action, at: now, plan) }
-        if let failures = run?.failures, failures >= plan.failures + (hasPausedFailure ? 1 : 0) {
+        if let failures = run?.failures, failures >= plan.failures + min(pausedFailures, 5) {
             broken.append("its check failed \(failures) times in a row, but its command still runs")
         }
         return broken
@@ -88,7 +88,7 @@ struct HealthChecker: Sendable {
     private mutating func fail(at now: Instant, _ plan: CheckPlan) {
         guard let (since, failures) = run, now >= since + plan.grace else { return }
         run?.failures += 1
-        hasPausedFailure = failures > 0 && hasPausedFailure || check?.isExcused == true
+        pausedFailures = (failures > 0 ? pausedFailures : 0) + (check?.isExcused == true ? 1 : 0)
         hasFailed = failures + 1 >= plan.failures
     }
 
