@@ -118,7 +118,7 @@ struct LinkTests {
         cluster.commit(600)
         cluster.deaf = []
         cluster.run(for: .seconds(1)) { $0.nodes[1].catchUp != nil }
-        #expect(cluster.nodes[1].catchUp == .entries(missing: 599))
+        #expect(cluster.nodes[1].catchUp == .entries(missing: 600))
         cluster.run(for: .seconds(2))
         #expect(cluster.nodes.allSatisfy { $0.catchUp == nil })
     }
