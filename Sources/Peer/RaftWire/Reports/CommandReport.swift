@@ -57,6 +57,15 @@ package struct CommandReport: Hashable, Sendable {
     /// How many runs before this one have failed in a row, if the command keeps failing.
     package var failures: UInt64?
 
+    /// Whether its health check has ended the last run, so that ``lastStatus`` says nothing.
+    package var failedCheck = false
+
+    /// How often a lapsed lease has ended the command within the last hour; `nil` if never.
+    package var interruptions: UInt64?
+
+    /// The shortest election timeout that would have spared the command; `nil` if there is none.
+    package var sparingTimeout: Duration?
+
     /// How the clean-up has failed, such as `took too long`, as long as the peer repeats it.
     package var cleanup: String?
 
@@ -111,6 +120,9 @@ extension CommandReport: WireObject {
             nextTry: try fields.millisecondsIfPresent("nextTry"),
             reason: try fields.textIfPresent("reason"))
         failures = try fields.numberIfPresent("failures")
+        failedCheck = try fields.flagIfPresent("failedCheck")
+        interruptions = try fields.numberIfPresent("interruptions")
+        sparingTimeout = try fields.millisecondsIfPresent("sparingTimeout")
         cleanup = try fields.textIfPresent("cleanup")
         mayEscape = try fields.flagIfPresent("mayEscape")
         isUnchecked = try fields.flagIfPresent("unchecked")
@@ -130,6 +142,9 @@ extension CommandReport: WireObject {
         try fields.writeIfPresent(nextTry, "nextTry")
         fields.writeIfPresent(reason, "reason")
         try fields.writeIfPresent(failures, "failures")
+        fields.writeIfSet(failedCheck, "failedCheck")
+        try fields.writeIfPresent(interruptions, "interruptions")
+        try fields.writeIfPresent(sparingTimeout, "sparingTimeout")
         fields.writeIfPresent(cleanup, "cleanup")
         fields.writeIfSet(mayEscape, "mayEscape")
         fields.writeIfSet(isUnchecked, "unchecked")

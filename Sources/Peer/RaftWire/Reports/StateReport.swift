@@ -78,6 +78,12 @@ package struct StateReport: Hashable, Sendable {
     /// The members whose paths the peer is still trying.
     package var untried: [NodeID] = []
 
+    /// The followers whose round trips are too long to keep this leader's lease alive.
+    package var distant: [NodeID] = []
+
+    /// The shortest election timeout that fits those round trips; `nil` if none does.
+    package var fittingTimeout: Duration?
+
     /// Whether the peer's members are changing, or it leads and a change waits.
     package var isChanging = false
 
@@ -196,6 +202,8 @@ extension StateReport: Report {
         awaitedPeers = try fields.numbers("awaitedPeers")
         refusingPeers = try fields.numbers("refusingPeers")
         (unheard, untried) = (try fields.numbers("unheard"), try fields.numbers("untried"))
+        distant = try fields.numbers("distant")
+        fittingTimeout = try fields.millisecondsIfPresent("fittingTimeout")
         isChanging = try fields.flagIfPresent("changing")
         refusal = try fields.textIfPresent("reloadRefused")
         restartKeys = try fields.textIfPresent("restartKeys")
@@ -229,6 +237,8 @@ extension StateReport: Report {
         fields.write(numbers: refusingPeers, "refusingPeers")
         fields.write(numbers: unheard, "unheard")
         fields.write(numbers: untried, "untried")
+        fields.write(numbers: distant, "distant")
+        try fields.writeIfPresent(fittingTimeout, "fittingTimeout")
         fields.writeIfSet(isChanging, "changing")
         fields.writeIfPresent(refusal, "reloadRefused")
         fields.writeIfPresent(restartKeys, "restartKeys")
