@@ -67,6 +67,14 @@ extension Timing {
         return .milliseconds(max(0, span.milliseconds) / 100 * 100)
     }
 
+    /// The next shortest election timeout, in steps of 100 ms, whose ``survivedPause`` is enough.
+    package func longerTimeout(surviving pause: Duration) -> Duration? {
+        (1...Self.longestPromise.milliseconds / 100).map { Duration.milliseconds($0 * 100) }.first {
+            let timing = Timing(heartbeatInterval: heartbeatInterval, electionTimeout: $0...$0)
+            return timing.survivedPause > survivedPause && timing.survivedPause >= pause
+        }
+    }
+
     /// How long a leader must be silent before a follower suspects it.
     ///
     /// A successor has to wait for the lease anyway, and the last 300 ms are enough to elect one.

@@ -37,6 +37,17 @@ struct CommandEndTests {
                 == "./svc exited with status 3; restarting in 100 ms")
     }
 
+    @Test("the state says whether its health check has ended the last run")
+    func failedCheck() {
+        var rig = Rig.running()
+        for reason in [CommandEnd.Reason.check, .itself] {
+            rig.take(.commandEnded(0, reason))
+            rig.leadOn(for: .milliseconds(300))
+            rig.take(.guardReport(.started(Term(5), process: 900)))
+            #expect(rig.state()?.command?.failedCheck == (reason == .check))
+        }
+    }
+
     @Test("the state and the metrics show the time until the next attempt")
     func nextTry() {
         var rig = Rig.running()

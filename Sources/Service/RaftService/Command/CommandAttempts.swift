@@ -20,6 +20,9 @@ struct CommandAttempts: Hashable, Sendable {
     /// The last exit status, as a shell reports it.
     private(set) var lastStatus: UInt32?
 
+    /// Whether its health check has ended the last run.
+    private(set) var hasFailedCheck = false
+
     /// Advice on how to start the command, if its last end suggests any.
     private(set) var advice: String?
 
@@ -74,7 +77,7 @@ struct CommandAttempts: Hashable, Sendable {
         wasStandby = run.isStandby
         if wasStandby { standbyExits += exits - exitsBefore }
         lateTerm = end.reason == .lease ? run.term : nil
-        lastStatus = end.exit?.statusOfShell
+        (lastStatus, hasFailedCheck) = (end.exit?.statusOfShell, end.reason == .check)
         advice =
             end.isInBackground ? "it goes into the background; start it in the foreground" : nil
         if !end.cause.isEmpty { advice = "it \(end.cause)" }

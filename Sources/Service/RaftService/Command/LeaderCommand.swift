@@ -10,9 +10,10 @@ struct LeaderCommand: Hashable, Sendable {
     let settings: CommandSettings
     var phase = Phase.idle
     /// When the phase began, or the stage of the run.
-    private var since: Instant
+    private(set) var since: Instant
     var guarding = Guarding.awaited
     var attempts: CommandAttempts
+    var interruptions = Interruptions()
     /// When the server last checked for a start; one that was due before is no deadline.
     var lookedAt: Instant
     /// The part of an earlier run that could not be ended, in words, until another run has started.
@@ -210,7 +211,8 @@ extension LeaderCommand {
         var report = CommandReport(
             state: .idle, since: now - since, exits: attempts.exits,
             lastStatus: attempts.lastStatus.map { UInt64($0) }, reason: survivor)
-        report.cleanup = failedCleanup?.problem
+        (report.cleanup, report.failedCheck) = (failedCleanup?.problem, attempts.hasFailedCheck)
+        interruptions.add(to: &report, node.timing, at: now)
         (report.mayEscape, report.lacksGate) = (settings.mayEscape, lacksGate)
         switch phase {
         case .idle:
@@ -240,6 +242,9 @@ extension LeaderCommand {
             "raft_command_exits_total",
             "How often the service ended by itself, not counting a standby before its answer.",
             report.exits - attempts.standbyExits)
+        text.counter(
+            "raft_command_interruptions_total",
+            "How often a lapsed lease has ended the service on this peer.", interruptions.total)
         text.gauge(
             "raft_command_last_status", "The last exit status of the service; -1 before the first.",
             report.lastStatus.map { "\($0)" } ?? "-1")

@@ -69,6 +69,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         if let doubt = command?.networkDoubt {
             take(.networkChanged(problem: doubt.problem), &turn)
         }
+        command?.interruptions.follow(peer.node, at: turn.now)
         command?.giveUpWaiting(&turn)
         align(&turn)
         if command?.socketProblem != nil, peer.wantsWork, peer.work != .stuck,

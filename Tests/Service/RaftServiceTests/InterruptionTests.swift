@@ -1,0 +1,60 @@
+import Raft
+import RaftGuard
+import RaftWire
+import Testing
+
+@testable import RaftServer
+@testable import RaftService
+
+@Suite("A lapsed lease that ends the service")
+struct InterruptionTests {
+    private let metric = "raft_command_interruptions_total"
+
+    @Test("a lapse is counted, and reported for an hour with a timeout that survives it")
+    func counted() {
+        var rig = Rig.running()
+        rig.leadOn(for: .milliseconds(350), [])
+        rig.take(.commandEnded(143, .lease))
+        #expect(rig.state()?.command?.interruptions == 1)
+        #expect(rig.state()?.command?.sparingTimeout == nil)
+        rig.leadOn(for: .milliseconds(200))
+        let report = rig.server.state(at: rig.now + .seconds(3_590)).command
+        #expect(report?.interruptions == 1 && report?.sparingTimeout == .seconds(1))
+        rig.pass(.seconds(3_600))
+        #expect(rig.state()?.command?.interruptions == nil)
+        #expect(rig.metric(metric) == "1")
+    }
+
+    @Test(
+        "a lapse counts after a pause that has cost the leadership, whoever ends the service",
+        arguments: [CommandEnd.Reason.lease, .ordered, .itself], [1, 10])
+    func paused(reason: CommandEnd.Reason, seconds: Int) {
+        var rig = Rig.running()
+        rig.pass(.seconds(seconds))
+        rig.heartbeat(from: 2, term: 6)
+        rig.take(.guardReport(.ended(Term(5), CommandEnd(.signal(9), because: reason))))
+        let report = rig.state()?.command
+        #expect(report?.interruptions == 1)
+        #expect(report?.sparingTimeout == (seconds == 1 ? .milliseconds(1_800) : nil))
+    }
+
+    @Test("a planned end is no interruption, even if it outlasts the lease", arguments: 0...2)
+    func planned(way: Int) {
+        var rig = Rig.running()
+        if way == 0 { rig.take(.signal(.terminate)) }
+        if way > 0 { _ = rig.ask(way == 1 ? .drain : .transfer(to: nil)) }
+        #expect(rig.state()?.command?.state == .stopping)
+        rig.pass(.seconds(1))
+        rig.take(.commandEnded())
+        #expect(rig.metric(metric) == "0")
+    }
+
+    @Test("neither a crash nor a start that came too late is an interruption")
+    func others() {
+        var (crashed, late) = (Rig.running(), Rig.commanding())
+        crashed.take(.guardReport(.ended(Term(5), CommandEnd(.signal(9), because: .itself))))
+        late.lead()
+        late.take(.guardReport(.ended(Term(5), CommandEnd(nil, because: .lease))))
+        #expect(crashed.metric(metric) == "0" && late.metric(metric) == "0")
+    }
+}
