@@ -5,7 +5,7 @@ internal import RaftStorage
 
 /// Saves on a thread of its own, so that a disk that stalls for seconds delays no heartbeat.
 ///
-/// The same thread inspects the files, so that an idle peer notices their loss too.
+/// The same thread inspects the files, so that an idle peer notices their loss, or a hung disk.
 struct Disk {
     /// The result of one save.
     enum Answer: Sendable {
@@ -37,8 +37,9 @@ struct Disk {
     private let worker: Worker<Job, Report>
     private var news: [DiskNews] = []
 
-    /// When to inspect the files; `nil` while an inspection is under way.
-    private var nextInspection: Instant? = Instant.now + Self.inspectionPause
+    private enum Inspection: Equatable { case due(Instant), underWay(since: Instant), late }
+
+    private var inspection = Inspection.due(.now + Self.inspectionPause)
 
     /// The pause between two inspections, and between two attempts to save despite an obstacle.
     private static let inspectionPause = Duration.seconds(2)
@@ -75,7 +76,10 @@ struct Disk {
         let worker = worker
         while let report = try HostFailure.calling(worker.answer) {
             news += report.news
-            if report.isInspection { nextInspection = Instant.now + Self.inspectionPause }
+            if report.isInspection {
+                if inspection == .late { news.append(.inspection(isLate: false)) }
+                inspection = .due(.now + Self.inspectionPause)
+            }
             if let answer = report.answer { return answer }
         }
         return nil
@@ -85,8 +89,11 @@ struct Disk {
     ///
     /// Call this in every turn; a server's own timers are frequent enough.
     mutating func advance(to now: Instant) -> [ServerInput] {
-        if let next = nextInspection, now >= next, (try? worker.give(.inspect)) != nil {
-            nextInspection = nil
+        if case .due(let next) = inspection, now >= next, (try? worker.give(.inspect)) != nil {
+            inspection = .underWay(since: now)
+        } else if case .underWay(let since) = inspection, now - since >= Timing.longestTimeout {
+            inspection = .late
+            news.append(.inspection(isLate: true))
         }
         defer { news = [] }
         return news.map { .disk($0) }
@@ -104,6 +111,10 @@ private final class StorageKeeper: @unchecked Sendable {
     private var obstacle: StorageError?
     private var room: DiskRoom?
 
+    /// Only a write shows that a disk hangs, so an idle disk gets one after this pause.
+    private static let probePause = Duration.seconds(20)
+    private var lastWrite = Instant.now
+
     init(_ storage: consuming Storage) { self.storage = storage }
 
     func run(_ job: Disk.Job) -> Disk.Report {
@@ -120,16 +131,20 @@ private final class StorageKeeper: @unchecked Sendable {
             return Disk.Report(answer: answer, news: [], isInspection: false)
         case .inspect:
             if waiting == nil { storage.inspect() }
+            if .now >= lastWrite + Self.probePause {
+                storage.probe()
+                lastWrite = .now
+            }
             let answer = waiting.take().flatMap { save($0) }
             return Disk.Report(answer: answer, news: takeNews(), isInspection: true)
         }
     }
 
     private func save(_ change: DurableChange) -> Disk.Answer? {
-        let start = Instant.now
+        lastWrite = .now
         do throws(StorageError) {
             try storage.save(change)
-            return .saved(.saved(Instant.now - start))
+            return .saved(.saved(Instant.now - lastWrite))
         } catch {
             if storage.isFull { return .saved(.full(error.problem)) }
             guard storage.obstacle != nil else { return .failed(error) }

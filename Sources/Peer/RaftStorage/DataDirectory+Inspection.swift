@@ -26,6 +26,12 @@ extension DataDirectory {
         try? restoreMemory()
     }
 
+    /// Writes the file `peers` again, and waits for the disk; no promise rests on that file.
+    package mutating func probe() {
+        guard obstacle == nil, damage == nil, memory != ClusterMemory() else { return }
+        try? peersFile.write(memory, flushing: true)
+    }
+
     /// Why the files cannot be opened for writing; `nil` if they can, or if they are missing.
     ///
     /// The flags of the mount would not do: after an error, ext4 refuses writes without setting one.

@@ -23,13 +23,13 @@ struct PeersFile<Folder: Directory> {
     ///
     /// If the set of peers is new, it is on the disk when this returns. Any other change is lost
     /// only if this machine loses power a moment later.
-    mutating func write(_ memory: ClusterMemory) throws(SystemError) {
+    mutating func write(_ memory: ClusterMemory, flushing: Bool = false) throws(SystemError) {
         let isNew = handle == nil
         if isNew { handle = try directory.create(FileName.peers.rawValue) }
         guard let file = handle else { return }
         let next = PeersImage.Revision(sequence: newest.sequence + 1, memory: memory)
         try file.write(image.slot(with: next), at: PeersImage.offset(of: next))
-        if memory.members != newest.memory.members { try file.flush() }
+        if flushing || memory.members != newest.memory.members { try file.flush() }
         if isNew { try directory.flush() }
         newest = next
     }

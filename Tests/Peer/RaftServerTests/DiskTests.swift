@@ -137,4 +137,17 @@ struct DiskFaultTests {
         #expect(rig.state()?.diskFault == nil)
         #expect(rig.messages(of: "filesRewritten").count == 1)
     }
+
+    @Test("an inspection that does not end shows as a hung disk, and the leader keeps its lease")
+    func lateInspection() {
+        var rig = Rig()
+        rig.lead()
+        for isLate in [true, false] {
+            rig.take(.disk(.inspection(isLate: isLate)))
+            rig.leadOn(for: .seconds(1))
+            let report = rig.state()
+            #expect(report?.isDiskHung == isLate && report?.holdsLease == true)
+            #expect(rig.messages(of: isLate ? "diskHung" : "diskRecovered").count == 1)
+        }
+    }
 }

@@ -38,6 +38,16 @@ final class InspectionTests {
         #expect(Array(disk.calls[count...]) == ["open state", "open log"])
     }
 
+    @Test("a probe writes and flushes only the memory of the others")
+    func probe() throws {
+        let disk = SimulatedDisk()
+        var storage = try running(on: disk)
+        try storage.save(ClusterMemory(members: [NodeID(1), NodeID(2)]))
+        let count = disk.calls.count
+        storage.probe()
+        #expect(Array(disk.calls[count...]) == ["write peers", "flush peers"])
+    }
+
     @Test(
         "removed files are written anew by an inspection, and with the log before entries count",
         arguments: [["identity"], ["state"], ["log"], ["identity", "state", "log"]], [false, true])

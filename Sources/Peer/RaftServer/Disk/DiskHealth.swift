@@ -13,6 +13,9 @@ package enum DiskNews: Hashable, Sendable {
 
     case writable
 
+    /// An inspection of the files takes as long as a write that hangs, or it has ended.
+    case inspection(isLate: Bool)
+
     /// These files were lost, and are written anew.
     case rewritten([String])
 }
@@ -27,6 +30,7 @@ struct DiskHealth: Hashable, Sendable {
 
     /// Whether a write has been under way for longer than any candidate waits for a vote.
     private(set) var isHung = false
+    private var isInspectionLate = false
 
     /// Why nothing can be saved; `nil` if something can.
     private var obstacle: DiskFault?
@@ -53,6 +57,9 @@ struct DiskHealth: Hashable, Sendable {
     mutating func note(_ news: DiskNews, at now: Instant) -> LogLine? {
         switch news {
         case .room: return nil
+        case .inspection(let isLate):
+            isInspectionLate = isLate
+            return advance(to: now)
         case .unwritable(let reason, let isReadOnly):
             let old = obstacle
             (obstacle, isHung) = (isReadOnly ? .readOnly : .unwritable, false)
@@ -68,7 +75,7 @@ struct DiskHealth: Hashable, Sendable {
 
     mutating func advance(to now: Instant) -> LogLine? {
         if let end = rewrittenUntil, now >= end { rewrittenUntil = nil }
-        let isLate = now - (writingSince ?? now) >= Timing.longestTimeout
+        let isLate = isInspectionLate || now - (writingSince ?? now) >= Timing.longestTimeout
         guard isWritable, isHung != isLate else { return nil }
         isHung.toggle()
         return isHung ? .diskHung : .diskRecovered
