@@ -30,8 +30,15 @@ extension ClusterConfiguration {
     /// The configuration in the working directory.
     package static let localPath = "cluster.json"
 
-    /// The path of the configuration; if there is none, `cluster.json`, so that the error names it.
-    package static func path(given path: String?) -> String { usualPath(given: path) ?? localPath }
+    /// The path if there is no usual one; the error names the clusters to choose from.
+    package static func fallbackPath(
+        takesOnlyCluster: Bool, in directory: String = systemDirectory
+    ) throws(ConfigurationError) -> String {
+        let paths = WholeFile.paths(matching: "\(directory)/*.json").sorted()
+        guard paths.count > (takesOnlyCluster ? 1 : 0) else { return paths.first ?? localPath }
+        let choices = paths.map { "--config \($0)" }.joined(separator: " or ")
+        throw ConfigurationError(file: directory, found: "choose a cluster with \(choices)")
+    }
 
     /// The given path, otherwise that in `RAFT_CONFIG`, otherwise `cluster.json` in the working
     /// directory or in `/etc/raft`; `nil` if neither of these two files exists.

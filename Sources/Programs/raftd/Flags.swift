@@ -8,7 +8,7 @@ extension Flag {
     static let configuration = Flag(
         "--config", .file,
         "the cluster; the same file for every peer (default: the file that RAFT_CONFIG names, else "
-            + "cluster.json here, else /etc/raft/cluster.json)")
+            + "cluster.json here, else /etc/raft/cluster.json, or for --check the only one there)")
     static let watchConfiguration = Flag(
         "--watch-config",
         "reload whenever the configuration or the key file has changed, as after SIGHUP")

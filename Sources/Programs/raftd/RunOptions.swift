@@ -53,7 +53,9 @@ struct RunOptions {
         options.logLevel = try arguments.choice(.logLevel)
         options.logFormat = try arguments.choice(.logFormat) ?? options.logFormat
         options.version = ProgramSyntax.version
-        path = ClusterConfiguration.path(given: arguments.value(.configuration))
+        path =
+            try ClusterConfiguration.usualPath(given: arguments.value(.configuration))
+            ?? ClusterConfiguration.fallbackPath(takesOnlyCluster: arguments.has(.check))
         let file = try ClusterConfiguration.load(path)
         let chosen =
             arguments.value(.directory) ?? (arguments.has(.check) ? Self.unitDirectory(path) : nil)

@@ -9,6 +9,26 @@ struct FileTests {
     private let directory = FileManager.default.temporaryDirectory
         .appending(path: "raft-configuration-\(UUID().uuidString)")
 
+    @Test("a check takes a machine's only cluster, a start never does, and the error names all")
+    func fallback() throws {
+        func path(isCheck: Bool) -> String {
+            do {
+                return try ClusterConfiguration.fallbackPath(
+                    takesOnlyCluster: isCheck, in: directory.path)
+            } catch { return error.found }
+        }
+        try withDirectory {
+            let (db, web) = (directory.path + "/db.json", directory.path + "/web.json")
+            #expect(path(isCheck: true) == "cluster.json")
+            try "".write(toFile: web, atomically: false, encoding: .utf8)
+            #expect(path(isCheck: true) == web)
+            #expect(path(isCheck: false) == "choose a cluster with --config \(web)")
+            try "".write(toFile: db, atomically: false, encoding: .utf8)
+            #expect(
+                path(isCheck: true) == "choose a cluster with --config \(db) or --config \(web)")
+        }
+    }
+
     @Test("a file is read, and its errors carry its name")
     func read() throws {
         try withDirectory {
