@@ -49,7 +49,7 @@ package struct DatagramCodec: Hashable, Sendable {
     /// - Parameters:
     ///   - datagram: The datagram.
     ///   - maximumBytes: The size limit. For a reply, this is the length of the query. A query is
-    ///     padded up to this length at most.
+    ///     padded to this length, and without it to its usual one.
     /// - Returns: The bytes to send.
     /// - Throws: ``WireError/tooLong(bytes:)`` if the datagram does not fit, and
     ///   ``WireError/malformed(field:)`` for a number above ``Limits/number``. Neither may be sent.
@@ -61,7 +61,7 @@ package struct DatagramCodec: Hashable, Sendable {
             throw .tooLong(bytes: bytes.count)
         }
         if case .query(let query, _) = datagram {
-            let padded = min(maximumBytes, query.datagramBytes)
+            let padded = maximumBytes > Limits.datagramBytes ? query.datagramBytes : maximumBytes
             bytes += repeatElement(UInt8(ascii: " "), count: padded - bytes.count)
         }
         return bytes

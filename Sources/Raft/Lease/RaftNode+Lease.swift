@@ -47,7 +47,7 @@ extension RaftNode {
     public var leaseFreeFrom: Instant? { role.leader?.leaseFreeFrom }
 
     /// This many late rounds in a row are no accident.
-    private static let lateRounds = 10
+    package static let lateRounds = 10
 
     /// Reports that a majority repeatedly answers too late to renew the lease in time.
     mutating func watchDistance(since before: Instant?, _ step: inout Step) {

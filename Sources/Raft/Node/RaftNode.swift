@@ -168,6 +168,9 @@ public struct RaftNode: Hashable, Sendable {
     /// The sequence number of a request that this peer sends at this instant.
     package func sequence(at instant: Instant) -> UInt64 { incarnation.sequence(at: instant) }
 
+    /// When this peer sent the request with this number.
+    package func instant(of sequence: UInt64) -> Instant { incarnation.instant(of: sequence) }
+
     /// When the shell should next send ``Event/clockAdvanced``.
     public var deadline: Instant {
         let next =
@@ -181,6 +184,12 @@ public struct RaftNode: Hashable, Sendable {
 
     /// The leader of this term, if this peer knows it; it may be this peer itself.
     public var leader: NodeID? { isLeader ? id : role.follower?.leader }
+
+    /// Whether this peer leads, or has heard its leader within the shortest election timeout.
+    package func hearsLeader(at now: Instant) -> Bool {
+        leader != nil
+            && now < (role.follower?.lastContact ?? now) + timing.electionTimeout.lowerBound
+    }
 
     /// Why that leader was elected, if known.
     public var cause: ElectionCause? { role.leader?.cause ?? role.follower?.cause }

@@ -61,7 +61,7 @@ struct LimitTests {
             lease: .milliseconds(greatest), mayVote: false,
             configuration: digest)
         (report.isDrained, report.isDiskFull, report.isDiskHung) = (true, true, true)
-        report.diskFault = .rewritten
+        (report.diskFault, report.isShortened) = (.rewritten, true)
         let bytes = try crowded.encode(
             .reply(.state(report), from: id, sequence: greatest),
             maximumBytes: Limits.queryBytes)
@@ -85,6 +85,11 @@ struct LimitTests {
             .reply(.state(report), from: id, sequence: greatest),
             maximumBytes: Query.state.datagramBytes)
         #expect(try codec.decode(bytes) == .reply(.state(report), from: id, sequence: greatest))
+    }
+
+    @Test("a client can pad GetState to a whole datagram, to make room for a long reply")
+    func wideQuery() throws {
+        #expect(try codec.encode(.query(.state, sequence: 1), maximumBytes: 1_200).count == 1_200)
     }
 
     @Test("a piece of a store question or answer leaves room for a signature")

@@ -53,4 +53,35 @@ struct HookTests {
         rig.heartbeat(from: 2)
         #expect(rig.actions.hook.isEmpty)
     }
+
+    @Test(
+        "a lone follower tells log, service manager and hook that its leader is gone, and back",
+        arguments: [200, 3_333], [false, true])
+    func lone(timeout: Int, isProbing: Bool) {
+        var timing = Timing(shortestTimeout: .milliseconds(timeout))
+        timing.isProbing = isProbing
+        let settings = Rig.settings(timing: timing)
+        var rig = Rig(settings, hasHook: true)
+        rig.heartbeat(from: 2, configuration: settings.digest)
+        rig.take(.hookEnded)
+        var statuses = rig.actions.notifications
+        rig.run(for: .seconds(16)) { statuses += $0.actions.notifications }
+        #expect(rig.messages(of: "leaderless").count == 1)
+        #expect(rig.notices.map(\.leader) == [NodeID(2), nil])
+        rig.take(.hookEnded)
+        rig.run(for: .seconds(10)) { statuses += $0.actions.notifications }
+        statuses += rig.heartbeat(from: 2, configuration: settings.digest).notifications
+        #expect(statuses == [.status("no leader in term 5"), .status("follows peer 2 in term 5")])
+        #expect(rig.notices.map(\.leader) == [NodeID(2), nil, NodeID(2)])
+    }
+
+    @Test("a follower that was paused does not tell its hook that the leader is gone")
+    func paused() {
+        var rig = rig()
+        rig.heartbeat(from: 2)
+        rig.take(.hookEnded)
+        rig.pass(.seconds(60))
+        rig.heartbeat(from: 2)
+        #expect(rig.notices.count == 1)
+    }
 }

@@ -30,7 +30,7 @@ struct ServiceServerTests {
         }
     }
 
-    @Test("a reply omits optional fields so that it is no larger than its query")
+    @Test("a reply omits fields to be no larger than its query, says so, and keeps the members")
     func room() throws {
         let command = CommandSettings(
             name: "./svc", exitPolicy: .restart, plan: GuardPlan(grace: .seconds(1)))
@@ -45,17 +45,17 @@ struct ServiceServerTests {
             let shorter = if case .state(let report)? = reply { report } else { StateReport?.none }
             return try #require(shorter)
         }
-        let withoutMembers = try shortened(report)
-        #expect(report.members != [] && withoutMembers.members == [])
-        #expect(withoutMembers.configuration == Rig.settings().introduction(of: 1))
-        let withoutStanding = try shortened(withoutMembers)
+        let withoutTimer = try shortened(report)
+        #expect(!report.isShortened && withoutTimer.electionTimer == nil)
+        #expect(withoutTimer.configuration == Rig.settings().introduction(of: 1))
+        let withoutStanding = try shortened(withoutTimer)
         #expect(withoutStanding.configuration == Rig.settings().digest)
-        #expect(withoutStanding.electionTimer != nil)
-        let shorter = try shortened(withoutStanding)
-        #expect(shorter.electionTimer == nil)
-        #expect(shorter.command?.state == .idle)
-        let least = try shortened(shorter)
+        #expect(withoutStanding.command?.state == .idle)
+        let least = try shortened(withoutStanding)
         #expect(least.command == nil)
+        for reply in [withoutTimer, withoutStanding, least] {
+            #expect(reply.isShortened && reply.members.count == 3)
+        }
         #expect(rig.ask(.state, bytes: 100) == nil)
         #expect(rig.dropped(.shortQuery) == "1")
     }

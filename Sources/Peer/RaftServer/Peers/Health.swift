@@ -9,6 +9,9 @@ struct ClusterHealth: Hashable, Sendable {
     private var contradictions: [NodeID: Instant] = [:]
     private var isUsedUp = false
 
+    /// Whether the last ``ChangeNotice`` has named a leader.
+    var hasNamedLeader = false
+
     static let reminder = Duration.seconds(10)
 
     /// The shortest pause between two lines about the contradictions of a peer.
@@ -32,14 +35,17 @@ struct ClusterHealth: Hashable, Sendable {
         return true
     }
 
-    mutating func update(_ node: RaftNode, _ peers: PeerDirectory, _ turn: inout Turn) {
+    /// Logs the news, and returns whether it has logged that there is no leader.
+    mutating func update(_ node: RaftNode, _ peers: PeerDirectory, _ turn: inout Turn) -> Bool {
         let patience = max(Self.leastSilence, node.timing.electionTimeout.upperBound)
         updateFollowers(of: node, peers, patience, &turn)
+        let isDue = deadline.map { turn.now >= $0 } ?? false
         updateLeaderless(node, peers, patience, &turn)
         if node.durable.term == .last, !isUsedUp {
             isUsedUp = true
             turn.note(.termsUsedUp)
         }
+        return isDue && leaderless != nil
     }
 
     private mutating func updateFollowers(
@@ -65,7 +71,7 @@ struct ClusterHealth: Hashable, Sendable {
     private mutating func updateLeaderless(
         _ node: RaftNode, _ peers: PeerDirectory, _ patience: Duration, _ turn: inout Turn
     ) {
-        guard node.leader == nil, !node.isRemoved else { return leaderless = nil }
+        guard !node.hearsLeader(at: turn.now), !node.isRemoved else { return leaderless = nil }
         let state = leaderless ?? Leaderless(since: turn.now, next: turn.now + Self.reminder)
         leaderless = state
         guard turn.now >= state.next else { return }

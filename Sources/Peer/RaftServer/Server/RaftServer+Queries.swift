@@ -198,6 +198,7 @@ extension RaftServer {
         report.awaitedPeers = awaitedPeers
         report.refusingPeers = peers.refusing(at: now)
         (report.unheard, report.untried) = paths.results(node, peers, at: now)
+        distances.add(to: &report, node, at: now)
         report.isChanging = members.isChanging(node)
         report.refusal = reloads.refusal
         report.restartKeys =
@@ -226,14 +227,22 @@ extension RaftServer {
 
 extension StateReport {
     /// The parts to leave out, one after the other, until the rest fits.
+    ///
+    /// A shorter text or fewer hints mislead no client. Every later omission marks the reply.
     fileprivate static let omissions: [@Sendable (inout StateReport) -> Void] = [
         { $0.refusal = $0.refusal?.cut(to: 120) },
         { $0.moved = Array($0.moved.prefix(2)) },
-        { $0.moved = [] },
-        { $0.members = [] },
+        { ($0.isShortened, $0.moved, $0.electionTimer) = (true, [], nil) },
+        {
+            ($0.distant, $0.fittingTimeout) = ([], nil)
+            $0.command?.interruptions = nil
+            $0.command?.sparingTimeout = nil
+        },
         { ($0.refusal, $0.restartKeys) = ($0.refusal.map { _ in "" }, nil) },
+        // A long list would displace everything else.
+        { if $0.members.count > 9 { $0.members = [] } },
         { $0.configuration?.standing = nil },
-        { ($0.electionTimer, $0.refusingPeers) = (nil, []) },
+        { $0.refusingPeers = [] },
         {
             $0.command?.reason = nil
             $0.command?.nextTry = nil
@@ -244,7 +253,7 @@ extension StateReport {
         { ($0.key, $0.catchUp, $0.stranger) = (nil, nil, nil) },
         { ($0.priority, $0.cause, $0.awaitedPeers, $0.otherHistory) = (nil, nil, [], []) },
         { ($0.mayBootstrap, $0.isChanging, $0.refusal) = (true, false, nil) },
-        { ($0.unheard, $0.untried) = ([], []) },
+        { ($0.unheard, $0.untried, $0.members) = ([], [], []) },
         // The lease itself says the same.
         { $0.holdsLease = $0.holdsLease && $0.lease == nil },
     ]

@@ -16,6 +16,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var lifecycle = Lifecycle.running
     var peers: PeerDirectory
     var paths = PathTrials()
+    var distances = Distances()
     var reloads = Reloads()
     var trust: PeerTrust
     var strangerBudget: StrangerBudget
@@ -214,7 +215,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         serveClients(&turn)
         noteCatchUp()
         guard repair == nil else { return }
-        health.update(node, peers, &turn)
+        updateHealth(&turn)
         if let change = promise.update(for: node) { turn.save(change) }
         turn.output.actions.memory = memory.keep(node, at: turn.now)
     }
@@ -245,6 +246,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         _ message: Message, from peer: NodeID, _ standing: Standing?, sequence: UInt64,
         _ turn: inout Turn
     ) {
+        distances.note(message, from: peer, sequence: sequence, node, at: turn.now)
         step(for: .received(message, from: peer, sequence: sequence), &turn) {
             $0.receive(message, from: peer, standing, sequence: sequence, at: $1, using: &$2)
         }
@@ -292,13 +294,24 @@ extension RaftServer {
         }
         leaders.learn(node.cause)
         guard observations.contains(where: { $0.isAboutLeadership }) else { return }
+        announce(node.leader, because: node.cause?.rawValue ?? leaders.loss, &turn)
+    }
+
+    /// Reports a lost leader and its return, which the algorithm misses while the term stays.
+    private mutating func updateHealth(_ turn: inout Turn) {
+        if health.update(node, peers, &turn), health.hasNamedLeader {
+            announce(nil, because: leaders.loss ?? ElectionCause.timeout.rawValue, &turn)
+        } else if !health.hasNamedLeader, node.hearsLeader(at: turn.now) {
+            announce(node.leader, because: node.cause?.rawValue, &turn)
+        }
+    }
+
+    private mutating func announce(_ leader: NodeID?, because reason: String?, _ turn: inout Turn) {
+        health.hasNamedLeader = leader != nil
+        let address = leader.flatMap { settings.address(of: $0) ?? node.record?[$0]?.address }
         turn.changes.append(
             ChangeNotice(
-                term: node.durable.term, leader: node.leader,
-                address: node.leader.flatMap {
-                    settings.address(of: $0) ?? node.record?[$0]?.address
-                },
-                reason: node.cause?.rawValue ?? leaders.loss ?? ""))
+                term: node.durable.term, leader: leader, address: address, reason: reason ?? ""))
     }
 
     /// Notes among the changes of leader that the work of this term has started.

@@ -141,6 +141,9 @@ package struct StateReport: Hashable, Sendable {
     /// The state of the service's data; `nil` while the log is empty.
     package var store: StoreReport?
 
+    /// Whether the reply had no room for some fields, so that a missing one says nothing.
+    package var isShortened = false
+
     package var isLeader: Bool { role == .leader }
 
     package init(
@@ -215,6 +218,7 @@ extension StateReport: Report {
         version = try fields.textIfPresent("version")
         store = try fields.contains("store") ? StoreReport(fields.object("store")) : nil
         catchUp = try fields.contains("catchUp") ? CatchUp(fields.object("catchUp")) : nil
+        isShortened = try fields.flagIfPresent("shortened")
         let isLeader = try fields.flag("isLeader")
         guard isLeader == self.isLeader else { throw fields.malformed("isLeader") }
     }
@@ -258,6 +262,7 @@ extension StateReport: Report {
         if let command { try fields.write(command, "command") }
         if let store { try fields.write(store, "store") }
         if let catchUp { try fields.write(catchUp, "catchUp") }
+        fields.writeIfSet(isShortened, "shortened")
     }
 }
 

@@ -15,6 +15,7 @@ struct HookChecker: Sendable {
     /// still wait for the disk.
     private var isTelling = false
 
+    private var knowsLeader = false
     private var runsSince: Instant?
     private var isExcused = false
 
@@ -39,6 +40,14 @@ struct HookChecker: Sendable {
     /// Records that the peer has seen the leader change.
     mutating func noteChange(to leader: NodeID?, in term: Term) {
         untold = untold.prefix(1) + [(term, leader)]
+        knowsLeader = leader != nil
+    }
+
+    /// Records that the log misses the leader that the hook knows, or that this leader is back.
+    mutating func noteContact(of node: RaftNode, _ log: [LogLine], at now: Instant) {
+        let isNews =
+            knowsLeader ? log.contains { $0.event == "leaderless" } : node.hearsLeader(at: now)
+        if isNews { noteChange(to: knowsLeader ? nil : node.leader, in: node.durable.term) }
     }
 
     /// Compares the changes of leader with the hook that a step orders.

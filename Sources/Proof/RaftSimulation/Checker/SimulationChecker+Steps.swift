@@ -67,6 +67,7 @@ extension SimulationChecker {
         {
             broken.append("it changes though nobody told it anything")
         }
+        hooks[index].noteContact(of: node, output.log, at: instant)
         broken += hooks[index].note(inputs, output.actions)
         if settings.changesMachines { priorities.membership = node.membership }
         broken += output.log.flatMap { priorities.note($0, of: node.id, index, at: instant) }

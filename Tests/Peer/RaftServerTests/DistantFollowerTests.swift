@@ -1,0 +1,61 @@
+import Raft
+import RaftWire
+import Testing
+
+@testable import RaftServer
+
+@Suite("Followers that are too far away for the timing")
+struct DistantFollowerTests {
+    /// Leads for some milliseconds while peer 2 answers at once, and peer 3 when `arrival` says.
+    ///
+    /// Returns the times at which peer 3 was reported as distant.
+    private func lead(_ rig: inout Rig, for span: Int, arrival: (Int) -> Int) -> [Int] {
+        var replies: [(due: Int, sequence: UInt64)] = []
+        let reply = AppendEntries.Reply(term: Term(5), isSuccess: true, match: .zero)
+        return stride(from: 0, to: span, by: 10).filter { time in
+            rig.pass(.milliseconds(10))
+            replies += rig.sent.filter { $0.to == 3 }.map { (arrival(time), $0.sequence) }
+            rig.oblige([2])
+            var isDistant = rig.server.state(at: rig.now).distant == [NodeID(3)]
+            while let first = replies.first, first.due <= time {
+                replies.removeFirst()
+                rig.hear(.appendEntriesReply(reply), from: 3, sequence: first.sequence)
+                if rig.server.state(at: rig.now).distant == [NodeID(3)] { isDistant = true }
+            }
+            return isDistant
+        }
+    }
+
+    @Test(
+        "a far follower is reported after two round trips, until it is near or silent",
+        arguments: [200, 900])
+    func far(roundTrip: Int) throws {
+        var rig = Rig()
+        rig.lead([2])
+        let times = lead(&rig, for: 4_000) { $0 + roundTrip }
+        let first = try #require(times.first)
+        #expect(first <= 2 * (roundTrip + 110))
+        #expect(times == Array(stride(from: first, to: 4_000, by: 10)))
+        #expect(rig.state()?.fittingTimeout == .milliseconds(3 * (100 + roundTrip)))
+        var silent = rig
+        silent.leadOn(for: .seconds(2), [2])
+        rig.leadOn(for: .milliseconds(200))
+        #expect(silent.state()?.distant == [])
+        #expect(rig.state()?.distant == [])
+    }
+
+    @Test("a pause does not make a follower distant, even before its first reply")
+    func pause() {
+        var rig = Rig()
+        rig.lead([2])
+        #expect(lead(&rig, for: 3_000) { max($0, 2_000) } == [])
+    }
+
+    @Test("a follower that was near becomes distant only after seconds of late replies")
+    func busy() throws {
+        var rig = Rig()
+        rig.lead()
+        let times = lead(&rig, for: 4_000) { $0 + 200 }
+        #expect(try #require(times.first) >= 2_000)
+    }
+}
