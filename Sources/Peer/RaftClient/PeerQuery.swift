@@ -16,6 +16,9 @@ package struct PeerQuery: Sendable {
         /// Whether a long request got no reply: from then on, requests and replies are short.
         fileprivate(set) var isNarrow = false
 
+        /// Whether a state was shortened: from then on, each first attempt is a long one.
+        fileprivate(set) var isWide = false
+
         /// When to send the next request; `nil` if there is none.
         fileprivate(set) var next: Instant?
 
@@ -35,7 +38,8 @@ package struct PeerQuery: Sendable {
             if attempt == 0 { asked = now }
             // Some paths lose only long datagrams, so a long request is repeated as a short one.
             if query.asksForPage, attempt > 0, policy.shortens { isNarrow = true }
-            let bytes = isNarrow ? min(query.datagramBytes, Limits.queryBytes) : query.datagramBytes
+            var bytes = isNarrow ? min(query.datagramBytes, Limits.queryBytes) : query.datagramBytes
+            if isWide, attempt == 0 { bytes = Limits.datagramBytes }
             next = now + policy.retry(after: attempt)
             attempt += 1
             return Request(peerIndex: index, query: query, sequence: sequence, bytes: bytes)
@@ -122,6 +126,10 @@ package struct PeerQuery: Sendable {
     }
 
     private mutating func handle(_ reply: Reply, from index: Int, at now: Instant) {
+        if case .state(let report) = reply, report.isShortened, !targets[index].isWide {
+            targets[index].isWide = true
+            return ask(targets[index].query, index, from: now)
+        }
         let received = Received(reply: reply, at: now, asked: targets[index].asked)
         if policy.repetition == nil {
             targets[index].replies.append(received)

@@ -48,6 +48,19 @@ struct PeerQueryTests {
         #expect(query.requests(at: instant(110)).map(\.bytes) == [768])
     }
 
+    @Test("a shortened state is asked for again with more room, and counts if that is lost")
+    func shortened() {
+        var (query, short) = (query(of: 1), report(NodeID(1), .follower, 1, leader: nil))
+        short.isShortened = true
+        #expect(query.requests(at: instant(0)).map(\.bytes) == [768])
+        query.handle(.reply(.state(short), from: 0, sequence: 100), at: instant(1))
+        #expect(query.targets[0].replies.isEmpty)
+        #expect(query.requests(at: instant(1)).map(\.bytes) == [1_200])
+        #expect(query.requests(at: instant(51)).map(\.bytes) == [768])
+        query.handle(.reply(.state(short), from: 0, sequence: 101), at: instant(52))
+        #expect(query.isFinished && query.targets[0].replies.count == 1)
+    }
+
     @Test("a reply whose pages never end is dropped after 4,096 of them")
     func endlessPages() {
         var (query, pages) = (query(of: 1, .metrics(after: 0)), 0)

@@ -37,6 +37,10 @@ extension Raftctl {
               another history, if any
             unheard
               ids of the members from which no datagram arrives, if any are known
+            distant, fittingTimeout
+              ids of the leader's followers that are too far away; a timeout for them in milliseconds
+            shortened
+              true if the reply had no room for some fields, so that a missing one says nothing
             reloadRefused, restartKeys
               why it refused its last reload; the reloaded keys that need a restart
             stranger
@@ -71,8 +75,11 @@ extension Raftctl {
             lacksGate, mayEscape
               in command: true if a unit has lost its drop-in; if raftd has CAP_SETUID without
               CAP_KILL
-            unchecked
-              in command: true until this run has passed its health check
+            unchecked, failedCheck
+              in command: true until this run has passed its health check; if that ended the last run
+            interruptions, sparingTimeout
+              in command: how often a lapsed lease has ended it within an hour; an election timeout
+              in milliseconds that would have spared it
             """),
         .init(
             "JSON of other commands",

@@ -52,6 +52,9 @@ extension StateReport {
         if let mayVote { json.write(mayVote, "mayVote") }
         if !awaitedPeers.isEmpty { json.write(awaitedPeers.map(\.number), "awaitedPeers") }
         if !unheard.isEmpty { json.write(unheard.map(\.number), "unheard") }
+        if !distant.isEmpty { json.write(distant.map(\.number), "distant") }
+        if let fittingTimeout { json.write(milliseconds: fittingTimeout, "fittingTimeout") }
+        if isShortened { json.write(true, "shortened") }
         if let refusal { json.write(refusal, "reloadRefused") }
         if let restartKeys { json.write(restartKeys, "restartKeys") }
         if !members.isEmpty { json.write(members.map(\.number), "members") }
@@ -106,6 +109,9 @@ extension CommandReport {
         json.write(milliseconds: nextTry, "nextTry")
         json.write(reason, "reason")
         if let failures { json.write(failures, "failures") }
+        if failedCheck { json.write(true, "failedCheck") }
+        if let interruptions { json.write(interruptions, "interruptions") }
+        if let sparingTimeout { json.write(milliseconds: sparingTimeout, "sparingTimeout") }
         if let waiting { json.write(waiting.rawValue, "standby") }
         if let cleanup { json.write(cleanup, "cleanup") }
         if mayEscape { json.write(true, "mayEscape") }
