@@ -100,13 +100,16 @@ let package = Package(
         module(
             "Service/RaftStoreClient", "Raft", "RaftClient", "RaftConfiguration", "RaftPOSIX",
             "RaftStore", "RaftWire"),
+        module(
+            "Service/RaftVerdict", "Raft", "RaftClient", "RaftCommandLine", "RaftConfiguration",
+            "RaftStore", "RaftWire"),
         module("Proof/RaftExploration", "Raft", "RaftWire"),
         module("Proof/RaftSafetyChecker", "Raft"),
         module(
             "Proof/RaftSimulation", "Raft", "RaftAuthentication", "RaftClient", "RaftConfiguration",
             "RaftGuard",
             "RaftHTTP", "RaftJSON", "RaftSafetyChecker", "RaftServer", "RaftService", "RaftStore",
-            "RaftStoreClient", "RaftStoreHTTP", "RaftWire"),
+            "RaftStoreClient", "RaftStoreHTTP", "RaftVerdict", "RaftWire"),
         module(
             "Proof/RaftTesting", "Raft", "RaftClient", "RaftCommandLine", "RaftConfiguration",
             "RaftJSON", "RaftPOSIX", "RaftSafetyChecker", "RaftWire"),
@@ -116,7 +119,7 @@ let package = Package(
             "Programs/RaftControl", "Raft", "RaftAuthentication", "RaftClient", "RaftCommandLine",
             "RaftConfiguration", "RaftGuard", "RaftHTTP", "RaftHTTPSockets", "RaftJSON",
             "RaftPOSIX", "RaftPage", "RaftResources", "RaftStorage", "RaftStore", "RaftStoreClient",
-            "RaftWire"),
+            "RaftVerdict", "RaftWire"),
 
         program(
             "Proof/raftbench", "Raft", "RaftClient", "RaftCommandLine",
@@ -189,7 +192,7 @@ let package = Package(
         tests(
             of: "Programs/RaftControl", "Raft", "RaftClient", "RaftCommandLine",
             "RaftConfiguration", "RaftControl", "RaftHTTP", "RaftJSON", "RaftPOSIX",
-            "RaftResources", "RaftStore",
+            "RaftResources", "RaftStore", "RaftVerdict",
             "RaftWire"),
         tests(
             of: "System/EndToEnd", "Raft", "RaftAuthentication", "RaftClient", "RaftConfiguration",

@@ -19,6 +19,10 @@ package struct PeerView: Hashable, Sendable {
     package var report: StateReport? {
         if case .answered(let report) = status { report } else { nil }
     }
+
+    package var unreachableReason: UnreachableReason? {
+        if case .unreachable(let reason) = status { reason } else { nil }
+    }
 }
 
 /// The states of all configured peers, in the order of the file.
@@ -58,6 +62,18 @@ package struct ClusterView: Hashable, Sendable {
 
     package var hasUnknownMembers: Bool { members.contains { address(of: $0) == nil } }
 
+    /// The ids in the client's own file.
+    package var listedIDs: [NodeID] {
+        peers.prefix(configuration?.peerCount ?? peers.count).map(\.id)
+    }
+
+    package var hasOtherMembers: Bool { newestMembers != nil && Set(members) != Set(listedIDs) }
+
+    /// The report of the agreed leader.
+    package var leaderReport: StateReport? {
+        agreement.leadership.flatMap { report(of: $0.leader) }
+    }
+
     /// How many of the members make a majority.
     package var quorum: Int { members.count / 2 + 1 }
 
@@ -69,6 +85,21 @@ package struct ClusterView: Hashable, Sendable {
     /// The ids of the peers that are unreachable for this reason.
     package func ids(_ reason: UnreachableReason) -> [NodeID] {
         peers.filter { $0.status == .unreachable(reason) }.map(\.id)
+    }
+
+    /// The ids of the peers whose reports satisfy a condition.
+    package func ids(where isWanted: (StateReport) -> Bool) -> [NodeID] {
+        reports.filter(isWanted).map(\.id)
+    }
+
+    package func changingReports(_ change: (inout StateReport) -> Void) -> ClusterView {
+        var view = self
+        for index in peers.indices {
+            guard var report = peers[index].report else { continue }
+            change(&report)
+            view.peers[index].status = .answered(report)
+        }
+        return view
     }
 
     /// The address of a peer in the configuration.
@@ -92,7 +123,7 @@ extension ClusterView {
 package enum UnreachableReason: Hashable, Sendable {
     /// Nothing came back in time.
     case noAnswer
-    /// Its host reports that no process listens there.
+    /// Its host reports that no process listens there; a firewall that rejects does the same.
     case refused
     case noRoute
     /// Its name has no address, for this reason.
@@ -111,7 +142,7 @@ extension UnreachableReason: CustomStringConvertible {
     package var description: String {
         switch self {
         case .noAnswer: "no answer in time"
-        case .refused: "connection refused: no process listens there"
+        case .refused: "connection refused: no process listens, or a firewall rejects"
         case .endless: "its reply does not end"
         case .noRoute: "no route to that host"
         case .unknownHost(let reason): "its name cannot be looked up: \(reason)"

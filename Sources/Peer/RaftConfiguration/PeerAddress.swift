@@ -16,6 +16,11 @@ package struct PeerAddress: Sendable {
     /// The port, from 1 to 65535; an address to listen on may have 0, which lets the system choose.
     package let port: UInt16
 
+    /// Whether the host means the same machine, wherever it is used.
+    package var isLoopback: Bool {
+        isLocalhost || SocketAddress(host: host, port: port)?.isLoopback == true
+    }
+
     /// The host in a spelling that all equal addresses share.
     private let canonicalHost: String
 

@@ -4,7 +4,7 @@ package struct Flag: Sendable {
         case none
         /// A value that must follow, under this name in the help.
         case required(String)
-        /// A number that may follow, under this name in the help.
+        /// A value that may follow, under this name in the help.
         case optional(String)
         /// One of these words.
         case choice([String])

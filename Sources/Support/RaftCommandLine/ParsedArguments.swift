@@ -82,7 +82,10 @@ package struct ParsedArguments: Hashable, Sendable {
             return value
         case .optional:
             if let attached { return attached }
-            guard let next = remaining.first, UInt64(next) != nil else { return "" }
+            // Before the command, a word is the command.
+            guard let next = remaining.first,
+                UInt64(next) != nil || command != nil && !next.hasPrefix("-")
+            else { return "" }
             remaining.removeFirst()
             return next
         }

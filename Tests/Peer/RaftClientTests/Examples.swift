@@ -3,10 +3,14 @@ import RaftConfiguration
 import RaftWire
 
 @testable import RaftClient
+@testable import RaftControl
+@testable import RaftVerdict
 
 /// A cluster of this many peers, at ports 7001 and up.
-func cluster(of count: Int) throws -> ClusterConfiguration {
-    let peers = (1...count).map { #"{ "id": \#($0), "address": "127.0.0.1:\#(7_000 + $0)" }"# }
+func cluster(of count: Int, on host: (Int) -> String = { _ in "127.0.0.1" }) throws
+    -> ClusterConfiguration
+{
+    let peers = (1...count).map { #"{ "id": \#($0), "address": "\#(host($0)):\#(7_000 + $0)" }"# }
     let json = #"{ "cluster": "demo", "peers": [\#(peers.joined(separator: ", "))] }"#
     return try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
 }
@@ -24,7 +28,7 @@ enum Saying: Sendable {
         case .follows(let leader, let term):
             .answered(report(id, .follower, term, leader: leader.map { NodeID($0) }))
         case .stands(let term): .answered(report(id, .candidate, term, leader: nil))
-        case .leads(let term): .answered(report(id, .leader, term, leader: id))
+        case .leads(let term): .answered(report(id, .leader, term, leader: id).withLease)
         case .nothing: .unreachable(.noAnswer)
         case .refuses: .unreachable(.refused)
         }
@@ -62,4 +66,19 @@ func changedView(_ change: (inout [StateReport]) -> Void) throws -> ClusterView 
         peers: zip(try cluster(of: 3).peers, reports).map {
             PeerView(peer: $0, status: .answered($1))
         })
+}
+
+extension StateReport {
+    fileprivate var withLease: StateReport {
+        var report = self
+        report.holdsLease = true
+        return report
+    }
+}
+
+extension ClusterView {
+    var codes: [Finding.Code] { verdict.findings.map(\.code) }
+
+    /// The lines of the findings.
+    var texts: [String] { verdict.findings.map(verdict.text) }
 }

@@ -5,6 +5,7 @@ import RaftWire
 import Testing
 
 @testable import RaftControl
+@testable import RaftVerdict
 
 @Suite("What raftctl says of a floating address")
 struct AddressViewTests {
@@ -30,22 +31,24 @@ struct AddressViewTests {
     func table() throws {
         let rows = try view(same).table(Paint(isOn: false)).prefix(4)
         #expect(rows.map { $0.contains("10.0.1.99") } == [false, true, false, false])
-        #expect(try view(same).isSound)
+        #expect(try view(same).verdict.passesCheck)
     }
 
     @Test("different addresses fail the check, and hold up no rollout")
     func different() throws {
         let view = try view(["10.0.1.99", nil, "10.0.1.99"])
-        #expect(!view.isSound && view.obstaclesToRollout.isEmpty)
-        #expect(view.verdict.contains("differ (10.0.1.99 on peers 1 and 3; none on peer 2)"))
+        #expect(!view.verdict.passesCheck && view.verdict.isReady)
+        #expect(
+            view.verdict.description.contains("differ (10.0.1.99 on peers 1 and 3; none on peer 2)")
+        )
     }
 
     @Test("a follower without a carrier is a warning, and a fault if no other peer could lead")
     func unfit() throws {
         let one = try view(same, unfit: 1)
-        #expect(one.isSound)
-        #expect(one.verdict.contains("peer 3 cannot lead, because eth0 has no carrier"))
-        #expect(try !view(same, unfit: 2).isSound)
+        #expect(one.verdict.passesCheck)
+        #expect(one.verdict.description.contains("peer 3 cannot lead, because eth0 has no carrier"))
+        #expect(try !view(same, unfit: 2).verdict.passesCheck)
     }
 
     @Test("a long list of addresses has a short summary that ignores their order")

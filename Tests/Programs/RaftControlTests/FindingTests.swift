@@ -5,6 +5,7 @@ import Testing
 
 @testable import RaftClient
 @testable import RaftControl
+@testable import RaftVerdict
 
 /// This many members that have a record and a command, which runs on peer 1, after a change of
 /// their reports.
@@ -30,7 +31,7 @@ func servingView(of count: Int = 3, _ change: (inout [StateReport]) -> Void = { 
 struct FindingTests {
     /// Whether `raftctl check` passes, and whether `raftctl wait --ready` does.
     private func gates(_ view: ClusterView) -> [Bool] {
-        [view.passesCheck, view.obstaclesToRollout.isEmpty]
+        [view.verdict.passesCheck, view.verdict.isReady]
     }
 
     private func standbys(_ states: CommandReport.Standby..., reason: String? = nil) throws
@@ -45,7 +46,7 @@ struct FindingTests {
     }
 
     @Test("a cluster without a fault has no finding, however small it is", arguments: 1...5)
-    func well(count: Int) throws { #expect(try servingView(of: count).findings == []) }
+    func well(count: Int) throws { #expect(try servingView(of: count).codes == []) }
 
     @Test("a service that is only starting, or a leader without its lease, passes neither gate")
     func notYet() throws {
@@ -58,7 +59,7 @@ struct FindingTests {
         let view = try servingView { $0[2].command = nil }
         #expect(gates(view) == [false, true])
         #expect(
-            view.warnings == [
+            view.texts == [
                 "peer 3 has no command, and cannot run the service: give raftd the same command there, or priority 0"
             ])
         #expect(try gates(servingView { $0[0].command = nil }) == [false, false])
@@ -71,9 +72,9 @@ struct FindingTests {
         let three = try servingView { $0[1].unheard = [NodeID(3)] }
         #expect(three.spare == 0 && gates(three) == [false, false])
         #expect(
-            three.warnings.map { $0.prefix(42) } == ["the path between peer 2 and peer 3 is cut:"])
+            three.texts.map { $0.prefix(42) } == ["the path between peer 2 and peer 3 is cut:"])
         let five = try servingView(of: 5) { $0[1].unheard = [NodeID(3)] }
-        #expect(five.spare == 1 && gates(five) == [true, true] && five.warnings == three.warnings)
+        #expect(five.spare == 1 && gates(five) == [true, true] && five.texts == three.texts)
     }
 
     @Test("followers that could not elect a leader for their cut path are not ready")
@@ -81,7 +82,7 @@ struct FindingTests {
         let three = try servingView { $0[1].unheard = [NodeID(3)] }
         let reason = "its path to another follower is cut"
         #expect(three.peers.map(three.obstacleToReadiness) == [nil, reason, reason])
-        #expect(three.obstaclesToRollout.first == three.pathFindings.first)
+        #expect(three.verdict.obstaclesToRollout == three.pathFindings)
         #expect(
             three.peers.map { three.cutPath(afterLossOf: [$0.id]) != nil } == [true, false, false])
         let five = try servingView(of: 5) { $0[1].unheard = [NodeID(3)] }
@@ -91,7 +92,7 @@ struct FindingTests {
     @Test("peers without the command are no successors, but a rollout goes on")
     func onlyLeaderHasCommand() throws {
         let view = try servingView { ($0[1].command, $0[2].command) = (nil, nil) }
-        #expect(view.withoutSuccessor?.cause == "no other peer has the command")
+        #expect(view.obstacle(toDraining: [NodeID(1)])?.code == .commandMissing)
         #expect(gates(view) == [false, true])
     }
 
@@ -105,17 +106,15 @@ struct FindingTests {
         #expect(try gates(view(1, 2, ago: 9)) == [false, false])
         #expect(try gates(view(1, 2, ago: 10)) == [true, true])
         #expect(
-            try view(1, 2, ago: 10).findings.map(\.cause) == [
-                "peers 2 and 3 have not run the service since it failed there"
-            ])
-        #expect(try view(1, ago: 0).findings + view(1, 2, status: 0, ago: 0).findings == [])
+            try view(1, 2, ago: 10).codes == [.failedBefore])
+        #expect(try view(1, ago: 0).codes + view(1, 2, status: 0, ago: 0).codes == [.failedBefore])
     }
 
     @Test("a peer that hears no other is named once, and is not ready")
     func shutOut() throws {
         let view = try servingView(of: 5) { $0[2].unheard = [1, 2, 4, 5].map(NodeID.init) }
         #expect(
-            view.pathFindings.map(\.cause) == [
+            view.texts.map { $0.prefix { $0 != ":" } } == [
                 "the path between peer 3 and peers 1, 2, 4 and 5 is cut"
             ])
         #expect(view.spare == 1 && gates(view) == [false, false])
@@ -134,7 +133,9 @@ struct FindingTests {
             reports[2].configuration?.standing = nil
         }
         #expect(view.spare == 0 && gates(view) == [false, false])
-        #expect(view.verdict.contains("; peer 3 runs an earlier version, which cannot join"))
+        #expect(
+            view.verdict.description.contains("; peer 3 runs an earlier version, which cannot join")
+        )
     }
 
     @Test("the upgrade of the last peer of a fixed cluster is only an advice", arguments: 1...2)
@@ -148,13 +149,15 @@ struct FindingTests {
         }
         #expect(gates(view) == [true, true])
         #expect(
-            view.findings.map { $0.cause.contains("no way back") } == (earlier == 1 ? [true] : []))
+            view.texts.map { $0.contains("no way back") } == (earlier == 1 ? [true] : []))
     }
 
     @Test("a cold peer does not make up for a standby that is warming")
     func warmingBesideCold() throws {
         let view = try servingView { $0[1].command?.standby = .warming }
-        #expect(view.withoutSuccessor?.peers == [NodeID(2)] && !view.passesCheck)
+        #expect(
+            view.verdict.first(of: [.standbysWarming])?.peers == [NodeID(2)]
+                && !view.verdict.passesCheck)
     }
 
     @Test("a removed peer, which has ended its standby, is not told to use --standby")
@@ -163,7 +166,7 @@ struct FindingTests {
             for index in 0...2 { reports[index].command?.standby = .ready }
             for index in 0...3 { reports[index].members.removeLast() }
         }
-        #expect(view.mixedStandbys == nil)
+        #expect(!view.codes.contains(.mixedStandbys))
     }
 
     @Test("the check needs one ready standby, and a rollout all of them")
@@ -173,7 +176,7 @@ struct FindingTests {
         #expect(try gates(standbys(.warming, .warming)) == [false, false])
         let broken = try standbys(.warming, .warming, reason: "the standby exited with status 1")
         #expect(
-            broken.withoutSuccessor?.remedy == "they keep failing; see the logs of peers 2 and 3")
+            broken.codes == [.standbysFail])
         #expect(broken.obstacleToReadiness(of: broken.peers[1]) == "its standby keeps failing")
     }
 
@@ -210,14 +213,15 @@ struct FindingTests {
                 reports[index].mayBootstrap = false
             }
         }
-        #expect(view.restraint == nil)
+        #expect(!view.codes.contains(.disksMissing))
     }
 
     @Test("a peer that is catching up is no successor")
     func catchingUp() throws {
         let behind = CatchUp.entries(missing: 600)
-        #expect(try servingView { $0[1].catchUp = behind }.passesCheck)
-        #expect(try !servingView { ($0[1].catchUp, $0[2].priority) = (behind, 0) }.passesCheck)
+        #expect(try servingView { $0[1].catchUp = behind }.verdict.passesCheck)
+        #expect(
+            try !servingView { ($0[1].catchUp, $0[2].priority) = (behind, 0) }.verdict.passesCheck)
     }
 
     @Test("a peer that cannot write is not ready")
@@ -236,19 +240,24 @@ struct FindingTests {
         let refused = try servingView { for index in 0...1 { $0[index].refusal = "line 2: bad" } }
         #expect(gates(refused) == [false, false])
         #expect(
-            refused.warnings == [
+            refused.texts == [
                 "peers 1 and 2 have refused a reload (line 2: bad): correct the file, and reload"
             ])
         let pending = try servingView { $0[2].restartKeys = "keyFile" }
         #expect(gates(pending) == [true, true])
-        #expect(pending.warnings == ["peer 3 needs a restart to use the reloaded keyFile"])
+        #expect(
+            pending.texts == [
+                "peer 3 needs a restart to use the reloaded keyFile: restart raftd there"
+            ])
     }
 
     @Test("after a lost majority, the verdict names recover")
     func lostMajority() throws {
         var view = try servingView()
         for index in 1...2 { view.peers[index].status = .unreachable(.refused) }
-        #expect(view.verdict.hasSuffix(", or see raftctl recover if they are gone for good"))
+        #expect(
+            view.verdict.description.hasSuffix(", or see raftctl recover if they are gone for good")
+        )
     }
 
     @Test("a second cluster at an unknown address fails both gates, but leaves the agreed leader")
@@ -256,9 +265,9 @@ struct FindingTests {
         let view = try servingView {
             $0[1].stranger = Stranger(.foreign, id: NodeID(1), at: "10.0.0.9:7001")
         }
-        #expect(gates(view) == [false, false] && view.hasOneLeader)
+        #expect(gates(view) == [false, false] && view.verdict.hasOneLeader)
         #expect(
-            view.warnings[0].hasPrefix(
+            view.texts[0].hasPrefix(
                 "peer 2 hears peer 1 at 10.0.0.9:7001, which has another history"))
     }
 
@@ -267,7 +276,7 @@ struct FindingTests {
         let view = try servingView { $0[0].mayBootstrap = false }
         #expect(gates(view) == [true, true])
         #expect(
-            view.findings.map(\.remedy) == [
+            view.verdict.findings.map { view.verdict.sentence(for: $0).remedy } == [
                 "add it to the cluster.json of peers 2 and 3 and of this machine, and reload"
             ])
     }
@@ -287,6 +296,6 @@ struct FindingTests {
         }
         let step =
             hasRecord ? "gone for good, type raftctl recover" : "remove the key for one start"
-        #expect(view.outcome.hasSuffix(step))
+        #expect(view.verdict.description.hasSuffix(step))
     }
 }

@@ -1,4 +1,6 @@
 import Raft
+import RaftClient
+import RaftCommandLine
 import RaftPOSIX
 import RaftWire
 import Testing
@@ -23,7 +25,7 @@ struct ReadinessCommandTests {
             peers.change { $0.fullDisks = [3] }
             let late = peers.run("wait --ready --timeout 2s")
             #expect(late.status == .no)
-            #expect(late.error.hasSuffix("peer 3 is not ready, because its disk takes no writes"))
+            #expect(late.error.hasSuffix("s: the disk of peer 3 is full: make some room"))
             #expect(peers.run("wait --ready --not 2").status == .usage)
         }
     }
@@ -47,8 +49,46 @@ struct ReadinessCommandTests {
             }
             #expect(
                 error.map { "\($0)" }
-                    == "nothing was drained, because no standby is ready to take over")
+                    == "nothing was drained, because no standby is ready to take over: wait")
             #expect(!peers.asked(of: 1).contains(.drain))
+        }
+    }
+
+    @Test("wait --ready tells people on standard error what is ready")
+    func sentence() throws {
+        try with { peers in
+            let paper = Paper()
+            _ = try Command.wait.run(peers.context("wait --ready", on: paper))
+            #expect(paper.notes.hasPrefix("raftctl: demo is ready: peer 1 leads term 4; 3 of 3"))
+        }
+    }
+
+    @Test("check --json has the findings, and the status of check")
+    func json() throws {
+        try with { peers in
+            peers.change { $0.fullDisks = [3] }
+            let outcome = peers.run("check --json --timeout 10s")
+            #expect(outcome.status == .no)
+            #expect(
+                outcome.text.hasPrefix(
+                    """
+                    {"ok":false,"findings":[
+                      {"code":"diskFull","severity":"fault","peers":[3],"text":"the disk of peer 3 is full: make some room"}
+                    """))
+        }
+    }
+
+    @Test("a host stands for its peer, unless it has several")
+    func hosts() throws {
+        try with { peers in
+            let client = try ClusterClient(
+                cluster(of: 3) { $0 == 2 ? "localhost" : "127.0.0.1" }, keys: nil)
+            let context = try peers.context("leader --here LocalHost", on: Paper())
+            #expect(try context.id(.metricsHere, client) == NodeID(2))
+            #expect(
+                peers.run("transfer --to 127.0.0.1").error
+                    == "peers 1, 2 and 3 are on 127.0.0.1: name one by its id")
+            #expect(peers.run("recover --gone db9").error.hasPrefix("there is no peer db9 in "))
         }
     }
 
@@ -67,7 +107,7 @@ struct ReadinessCommandTests {
             peers.change { $0.command = CommandReport(state: .idle, since: .zero) }
             let outcome = peers.run("check --timeout 10s")
             #expect(outcome.status == .no)
-            #expect(outcome.text.contains("✗ the service does not run on peer 1 at present\n"))
+            #expect(outcome.text.contains("✗ the service does not run on peer 1 at present: "))
             #expect(
                 peers.run("metrics --timeout 10s").text.contains(
                     "\nraft_healthy{cluster=\"demo\"} 0\n"))

@@ -5,6 +5,7 @@ import Testing
 
 @testable import RaftClient
 @testable import RaftControl
+@testable import RaftVerdict
 
 /// Clusters of one to five peers with up to three faults each; always the same ones.
 func faultyViews() throws -> [ClusterView] {
@@ -92,8 +93,8 @@ struct RecordedVerdictTests {
             let metrics = try cluster(of: 1).exposition(of: [], at: [], judging: view)
             let last = view.peers[view.peers.count - 1]
             let results = [
-                view.hasOneLeader, metrics.contains("raft_healthy{cluster=\"demo\"} 1"),
-                view.obstaclesToRollout.isEmpty, view.obstacleToReadiness(of: last) == nil,
+                view.verdict.hasOneLeader, metrics.contains("raft_healthy{cluster=\"demo\"} 1"),
+                view.verdict.isReady, view.obstacleToReadiness(of: last) == nil,
                 view.obstacle(toLosing: [last.id]) == nil,
             ]
             all += String(results.reduce(0) { $0 * 2 + ($1 ? 1 : 0) }, radix: 32)

@@ -5,6 +5,7 @@ import RaftWire
 import Testing
 
 @testable import RaftControl
+@testable import RaftVerdict
 
 @Suite("What raftctl state says of the guarded command")
 struct ServiceViewTests {
@@ -15,31 +16,34 @@ struct ServiceViewTests {
                 CommandReport(
                     state: .backingOff, since: .zero, exits: 1, lastStatus: 3,
                     nextTry: .milliseconds(90)),
-                ", but its service does not run: exited with status 3, next try in 90 ms"
+                "; the service on peer 1 exited with status 3"
             ),
             (
                 CommandReport(state: .cannotStart, since: .zero, reason: "not found"),
-                ", but its service does not run: cannot start: not found"
+                "; the service on peer 1 cannot start: not found"
             ),
             (
                 CommandReport(state: .failingCheck, process: 8, since: .zero),
-                ", but its service fails its check"
+                "; the service on peer 1 fails its check"
             ),
-            (CommandReport(state: .starting, since: .zero), ""),
+            (
+                CommandReport(state: .starting, since: .zero),
+                "; the service does not run on peer 1 at present"
+            ),
             (CommandReport(state: .running, process: 8, since: .zero), ""),
         ]
         for (report, words) in troubles {
             let view = try changedView { ($0[0].command, $0[0].holdsLease) = (report, true) }
             #expect(
-                view.verdict
-                    == "peer 1 leads term 4\(words); 3 of 3 peers agree; the cluster can lose 1 more peer"
+                view.verdict.summary
+                    == "peer 1 leads term 4; 3 of 3 peers agree; the cluster can lose 1 more peer\(words)"
             )
-            #expect(view.isHealthy == words.isEmpty)
+            #expect(view.verdict.passesCheck == words.isEmpty)
             #expect(view.agreement.leadership != nil, "also where the service does not run")
             let end = try #require(view.table(Paint(isOn: true)).last)
             let colour: Colour =
-                !words.isEmpty ? .bad : report.state == .running ? .good : .doubtful
-            #expect(end == Paint(isOn: true)(view.verdict, colour))
+                words.isEmpty ? .good : .bad
+            #expect(end == Paint(isOn: true)(view.verdict.summary, colour))
         }
     }
 
@@ -48,10 +52,10 @@ struct ServiceViewTests {
         var command = CommandReport(state: .running, since: .seconds(2), exits: 9, lastStatus: 1)
         command.failures = 4
         let view = try changedView { $0[0].command = command }
-        let words = "keeps failing: status 1, 4 times in a row"
+        let words = "keeps failing with status 1, 4 times in a row"
         #expect(view.table(Paint(isOn: false))[1].hasSuffix("  \(words)"))
-        #expect(view.verdict.hasPrefix("peer 1 leads term 4, but its service \(words); "))
-        #expect(!view.isHealthy && view.json.contains(#""failures":4"#))
+        #expect(view.verdict.summary.hasSuffix("; the service on peer 1 \(words)"))
+        #expect(view.verdict.colour == .bad && view.json.contains(#""failures":4"#))
     }
 
     @Test("a failed clean-up is in the table, the verdict and the JSON, and fails the check")
@@ -61,14 +65,13 @@ struct ServiceViewTests {
         let view = try changedView { $0[1].command = command }
         #expect(view.table(Paint(isOn: false))[2].hasSuffix("  idle; the clean-up took too long"))
         #expect(
-            view.verdict.hasSuffix("; the clean-up has failed on peer 2, and is being repeated"))
+            view.verdict.summary.hasSuffix(
+                "; the clean-up on peer 2 took too long, and is being repeated"))
         #expect(view.json.contains(#""cleanup":"took too long""#))
-        var checklist = Checklist()
-        checklist.add(view.peers[1], roundTrip: nil, unknown: nil)
-        #expect(!checklist.isGood)
+        #expect(view.verdict.severity == .fault)
     }
 
-    @Test("followers that could not start the service are named, and the cluster is healthy")
+    @Test("followers that could not start the service are named")
     func serviceElsewhere() throws {
         let view = try changedView { reports in
             for place in 1...2 {
@@ -77,11 +80,11 @@ struct ServiceViewTests {
             }
         }
         #expect(
-            view.verdict.hasSuffix(
-                "; peers 2 and 3 could not start the service; no other peer can start the service: "
-                    + "correct what their logs name, then try one with raftctl transfer"
+            view.verdict.description.hasSuffix(
+                "; no other peer can start the service, because it fails on peers 2 and 3: "
+                    + "correct what the log there names, then try it with raftctl transfer"
             ))
-        #expect(view.isHealthy)
+        #expect(view.verdict.colour == .doubtful)
     }
 
     @Test("a guarded command has a column, and an object in the JSON")
@@ -113,9 +116,9 @@ struct ServiceViewTests {
             let lines = view.table(Paint(isOn: false))
             #expect(lines[1].hasSuffix("  \(state.rawValue): \(words)"))
             #expect(
-                view.verdict.hasPrefix(
-                    "peer 1 leads term 4, but its service does not run: \(words)"))
-            #expect(!view.isHealthy)
+                view.verdict.summary.hasSuffix(
+                    "; the service on peer 1 does not run, because \(words)"))
+            #expect(view.verdict.colour == .bad)
         }
     }
 

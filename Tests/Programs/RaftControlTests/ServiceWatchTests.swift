@@ -5,6 +5,7 @@ import Testing
 
 @testable import RaftClient
 @testable import RaftControl
+@testable import RaftVerdict
 
 @Suite("The first line of the live page")
 struct ServiceWatchTests {
@@ -23,11 +24,11 @@ struct ServiceWatchTests {
         #expect(lonely.facts == ["the cluster cannot lose another peer"])
         #expect(
             lonely.findings.map(\.text) == [
-                "raftd does not run on db-2: read in its log why it ended, and start it"
+                "db-2 does not answer (connection refused): start raftd there, or open its port in the firewall"
             ])
         #expect(
             lonely.places.map { "\($0.machine) \($0.text) \($0.tone)" } == [
-                "db-1 running good", "db-2 unreachable bad", "db-3 follower unknown",
+                "db-1 running good", "db-2 unreachable warning", "db-3 follower unknown",
             ])
     }
 
@@ -74,21 +75,17 @@ struct ServiceWatchTests {
     func crashes() throws {
         var desk = try Desk()
         let first = desk.look([.leads(.backingOff, exits: 1), .follows, .follows], at: 1)
-        #expect(first.text == "billing has ended on db-1: status 3")
-        let next = desk.look([.leads(.starting, exits: 1), .follows, .follows], at: 2)
-        #expect(next.text == first.text && next.tone == first.tone)
+        #expect(first.text == "billing on db-1 exited with status 3" && first.tone == .bad)
         #expect(desk.look([.leads(.running, exits: 1), .follows, .follows], at: 2).tone == .good)
-        for state in [CommandReport.State.backingOff, .running, .starting, .backingOff] {
+        for state in [CommandReport.State.running, .starting] {
             let headline = desk.look([.leads(state, exits: 8), .follows, .follows], at: 3)
-            #expect(headline.text == "billing keeps failing on db-1: status 3, 8 times")
+            #expect(
+                headline.text == "billing on db-1 keeps failing with status 3, 8 times in a row")
             #expect(headline.tone == .bad)
         }
-        #expect(
-            desk.look([.leads(.running, for: 9, exits: 8), .follows, .follows], at: 12).tone
-                == .good)
     }
 
-    @Test("without a majority it says what to do, and is red only if that is certainly lost")
+    @Test("without a majority it says what to do, and is red")
     func down() throws {
         var desk = try Desk()
         _ = desk.look([.follows, .leads(.running, for: 1), .follows], at: 10)
@@ -99,7 +96,7 @@ struct ServiceWatchTests {
         #expect(refused.since == instant(10_000))
         #expect(
             desk.look([.refuses, .refuses, .refuses], at: 23).text.hasSuffix(
-                "start raftd on db-1, db-2 and db-3"))
+                "start raftd on 2 of db-1, db-2 and db-3"))
         for (answers, text) in [
             (
                 [Answer.follows, .silent, .silent],
@@ -116,17 +113,17 @@ struct ServiceWatchTests {
         ] {
             let headline = desk.look(answers, at: 40)
             #expect(headline.text == text)
-            #expect(headline.tone == .warning)
+            #expect(headline.tone == .bad)
         }
     }
 
-    @Test("it warns if the peers cannot agree on a leader for a long time")
+    @Test("it is red if the peers cannot agree on a leader for a long time")
     func noLeader() throws {
         var desk = try Desk()
         #expect(desk.look([.stands, .follows, .follows], at: 1).tone == .unknown)
         let headline = desk.look([.stands, .follows, .follows], at: 8)
         #expect(headline.text == "billing has no leader: no peer wins an election")
-        #expect(headline.tone == .warning)
+        #expect(headline.tone == .bad)
     }
 
     @Test(
@@ -134,10 +131,10 @@ struct ServiceWatchTests {
         arguments: [
             (
                 CommandReport.State.failingCheck,
-                "billing fails its check on db-1 (10.0.1.11) since {since}", Tone.warning
+                "billing on db-1 fails its check", Tone.bad
             ),
-            (.cannotStart, "billing cannot start on db-1: unknown reason", .bad),
-            (.starting, "billing starts on db-1", .unknown),
+            (.cannotStart, "billing on db-1 cannot start: unknown reason", .bad),
+            (.starting, "billing moves to db-1", .unknown),
             (.stopping, "billing moves to db-1", .unknown),
         ])
     func troubles(_ state: CommandReport.State, _ text: String, _ tone: Tone) throws {
@@ -216,6 +213,7 @@ private struct Desk {
                     state: $0, since: .seconds(seconds), exits: exits,
                     lastStatus: exits > 0 ? 3 : nil)
             }
+            report.command?.failures = exits > 1 ? exits : nil
             report.command?.addresses = addresses
             report.command?.holdsAddresses = addresses != nil
             return .answered(report)

@@ -5,6 +5,7 @@ import RaftPOSIX
 import Raft
 import RaftClient
 import RaftConfiguration
+import RaftVerdict
 import RaftWire
 import Testing
 
@@ -144,7 +145,9 @@ struct ServicesTests {
             lines(follower(3, of: 2))
                 == ["SERVICE  db1      db2      db3", "mail     drained  running  follower"])
         #expect(lines(nil)[1] == "mail     drained  running  unreachable")
-        #expect(lines(nil).last?.hasPrefix("mail: peer 2 leads term 4; 2 of 3 peers agree") == true)
+        #expect(
+            lines(nil).last?.hasPrefix("mail: peer 2 leads term 4 on db2; 2 of 3 peers agree")
+                == true)
     }
 
     @Test("a machine can go only if it does not lead, and the others are a majority that votes")

@@ -25,20 +25,21 @@ struct StandbyViewTests {
 
     @Test("the verdict warns if the leader is warming, or if no other peer is ready")
     func warnings() throws {
-        #expect(try view([.answered, .ready, .warming]).warnings == [])
+        #expect(try view([.answered, .ready, .warming]).texts == [])
         #expect(
-            try view([.answered, .warming, .warming]).warnings
-                == ["no standby is ready to take over"])
+            try view([.answered, .warming, .warming]).texts
+                == ["no standby is ready to take over: wait"])
         #expect(
-            try view([.warming, .warming, .warming]).warnings
-                == ["the service does not work yet: its standby on peer 1 is warming"])
+            try view([.warming, .warming, .warming]).texts
+                == ["the service does not work yet, because its standby on peer 1 is warming: wait"]
+        )
     }
 
     @Test("check names the peers without --standby, if others have it")
     func mixed() throws {
-        #expect(try view([nil, nil, nil]).mixedStandbys == nil)
-        #expect(try view([.answered, .ready, .warming]).mixedStandbys == nil)
+        #expect(try view([nil, nil, nil]).codes == [])
+        #expect(try view([.answered, .ready, .warming]).codes == [])
         #expect(
-            try view([.answered, nil, .ready]).mixedStandbys?.text.contains("on peer 2,") == true)
+            try view([.answered, nil, .ready]).texts.first?.contains("on peer 2,") == true)
     }
 }

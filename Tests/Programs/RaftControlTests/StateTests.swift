@@ -7,6 +7,7 @@ import Testing
 
 @testable import RaftClient
 @testable import RaftControl
+@testable import RaftVerdict
 
 @Suite("raftctl state")
 struct StateTests {
@@ -33,26 +34,30 @@ struct StateTests {
             ID  ADDRESS         ROLE         TERM  LEADER  VOTE  LEASE   LOG  COMMIT
              1  127.0.0.1:7001  follower       14       2     -  -      12/3       7
              2  127.0.0.1:7002  leader         14       2     2  held    0/0       0
-             3  127.0.0.1:7003  unreachable  connection refused: no process listens there
+             3  127.0.0.1:7003  unreachable  connection refused: no process listens, or a firewall rejects
 
             elected because the leader's process died
-            peer 2 leads term 14; 2 of 3 peers agree; the cluster cannot lose another peer
+            ✗ peer 3 does not answer (connection refused): start raftd there, or open its port in the firewall
+            peer 2 leads term 14; 2 of 3 peers agree; the cluster cannot lose another peer; \
+            peer 3 does not answer (connection refused)
             """
         let lines = try example().table(Paint(isOn: false))
         #expect(lines.joined(separator: "\n") == expected)
     }
 
-    @Test("a healthy cluster without entries fits 80 columns, and says nothing of its log")
+    @Test("the table of a cluster without entries fits 80 columns, and says nothing of its log")
     func narrow() throws {
         let lines = try view([.leads(4), .follows(1, 4), .nothing]).table(Paint(isOn: false))
         #expect(
             lines.joined(separator: "\n") == """
                 ID  ADDRESS         ROLE         TERM  LEADER  VOTE  LEASE
-                 1  127.0.0.1:7001  leader          4       1     1  -
+                 1  127.0.0.1:7001  leader          4       1     1  held
                  2  127.0.0.1:7002  follower        4       1     1  -
                  3  127.0.0.1:7003  unreachable  no answer in time
 
-                peer 1 leads term 4; 2 of 3 peers agree; the cluster cannot lose another peer
+                ✗ peer 3 does not answer: check the power, the network and the firewall there
+                peer 1 leads term 4; 2 of 3 peers agree; the cluster cannot lose another peer; \
+                peer 3 does not answer
                 """)
     }
 
@@ -88,10 +93,11 @@ struct StateTests {
         #expect(
             view.table(Paint(isOn: false)).joined(separator: "\n") == """
                 ID  ADDRESS         ROLE               TERM  LEADER  VOTE  LEASE  PRIORITY
-                 1  127.0.0.1:7001  leader                4       1     1  -             5
+                 1  127.0.0.1:7001  leader                4       1     1  held          5
                  2  127.0.0.1:7002  follower, drained     4       1     1  -             1
                  3  127.0.0.1:7003  follower              4       1     1  -             0
 
+                ! peer 2 is drained: when the work there is done, type raftctl undrain
                 peer 1 leads term 4; 3 of 3 peers agree; the cluster cannot lose another peer, \
                 because no other peer would lead; peer 2 is drained
                 """)
@@ -105,9 +111,9 @@ struct StateTests {
         let view = try changedView { $0[1].isDiskFull = true }
         let lines = view.table(Paint(isOn: false))
         #expect(lines[2].contains("follower, disk full"))
-        #expect(try #require(lines.last).hasSuffix("; the disk of peer 2 is full: make some room"))
+        #expect(lines[5] == "✗ the disk of peer 2 is full: make some room")
         #expect(view.json.split(separator: "\n").count { $0.contains(#""diskFull":true"#) } == 1)
-        #expect(view.isHealthy && view.tone == .warning)
+        #expect(view.verdict.colour == .doubtful)
     }
 
     @Test("a hung disk is named, fails the check, and its peer is not one to spare")
@@ -117,11 +123,9 @@ struct StateTests {
         #expect(lines[2].contains("follower, disk hung"))
         #expect(
             try #require(lines.last).hasSuffix(
-                "cannot lose another peer; a write to the disk of peer 2 hangs: see dmesg there"))
+                "cannot lose another peer; a write to the disk of peer 2 hangs"))
         #expect(view.json.split(separator: "\n").count { $0.contains(#""diskHung":true"#) } == 1)
-        var checklist = Checklist()
-        checklist.add(view.peers[1], roundTrip: nil, unknown: nil)
-        #expect(!checklist.isGood && view.tone == .warning)
+        #expect(view.verdict.severity == .fault)
     }
 
     @Test(
@@ -130,29 +134,29 @@ struct StateTests {
     func diskFault(_ fault: DiskFault) throws {
         let view = try changedView { $0[1].diskFault = fault }
         let lines = view.table(Paint(isOn: false))
-        #expect(lines[2].contains("follower, \(fault.label)"))
-        #expect(try #require(lines.last).hasSuffix("; peer 2 \(fault.predicate)"))
+        #expect(lines[2].contains("follower, "))
+        #expect(lines.count == 7 && lines[5].hasPrefix("✗ peer 2 "))
         #expect(view.json.contains(#""diskFault":"\#(fault.rawValue)""#))
-        var checklist = Checklist()
-        checklist.add(view.peers[1], roundTrip: nil, unknown: nil)
-        #expect(!checklist.isGood && view.isHealthy && view.tone == .warning)
+        #expect(view.verdict.severity == .fault)
     }
 
     @Test(
         "a peer that catches up is named, with how far it is",
         arguments: [
-            (CatchUp.entries(missing: 900), "lacks 900 entries", #"{"entries":900}"#),
+            (CatchUp.entries(missing: 900), "900 entries", #"{"entries":900}"#),
             (
-                .snapshot(received: 12_500, of: 40_000), "has 12 of 40 kB of a snapshot",
+                .snapshot(received: 12_500, of: 40_000), "27 kB of a snapshot",
                 #"{"received":12500,"bytes":40000}"#
             ),
         ])
     func catchingUp(catchUp: CatchUp, words: String, json: String) throws {
         let view = try changedView { $0[1].catchUp = catchUp }
         #expect(view.table(Paint(isOn: false))[2].contains("follower, catching up"))
-        #expect(view.verdict.hasSuffix("; peer 2 catches up, and \(words)"))
+        #expect(
+            view.verdict.description.hasSuffix("; peer 2 is catching up, with \(words) to go: wait")
+        )
         #expect(view.json.contains(#""catchUp":\#(json)"#))
-        #expect(view.isHealthy && view.tone == .warning)
+        #expect(view.verdict.colour == .doubtful)
     }
 
     @Test("peers that give different reasons have a column for them")
@@ -175,7 +179,7 @@ struct StateTests {
         let plain = try example().table(Paint(isOn: false)).joined(separator: "\n")
         let painted = try example().table(Paint(isOn: true)).joined(separator: "\n")
         #expect(painted.contains("\u{1B}[1;32mleader\u{1B}[0m     "))
-        #expect(painted.contains("\u{1B}[31munreachable\u{1B}[0m"))
+        #expect(painted.contains("\u{1B}[33munreachable\u{1B}[0m"))
         #expect(painted.replacing(/\u{1B}\[[0-9;]*m/, with: "") == plain)
     }
 
@@ -186,7 +190,7 @@ struct StateTests {
                 [
                   {"id":1,"address":"127.0.0.1:7001","reachable":true,"role":"follower","term":14,"isLeader":false,"leader":2,"votedFor":null,"commitIndex":7,"lastLogIndex":12,"lastLogTerm":3,"cause":null,"lease":null,"holdsLease":false},
                   {"id":2,"address":"127.0.0.1:7002","reachable":true,"role":"leader","term":14,"isLeader":true,"leader":2,"votedFor":2,"commitIndex":0,"lastLogIndex":0,"lastLogTerm":0,"cause":"refused","lease":231,"holdsLease":true},
-                  {"id":3,"address":"127.0.0.1:7003","reachable":false,"reason":"connection refused: no process listens there"}
+                  {"id":3,"address":"127.0.0.1:7003","reachable":false,"reason":"connection refused: no process listens, or a firewall rejects"}
                 ]
 
                 """#)

@@ -7,14 +7,15 @@ import RaftWire
 import Testing
 
 @testable import RaftControl
+@testable import RaftVerdict
 
 @Suite("raftctl says what is wrong with the store, and with its text")
 struct StoreTroubleTests {
     @Test(
         "check warns of a store with little room, and fails if it is full",
         arguments: [
-            (3_700_000, nil), (3_800_000, "! the store has little room left: 3800000 of 4194304"),
-            (4_190_000, "✗ the store is full: 4190000 of 4194304 bytes are used by 7 keys; make"),
+            (3_700_000, nil), (3_800_000, "! the store has little room left (3800000 of 4194304"),
+            (4_190_000, "✗ the store is full (4190000 of 4194304 bytes are used by 7 keys): make"),
         ] as [(UInt64, String?)])
     func full(bytes: UInt64, line: String?) throws {
         let view = try changedView { reports in
@@ -23,17 +24,18 @@ struct StoreTroubleTests {
             reports[1].store = StoreReport(
                 revision: LogIndex(1), keys: 7, bytes: 1 << 22, logBytes: 0)
         }
-        var checklist = Checklist()
-        checklist.add(storeOf: view)
+        let lines = view.verdict.lines(Paint(isOn: false)).dropLast()
+        #expect(lines.map { String($0.prefix(line?.count ?? 0)) } == (line.map { [$0] } ?? []))
+        #expect(view.verdict.passesCheck == (line?.first != "✗"))
+        let colour: Colour = line == nil ? .good : .doubtful
         #expect(
-            checklist.lines.map { String($0.prefix(line?.count ?? 0)) } == (line.map { [$0] } ?? [])
-        )
-        #expect(view.verdict.contains("the store is full") == !checklist.isGood)
+            view.table(Paint(isOn: true)).last == Paint(isOn: true)(view.verdict.summary, colour))
+        #expect(view.toldVerdict.contains(#""tone":"\#(colour.tone)""#))
     }
 
     @Test("if the disks of a majority are full, check and the errors name them")
     func disks() throws {
-        #expect(try changedView { $0[1].isDiskFull = true }.stalledStore == nil)
+        #expect(try changedView { $0[1].isDiskFull = true }.verdict.stalledStore == nil)
         let peers = try FakePeers()
         defer { peers.end() }
         peers.change { ($0.hasStore, $0.fullDisks) = (false, [1, 3]) }
@@ -41,7 +43,8 @@ struct StoreTroubleTests {
             "the store waits until a majority can save entries, and the disks of peers 1 and 3 are "
             + "full: make some room"
         #expect(peers.run("get a --timeout 100").error == "no answer within 100 ms: \(cause)")
-        #expect(peers.run("check --timeout 20s").text.contains("✗ \(cause)\n"))
+        #expect(
+            peers.run("check --timeout 20s").text.contains("✗ the store waits until a majority"))
         peers.change { ($0.hasStore, $0.isMute) = (true, true) }
         #expect(peers.run("put a 1 --timeout 1000").error.hasSuffix(cause))
     }

@@ -5,6 +5,7 @@ import Testing
 
 @testable import RaftClient
 @testable import RaftControl
+@testable import RaftVerdict
 
 @Suite("The verdict of raftctl state")
 struct VerdictTests {
@@ -17,7 +18,8 @@ struct VerdictTests {
             ),
             (
                 [.nothing, .leads(4), .follows(2, 4)],
-                "peer 2 leads term 4; 2 of 3 peers agree; the cluster cannot lose another peer"
+                "peer 2 leads term 4; 2 of 3 peers agree; the cluster cannot lose another peer; "
+                    + "peer 1 does not answer: check the power, the network and the firewall there"
             ),
             (
                 [.leads(4), .follows(1, 4), .follows(1, 4), .follows(1, 4), .follows(1, 4)],
@@ -29,57 +31,48 @@ struct VerdictTests {
             ),
             (
                 [.leads(4), .follows(1, 4), .nothing, .refuses],
-                "no agreed leader: only 2 of 4 peers answer; a majority is 3; start the others "
-                    + "as they were started before; if it runs, peer 3 may be in another cluster "
-                    + "than \"demo\""
+                "no agreed leader: only 2 of 4 peers answer: bring back peer 3 or peer 4"
             ),
             (
-                [.leads(4), .nothing, .nothing],
-                "no agreed leader: only 1 of 3 peers answers; a majority is 2; start the others "
-                    + "as they were started before; if they run, peers 2 and 3 may be in another "
-                    + "cluster than \"demo\""
+                [.leads(4), .nothing, .nothing, .nothing],
+                "no agreed leader: only 1 of 4 peers answers: bring back 2 of peers 2, 3 and 4"
             ),
             (
                 [.nothing, .refuses, .nothing],
-                "no agreed leader: none of the 3 peers answer; start them as "
-                    + "they were started before, or try a longer --timeout"
+                "no agreed leader: none of the 3 peers answer: start them"
             ),
             (
                 [.nothing, .nothing],
-                "no agreed leader: none of the 2 peers answer; are they in cluster \"demo\", as "
-                    + "this file says? Peers of another cluster do not answer. Start them, or try a "
-                    + "longer --timeout"
+                "no agreed leader: none of the 2 peers answer: start them; if they run, check that "
+                    + "they are in cluster \"demo\", or try a longer --timeout"
             ),
             (
                 [.refuses],
-                "no agreed leader: the only peer does not answer; start them as "
-                    + "they were started before, or try a longer --timeout"
+                "no agreed leader: the only peer does not answer: start it"
             ),
             (
                 [.nothing, .follows(1, 4), .follows(1, 4)],
-                "no agreed leader: peer 1 leads term 4, say the others, but does not answer; wait "
-                    + "for another with raftctl wait --not 1"
+                "no agreed leader: peer 1 leads term 4, say the others, but does not answer: "
+                    + "wait for an election with raftctl wait --not 1"
             ),
             (
                 [.follows(nil, 4), .follows(1, 4), .follows(1, 4)],
                 "no agreed leader: peer 1 leads term 4, say the others, but it is a follower in "
-                    + "term 4; wait for an election with raftctl wait"
+                    + "term 4: wait for an election with raftctl wait"
             ),
             (
                 [.follows(nil, 4), .stands(5), .nothing],
-                "no agreed leader: 2 of 3 peers answer, but none knows a leader; wait for an "
-                    + "election with raftctl wait"
+                "no agreed leader: no peer that answers knows a leader: wait for an election with raftctl wait"
             ),
             (
                 [.leads(4), .leads(5), .nothing],
-                "no agreed leader: the peers disagree (peer 1 leads term 4; peer 2 leads term 5); "
-                    + "wait until a majority agrees with raftctl wait"
+                "no agreed leader: the peers disagree (peer 1 leads term 4; peer 2 leads term 5): "
+                    + "wait for an election with raftctl wait"
             ),
             (
                 [.leads(4), .leads(4), .follows(1, 4)],
-                "no agreed leader: peers 1 and 2 lead term 4 at the same time: datagrams were "
-                    + "forged, or votes forgotten; restart all of them but one, and sign datagrams "
-                    + "(raftctl keygen)"
+                "no agreed leader: peers 1 and 2 lead term 4 at the same time, after forged datagrams "
+                    + "or lost votes: restart all of them but one, and sign datagrams (raftctl keygen)"
             ),
             (
                 [.follows(nil, Term.last.number), .follows(nil, 4), .follows(nil, 4)],
@@ -88,7 +81,7 @@ struct VerdictTests {
             ),
         ])
     func verdict(_ says: [Saying], _ verdict: String) throws {
-        #expect(try view(says).verdict == verdict)
+        #expect(try view(says).verdict.description == verdict)
     }
 
     @Test("if too few peers answer, it says how long they had")
@@ -96,7 +89,8 @@ struct VerdictTests {
         var view = try view([.refuses, .refuses])
         view.patience = .milliseconds(5)
         #expect(
-            view.verdict.hasPrefix("no agreed leader: none of the 2 peers answer within 5 ms; "))
+            view.verdict.description.hasPrefix(
+                "no agreed leader: none of the 2 peers answer within 5 ms: "))
     }
 
     @Test("a peer that may not vote yet is named, and does not count as a spare")
@@ -106,10 +100,10 @@ struct VerdictTests {
             reports[2].mayVote = false
         }
         #expect(
-            view.verdict
+            view.verdict.description
                 == "peer 1 leads term 4; 3 of 3 peers agree; the cluster cannot lose another peer; "
-                + "peer 3 may not vote yet")
-        #expect(view.isHealthy)
+                + "peer 3 may not vote yet: wait")
+        #expect(view.verdict.colour == .doubtful)
         #expect(view.table(Paint(isOn: false))[3].contains("follower, no vote yet"))
     }
 
@@ -121,10 +115,10 @@ struct VerdictTests {
             reports[2].awaitedPeers = [NodeID(2)]
         }
         #expect(
-            view.verdict
-                == "peer 1 leads term 4; 3 of 3 peers agree; the cluster cannot lose another peer; "
-                + "peer 2 may not vote yet: waits for peers 1 and 3; "
-                + "peer 3 may not vote yet: waits for peer 2")
+            view.texts == [
+                "peer 2 may not vote yet: wait for peers 1 and 3",
+                "peer 3 may not vote yet: wait for peer 2",
+            ])
     }
 
     @Test("a cluster whose peers differ in ids or timing is unhealthy, even with a leader")
@@ -134,33 +128,26 @@ struct VerdictTests {
                 reports[index].configuration = Self.digest(1...(index == 1 ? 5 : 3))
             }
         }
-        #expect(!other.isHealthy)
-        #expect(
-            other.verdict.hasSuffix(
-                "; peer 2 has other ids or timing in cluster.json than the others: give "
-                    + "all peers the same file"))
+        #expect(other.verdict.findings == [Finding(.awaitsReload, [NodeID(2)])])
         let moved = try changedView { reports in
             for index in 0...2 {
                 reports[index].configuration = Self.digest(1...3, index == 1 ? ["moved"] : [])
             }
         }
-        #expect(moved.isHealthy)
-        #expect(
-            moved.verdict.hasSuffix(
-                "; peer 2 has a different cluster.json, but the same ids and timing"))
+        #expect(moved.verdict.findings == [Finding(.otherLayout, [NodeID(2)])])
     }
 
     @Test(
         "if only drained peers and witnesses are left, it says so",
         arguments: [
-            ([false, false], [0, 0], "only peers of priority 0 are left: there is no leader"),
-            ([true, true], [1, 1], "all peers that answer are drained: there is no leader"),
+            ([false, false], [0, 0], "only peers of priority 0 are left: start"),
+            ([true, true], [1, 1], "all peers that answer are drained: start"),
             (
                 [true, false], [1, 0],
-                "only peers that are drained or of priority 0 are left: there is no leader"
+                "all peers that answer are drained or of priority 0: start"
             ),
-            ([true, false], [1, 1], "2 of 3 peers answer, but none knows a leader"),
-            ([false, false], [1, 0], "2 of 3 peers answer, but none knows a leader"),
+            ([true, false], [1, 1], "no peer that answers knows a leader"),
+            ([false, false], [1, 0], "no peer that answers knows a leader"),
         ])
     func nobodyWould(drained: [Bool], priorities: [Int], words: String) throws {
         for leader in [nil, UInt64(3)] {
@@ -175,10 +162,12 @@ struct VerdictTests {
                 peers: zip(try cluster(of: 3).peers, statuses).map {
                     PeerView(peer: $0, status: $1)
                 })
-            #expect(!view.isHealthy)
-            let isAboutPeers = words.hasSuffix("there is no leader")
+            #expect(view.verdict.colour == .bad)
+            let isAboutPeers = !words.hasSuffix("knows a leader")
             guard leader == nil || isAboutPeers else { continue }
-            #expect(view.verdict.hasPrefix("no agreed leader: " + words), "\(view.verdict)")
+            #expect(
+                view.verdict.description.hasPrefix("no agreed leader: " + words),
+                "\(view.verdict.description)")
         }
     }
 
@@ -201,7 +190,7 @@ struct VerdictTests {
             return PeerView(
                 peer: peer.peer, status: report.map { .answered($0) } ?? .unreachable(.noAnswer))
         }
-        let verdict = ClusterView(cluster: "demo", peers: peers).verdict
+        let verdict = ClusterView(cluster: "demo", peers: peers).verdict.summary
         #expect(verdict.contains("peers agree; the cluster \(words)"), "\(verdict)")
         #expect(verdict.split(separator: "; ")[2] == "the cluster \(words)")
     }
@@ -214,20 +203,11 @@ struct VerdictTests {
             }
             return ClusterView(cluster: "demo", peers: view.peers, configuration: own)
         }
-        let words = "; this machine's cluster.json differs from the peers'"
-        for own in [nil, Self.digest(1...3)] {
-            #expect(try seen(by: own).isHealthy)
-            #expect(try !seen(by: own).verdict.contains("cluster.json"))
-        }
+        for own in [nil, Self.digest(1...3)] { #expect(try seen(by: own).codes == []) }
         let old = try seen(by: Self.digest(1...5))
-        #expect(!old.isHealthy)
-        #expect(old.agreement.leadership != nil, "that is for the peers to say, not for this file")
-        #expect(
-            old.verdict.hasSuffix(
-                words + " in ids or timing: copy theirs, or reload them if this one is new"))
-        let moved = try seen(by: Self.digest(1...3, ["moved"]))
-        #expect(moved.isHealthy)
-        #expect(moved.verdict.hasSuffix(words + ", but not in ids or timing"))
+        #expect(old.codes == [.awaitsReload])
+        #expect(old.verdict.hasOneLeader, "that is for the peers to say, not for this file")
+        #expect(try seen(by: Self.digest(1...3, ["moved"])).codes == [.otherLayout])
     }
 
     @Test("if no peer answers a client that signs, its key may be the reason")
@@ -237,8 +217,8 @@ struct VerdictTests {
         let configuration = try ClusterConfiguration(json: Array(file.utf8), fileName: "file")
         let query = PeerQuery(of: 1, .state, .once, sequence: 1, at: .zero)
         #expect(
-            query.view(of: configuration, at: .zero).verdict.hasSuffix(
-                "Nor do they if this machine has another key. Start them, or try a longer --timeout"
+            query.view(of: configuration, at: .zero).verdict.description.hasSuffix(
+                "with this machine's key, or try a longer --timeout"
             ))
     }
 

@@ -85,10 +85,10 @@ struct ParsingTests {
     }
 
     @Test(
-        "an optional value is a following number, or comes after an equals sign",
+        "an optional value is a following number or name, or comes after an equals sign",
         arguments: [
             ("paint --here", ""), ("paint --here 0", "0"), ("paint --here=3", "3"),
-            ("--here paint", ""), ("paint --here --quiet", ""),
+            ("--here paint", ""), ("paint --here db2", "db2"), ("paint --here --quiet", ""),
         ])
     func optional(_ line: String, _ value: String) throws {
         #expect(try parse(line).value(Example.here) == value)

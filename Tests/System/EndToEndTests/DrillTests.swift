@@ -60,7 +60,10 @@ extension RealProcesses {
             }
             let state = try raftctl(cluster, "state")
             #expect(state.exit == .status(0), "a majority is led")
-            #expect(state.output.contains("peer 2 has other ids or timing"))
+            let isTiming = words.here.contains("heartbeat")
+            #expect(
+                state.output.contains(
+                    isTiming ? "peer 2 still needs a restart" : "peer 2 has other ids"))
             #expect(try raftctl(cluster, "check").exit == .status(1))
         }
 
@@ -188,12 +191,14 @@ extension RealProcesses {
             cluster[other].send(.stop)
             try cluster[wiped].start()
             try cluster.waitForLeader(among: [leadership.leader, wiped])
-            let verdict =
-                "2 of 3 peers agree; the cluster cannot lose another peer; the members are changing: that "
-                + "waits, because a majority has not saved the members and the log yet; "
-                + "peer \(wiped) may not vote yet: waits for peer \(other)\n"
-            try cluster.wait(for: verdict, upTo: .seconds(5)) { _ in
-                try raftctl(cluster, "state").output.hasSuffix(verdict) ? true : nil
+            let lines = [
+                "the members are changing (a change waits, because a majority has not saved",
+                "peer \(wiped) may not vote yet: wait for peer \(other)\n",
+                "2 of 3 peers agree; the cluster cannot lose another peer; peer \(other) does not answer\n",
+            ]
+            try cluster.wait(for: "\(lines)", upTo: .seconds(5)) { _ in
+                let state = try raftctl(cluster, "state").output
+                return lines.allSatisfy { state.contains($0) } ? true : nil
             }
             cluster[other].send(.resume)
             try cluster.waitUntilAllMayVote()

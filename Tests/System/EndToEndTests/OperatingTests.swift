@@ -161,8 +161,7 @@ extension RealProcesses {
             #expect(state.exit == .status(1))
             #expect(
                 state.output.hasSuffix(
-                    "no agreed leader: only peers of priority 0 are left: there is no leader; start one "
-                        + "of the others\n"), "\(state.output)")
+                    "no agreed leader: only peers of priority 0 are left\n"), "\(state.output)")
             try cluster[first.leader].start()
             #expect(try cluster.waitForLeader(after: first.term).leader == first.leader)
         }

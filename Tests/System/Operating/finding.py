@@ -114,7 +114,7 @@ def new_ports(stage):
         wait(lambda: stage.expect(3, "metrics").count("raft_term{") == 3, "all peers give their metrics", seconds=5)
         stage.expect(3, "put colour red")
     stage.expect(1, "members", "peer 2 answers only at 10.77.0.2:7001", status=1)
-    stage.expect(1, "check", "peer 2 at 10.77.0.2:7002 answers only at 10.77.0.2:7001", status=1)
+    stage.expect(1, "check", "peer 2 answers only at 10.77.0.2:7001", status=1)
     stage.expect(2, "drain", "peer 2 is drained")
 
 

@@ -111,7 +111,7 @@ class Walk:
         """Waits until all peers agree and the service runs on the leader, and only there."""
         count = len(self.file["peers"])
         agreed = f"; {count} of {count} peers agree; the cluster can lose 1 more peer"
-        wait(lambda: self.verdict().endswith(agreed), f"{agreed}: {self.verdict()}")
+        wait(lambda: agreed in self.verdict() and self.hosts[0].enter("raftctl", "check").returncode == 0, f"{agreed}: {self.verdict()}")
         leader = self.leader()
         wait(lambda: serves(leader), "the service runs on the leader")
         check([host for host in self.hosts if serves(host)] == [leader], "and nowhere else")

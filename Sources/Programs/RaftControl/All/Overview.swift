@@ -2,6 +2,7 @@ internal import RaftJSON
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftVerdict
 internal import RaftWire
 
 /// What runs where: the views of several clusters, by machine.
@@ -36,9 +37,10 @@ struct Overview {
 
     /// What each of the ``machines`` does for a service.
     func cells(of row: Row) -> [Table.Cell] {
-        let places = row.places
+        let (places, verdict) = (row.places, row.view.verdict)
         return machines.map { machine in
-            places.first { $0.machine == machine }?.peer.summary ?? .init("-", .faint)
+            places.first { $0.machine == machine }.map { verdict.cell(of: $0.peer) }
+                ?? .init("-", .faint)
         }
     }
 
@@ -46,45 +48,12 @@ struct Overview {
     func table(_ paint: Paint) -> [String] {
         let cells = rows.map { [Table.Cell($0.service.name)] + self.cells(of: $0) }
         let table = Table(columns: (["SERVICE"] + machines).map { ($0, false) }, rows: cells)
-        let verdicts = rows.filter(\.view.hasTrouble).map { row in
-            paint("\(row.service.name): \(row.view.verdict)", row.view.isHealthy ? .doubtful : .bad)
+        let verdicts = rows.flatMap { row -> [String] in
+            let verdict = row.view.verdict
+            // The table shows a drain.
+            guard verdict.problems.contains(where: { $0.code != .drained }) else { return [] }
+            return verdict.lines(paint, prefix: "\(row.service.name): ")
         }
         return table.lines(paint) + (verdicts.isEmpty ? [] : [""] + verdicts)
-    }
-}
-
-extension ClusterView {
-    /// Whether anything is wrong, apart from a drain, which the table shows.
-    fileprivate var hasTrouble: Bool { changingReports { $0.isDrained = false }.tone != .good }
-}
-
-extension PeerView {
-    /// What the peer does for its service, in a word or two.
-    var summary: Table.Cell {
-        guard let report else { return .init("unreachable", .bad) }
-        let role = report.roleCell
-        guard role.text != report.role.rawValue else { return report.activity }
-        // The role is followed by a comma and a condition, such as "drained".
-        let condition = String(role.text.dropFirst(report.role.rawValue.count + 2))
-        let isIdle = !report.isLeader && report.activity.colour == .faint
-        return .init(isIdle ? condition : "\(report.activity.text), \(condition)", role.colour)
-    }
-}
-
-extension StateReport {
-    fileprivate var activity: Table.Cell {
-        if priority == 0 { return .init("witness", .faint) }
-        guard let command else { return .init(role.rawValue, isLeader ? .good : .faint) }
-        if command.cleanup != nil { return .init("clean-up failed", .bad) }
-        if command.keepsFailing != nil { return .init("keeps failing", .bad) }
-        if let standby = command.standbyCell { return standby }
-        let word = command.state.rawValue
-        return switch command.state {
-        case .idle: .init(word, command.reason == nil ? .faint : .bad)
-        case .backingOff where !isLeader: .init("idle", .faint)
-        case .running: .init(word, command.reason == nil ? .good : .bad)
-        case .starting, .stopping: .init(word, .doubtful)
-        case .backingOff, .cannotStart, .failingCheck: .init(word, .bad)
-        }
     }
 }

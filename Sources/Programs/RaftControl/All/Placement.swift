@@ -1,5 +1,6 @@
 internal import RaftCommandLine
 internal import RaftConfiguration
+internal import RaftVerdict
 
 /// Checks how several clusters share their machines: names, ports and priorities.
 struct Placement {
@@ -40,7 +41,7 @@ struct Placement {
         let name: String
     }
 
-    typealias Finding = (mark: Checklist.Mark, text: String)
+    typealias Line = (mark: Checklist.Mark, text: String)
 
     private let clusters: [Cluster]
 
@@ -51,22 +52,22 @@ struct Placement {
 
     init(_ clusters: [Cluster]) { self.clusters = clusters }
 
-    var findings: [Finding] {
+    var findings: [Line] {
         let found = clashes + piles
         return found.isEmpty ? [(.good, "names, ports and priorities fit together")] : found
     }
 
-    private var clashes: [Finding] {
+    private var clashes: [Line] {
         clusters.indices.flatMap { index in
             clusters[..<index].flatMap { clashes(between: $0, and: clusters[index]) }
         }
     }
 
-    private func clashes(between one: Cluster, and other: Cluster) -> [Finding] {
+    private func clashes(between one: Cluster, and other: Cluster) -> [Line] {
         let (files, name) = (
             "\(one.service.path) and \(other.service.path)", one.service.configuration.cluster
         )
-        var found: [Finding] = []
+        var found: [Line] = []
         if name == other.service.configuration.cluster {
             found.append((.bad, "\(files) both have the name \(name); rename one cluster"))
         }
@@ -82,11 +83,11 @@ struct Placement {
     }
 
     /// For each machine that may fail, the worst pile of services that another order would avoid.
-    private var piles: [Finding] {
+    private var piles: [Line] {
         var machines: [Seat] = []
         for seat in clusters.flatMap(\.seats)
         where !machines.contains(where: { $0.machine == seat.machine }) { machines.append(seat) }
-        let found = machines.compactMap { failed -> Finding? in
+        let found = machines.compactMap { failed -> Line? in
             let candidates = machines.map { ($0.name, pile(on: $0.machine, after: failed.machine)) }
             guard let (target, names) = candidates.max(by: { $0.1.count < $1.1.count }),
                 !names.isEmpty

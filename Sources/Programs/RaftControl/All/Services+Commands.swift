@@ -3,6 +3,7 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftVerdict
 internal import RaftWire
 
 // The commands with `--all`.
@@ -28,15 +29,18 @@ extension Services {
             })
         try context.write(json: overview.json, lines: overview.table(context.console.paint))
         return finish(
-            isGood: overview.rows.allSatisfy { $0.view.hasOneLeader },
+            isGood: overview.rows.allSatisfy { $0.view.verdict.hasOneLeader },
             reporting: outcomes.compactMap(\.problem))
     }
 
     /// Prints what is wrong with each cluster, or else its verdict; then how they fit together.
     private func check(_ context: CommandContext) throws -> ExitStatus {
+        guard !context.isJSON else {
+            throw context.arguments.mistake("check --json is about one cluster: use --cluster")
+        }
         let outcomes = try each(context) { context in
             let client = try context.connect()
-            let checklist = try Command.checklist(client, context)
+            let checklist = try context.check(client).checklist
             return (checklist, client.configuration.peers.indices.map(client.address))
         }
         var checklist = Checklist()
@@ -118,33 +122,23 @@ extension CommandContext {
         let (found, view) = try client.leader(until: .now + timeout) {
             $1.obstacle(toLosing: ids) == nil
         }
-        let drained = ids.sentence("is", "are", "drained") ?? ""
+        let drained = "\(view.machines.names(ids)) \(ids.count == 1 ? "is" : "are") drained"
         guard let found else {
-            throw CommandError("\(drained), but \(view.obstacle(toLosing: ids) ?? view.verdict)")
+            throw CommandError(
+                "\(drained), but \(view.obstacle(toLosing: ids) ?? view.verdict.summary)")
         }
-        return "\(drained); \(found)"
+        return "\(drained); \(view.machines.describe(found))"
     }
 
     /// Waits until the other peers hear each other, and one could take the service over at once.
     private func awaitSuccessor(of ids: [NodeID], _ client: ClusterClient) throws {
-        func examine() throws -> ClusterView {
-            try client.examine(until: .now + timeout / 4) { $0.pathFindings.isEmpty }.view
-        }
-        func obstacle(_ view: ClusterView) -> Finding? {
-            if let cut = view.cutPath(afterLossOf: ids) { return cut }
-            guard let leader = view.agreement.leadership?.leader, ids.contains(leader) else {
-                return nil
-            }
-            let drained = view.changingReports { if ids.contains($0.id) { $0.isDrained = true } }
-            // The leader hands over even to a follower that is catching up, if there is no other.
-            return drained.withoutSuccessor
-                ?? drained.changingReports { $0.catchUp = nil }.withoutSuccessor
-        }
         let patience = waitingByDefault(.seconds(30))
-        // Only a standby that is warming has no remedy but to wait.
-        while let found = obstacle(try examine()) {
-            guard found.remedy == nil, .now < patience.deadline else {
-                throw CommandError("nothing was drained, because \(found.text)")
+        while true {
+            let view = try client.examine(until: .now + timeout / 4) { $0.pathFindings.isEmpty }
+                .view
+            guard let found = view.obstacle(toDraining: ids) else { return }
+            guard found.code == .standbysWarming, .now < patience.deadline else {
+                throw CommandError("nothing was drained, because \(view.verdict.text(of: found))")
             }
             Poll.pause(for: .milliseconds(100))
         }
@@ -152,20 +146,6 @@ extension CommandContext {
 
     fileprivate func undrain(_ ids: [NodeID], _ client: ClusterClient) throws -> String {
         for id in ids { _ = try demand(.undrain, of: id, client) }
-        return "\(ids.asPeers) may lead"
-    }
-}
-
-extension ClusterView {
-    /// Why the cluster cannot do without these peers; `nil` if it can.
-    func obstacle(toLosing ids: [NodeID]) -> String? {
-        guard let leader = agreement.leadership?.leader else { return "there is \(verdict)" }
-        guard !ids.contains(leader) else { return "this machine still leads; see raftctl state" }
-        let others = peers.filter { !ids.contains($0.id) }.map { peer in
-            obstacleToVoting(of: peer).map { " (peer \(peer.id): \($0))" }
-        }
-        guard others.count(where: { $0 == nil }) < quorum else { return nil }
-        return "the cluster has no majority without this machine"
-            + others.compactMap(\.self).joined()
+        return "\(Machines(client.configuration).names(ids)) may lead"
     }
 }

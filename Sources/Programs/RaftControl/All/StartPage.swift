@@ -3,6 +3,7 @@ internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
 internal import RaftPage
+internal import RaftVerdict
 internal import RaftWire
 
 /// The paths of `raftctl serve --all` that are about all clusters: `/`, `/state` and `/metrics`.

@@ -4,6 +4,7 @@ internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
 internal import RaftGuard
+internal import RaftVerdict
 internal import RaftWire
 
 extension Command {
@@ -16,133 +17,90 @@ extension Command {
                 long datagrams and fit the timing, and whether the store has room.
                 It also checks whether the service runs, and whether it could move if its machine
                 were lost. Exits with 0 if everything is in order. A small cluster, a drain and a
-                coming upgrade are only warnings.
+                coming upgrade are only warnings. Each finding has a line with its next step, and the
+                last line names the worst.
 
                 With --all, it also looks for clusters with the same name or port, and for priorities that
                 pile the services on one machine if another fails.
                 """,
-            flags: [.all], excluding: [.json], examples: ["raftctl check --timeout 2000"])
+            flags: [.all], examples: ["raftctl check --timeout 2000", "raftctl check --json"])
     ) { context in
-        let checklist = try Command.checklist(context.connect(), context)
-        try context.console.write(lines: checklist.lines)
-        return checklist.isGood ? .done : .no
-    }
-
-    /// Checks one cluster; the last line is the verdict.
-    static func checklist(_ client: ClusterClient, _ context: CommandContext) throws -> Checklist {
-        var checklist = Checklist()
-        checklist.add(
-            client.configuration, at: context.configurationPath,
-            keyFile: context.arguments.value(.keyFile) ?? client.configuration.keyFile)
-        try client.resolveNames(until: context.deadline)
-        for problem in client.addressProblems { checklist.add(.bad, problem) }
-        var (view, roundTrips) = try client.examine(
-            until: .now + context.timeout, isGood: \.isSettled)
-        try client.addWait(to: &view, until: .now + context.timeout)
-        let unknown = client.configuration.peers.indices.map(client.lookupProblem)
-        view.patience = context.timeout
-        for (index, peer) in view.peers.enumerated() {
-            if peer.report != nil, let other = client.otherAddress(ofPeerAt: index) {
-                checklist.add(peer, answeringAt: other)
-            } else {
-                checklist.add(peer, roundTrip: roundTrips[index], unknown: unknown[index])
-            }
-        }
-        // Ten attempts at least, so that random losses do not look like a narrow path.
-        let narrow = try client.peersBehindNarrowPath(
-            among: view.peers.indices.filter { view.peers[$0].report != nil },
-            patience: max(context.timeout, .seconds(1)))
-        for index in narrow { checklist.add(narrowPathTo: view.peers[index]) }
-        checklist.add(
-            roundTrips: roundTrips.compactMap(\.self), client.configuration.timing, in: view
-        )
-        checklist.add(storeOf: view)
-        for finding in view.findings where finding.isSummarized && finding.severity == .advice {
-            checklist.add(.doubtful, finding.text)
-        }
-        // The rows of `raftctl state` show these, so its last line does not.
-        for finding in view.findings where !finding.isSummarized && finding.severity == .fault {
-            guard finding.peers.contains(where: { view.report(of: $0) != nil }) else { continue }
-            checklist.add(.bad, finding.text)
-        }
-        checklist.add(
-            !view.isSound ? .bad : view.warnings.isEmpty ? .good : .doubtful, view.verdict)
-        return checklist
+        let (verdict, checklist) = try context.check(context.connect())
+        try context.write(json: verdict.json + "\n", lines: checklist.lines)
+        return verdict.passesCheck ? .done : .no
     }
 }
 
-extension Checklist {
-    fileprivate mutating func add(
-        _ configuration: ClusterConfiguration, at path: String, keyFile: String?
-    ) {
-        let peers = counted(configuration.peers.count, "peer")
-        add(.good, "\(path.printable): cluster \(configuration.cluster), \(peers)")
-        for sentence in configuration.summary { add(.good, sentence) }
-        for objection in configuration.objections { add(.bad, objection) }
-        if let advice = configuration.unsignedAdvice(keyFile: keyFile) { add(.doubtful, advice) }
-        if let advice = configuration.membership.evenNumberAdvice { add(.doubtful, advice) }
-        if configuration.peers.count == 1 {
-            add(.doubtful, "a single peer survives no failure; three peers survive one")
+extension CommandContext {
+    /// Checks one cluster. The list has what is in order, then the findings, then the summary.
+    func check(_ client: ClusterClient) throws -> (verdict: Verdict, checklist: Checklist) {
+        let file = client.configuration
+        try client.resolveNames(until: deadline)
+        var found =
+            findings(in: file) + client.addressProblems.map { Finding(.badFile, detail: $0) }
+        var (view, roundTrips) = try client.examine(
+            until: .now + timeout, isGood: \.verdict.isSettled)
+        try client.addWait(to: &view, until: .now + timeout)
+        view.patience = timeout
+        var checklist = Checklist()
+        checklist.add(
+            .good,
+            "\(configurationPath): cluster \(file.cluster), \(counted(file.peers.count, "peer"))")
+        for sentence in file.summary { checklist.add(.good, sentence) }
+        for (index, peer) in view.peers.enumerated() {
+            guard let report = peer.report else {
+                view.peers[index].status =
+                    client.lookupProblem(ofPeerAt: index).map { .unreachable($0) } ?? peer.status
+                continue
+            }
+            if let other = client.otherAddress(ofPeerAt: index) {
+                found.append(Finding(.otherAddress, [peer.id], detail: "\(other)"))
+                continue
+            }
+            let span = roundTrips[index].map { " in \($0.milliseconds) ms" } ?? ""
+            checklist.add(
+                .good,
+                "peer \(peer.id) at \(peer.peer.address) answers\(span): \(report.role.rawValue) in term \(report.term)"
+            )
         }
-    }
-
-    mutating func add(
-        _ peer: PeerView, roundTrip: Duration?, unknown: UnreachableReason?
-    ) {
-        let name = "peer \(peer.id) at \(peer.peer.address)"
-        switch peer.status {
-        case .answered(let report):
-            if let fault = report.diskFault {
-                return add(.bad, "\(name) answers, but \(fault.predicate)")
-            }
-            guard !report.isDiskFull else {
-                return add(.bad, "\(name) answers, but its disk is full: make some room")
-            }
-            guard !report.isDiskHung else {
-                return add(.bad, "\(name) answers, but a write to its disk hangs: see dmesg there")
-            }
-            if let problem = report.command?.cleanup {
-                return add(
-                    .bad, "\(name) answers, but its clean-up \(problem.printable): see its log")
-            }
-            let span = roundTrip.map { " in \($0.milliseconds) ms" } ?? ""
-            add(.good, "\(name) answers\(span): \(report.role.rawValue) in term \(report.term)")
-        case .unreachable(let reason): add(.bad, "\(name): \(unknown ?? reason)")
+        // Ten attempts at least, so that random losses do not look like a narrow path.
+        found += try client.peersBehindNarrowPath(
+            among: view.peers.indices.filter { view.peers[$0].report != nil },
+            patience: max(timeout, .seconds(1))
+        ).map { Finding(.narrowPath, [view.peers[$0].id]) }
+        let verdict = Verdict(
+            view, adding: found + view.findings(roundTrips: roundTrips, file.timing))
+        for finding in verdict.findings {
+            checklist.add(finding.severity.mark, verdict.text(of: finding))
         }
+        checklist.add(verdict.problems.first?.severity.mark ?? .good, verdict.summary)
+        return (verdict, checklist)
     }
 
-    fileprivate mutating func add(_ peer: PeerView, answeringAt other: SocketAddress) {
-        add(
-            .bad,
-            "peer \(peer.id) at \(peer.peer.address) answers only at \(other): restart it with this "
-                + "file, or correct the file")
+    private func findings(in file: ClusterConfiguration) -> [Finding] {
+        let advice = [
+            file.unsignedAdvice(keyFile: arguments.value(.keyFile) ?? file.keyFile)
+                .map { Finding(.unsignedWithoutKeys, detail: $0) },
+            file.membership.evenNumberAdvice.map { Finding(.evenNumber, detail: $0) },
+            file.peers.count == 1 ? Finding(.singlePeer) : nil,
+        ]
+        return file.objections.map { Finding(.badFile, detail: $0) } + advice.compactMap(\.self)
     }
+}
 
-    fileprivate mutating func add(narrowPathTo peer: PeerView) {
-        add(
-            .bad,
-            "the path to peer \(peer.id) at \(peer.peer.address) carries datagrams of "
-                + "\(Limits.queryBytes) bytes, but loses those of \(Limits.datagramBytes), so a long "
-                + "value would stop the store: give the path an MTU of 1280 or more")
-    }
-
-    /// Checks whether the leader can renew its lease in time with these round trips.
+extension ClusterView {
+    /// A finding if a leader on this machine could not renew its lease in time with these round trips.
     ///
     /// If the peers guard a command, the lease must be renewed before the command is asked to end.
-    mutating func add(roundTrips: [Duration], _ timing: Timing, in view: ClusterView) {
-        guard let longest = roundTrips.max() else { return }
+    func findings(roundTrips: [Duration?], _ timing: Timing) -> [Finding] {
         var timing = timing
-        if view.reports.contains(where: { $0.command != nil }) {
+        if reports.contains(where: { $0.command != nil }) {
             let plan = GuardPlan(electionTimeout: timing.electionTimeout.lowerBound)
             timing.leaseNotice = plan.noticeBeforeEnd
         }
-        guard !timing.fits(roundTrip: longest) else {
-            return add(.good, "the longest round trip, \(longest.inWords), fits the timing")
-        }
-        add(
-            .bad,
-            "a round trip of \(longest.inWords) is too long for the timing, so the leader would often "
-                + "lose its lease; "
-                + Observation.advice(timing.electionTimeout(forRoundTrip: longest)))
+        let slow = zip(peers, roundTrips).filter { $1.map(timing.fits) == false }
+        guard let longest = slow.compactMap(\.1).max() else { return [] }
+        let advice = Observation.advice(timing.electionTimeout(forRoundTrip: longest))
+        return [Finding(.slowRoundTrip, slow.map(\.0.id), detail: advice)]
     }
 }

@@ -2,6 +2,7 @@ internal import RaftCommandLine
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
+internal import RaftVerdict
 internal import RaftWire
 
 extension Command {
@@ -24,19 +25,21 @@ extension Command {
             flags: [.all], operands: [.init("ID", isOptional: true)],
             examples: [
                 "raftctl drain && apt-get upgrade", "raftctl drain --all && reboot",
-                "raftctl drain 2 --timeout 5000",
+                "raftctl drain db2 --timeout 5000",
             ])
     ) { context in
         let client = try context.connect()
         let id = try context.peer(client)
         let report = try context.demand(.drain, of: id, client)
-        guard report.leader == id else { return try context.say("peer \(id) is drained", report) }
+        let machines = Machines(client.configuration)
+        let drained = "\(machines.names([id])) is drained"
+        guard report.leader == id else { return try context.say(drained, report, machines) }
         guard let found = try context.successor(of: id, client, where: { $0.leader != id }) else {
             throw CommandError(
-                "peer \(id) is drained, and leads on until it can hand over: no other peer took "
+                "\(drained), and leads on until it can hand over: no other peer took "
                     + "over within \(context.elapsed.inWords); see raftctl state")
         }
-        try context.console.write("peer \(id) is drained; \(found)\n")
+        try context.console.write("\(drained); \(machines.describe(found))\n")
         return .done
     }
 
@@ -51,7 +54,10 @@ extension Command {
     ) { context in
         let client = try context.connect()
         let id = try context.peer(client)
-        return try context.say("peer \(id) may lead", context.demand(.undrain, of: id, client))
+        let (report, machines) = (
+            try context.demand(.undrain, of: id, client), Machines(client.configuration)
+        )
+        return try context.say("\(machines.names([id])) may lead", report, machines)
     }
 }
 
@@ -69,8 +75,12 @@ extension CommandContext {
     }
 
     /// Prints an outcome, and the leader that the peer knows.
-    fileprivate func say(_ outcome: String, _ report: TransferReport) throws -> ExitStatus {
-        let leader = report.leader.map { "; \(Leadership(leader: $0, term: report.term))" } ?? ""
+    fileprivate func say(_ outcome: String, _ report: TransferReport, _ machines: Machines) throws
+        -> ExitStatus
+    {
+        let leader =
+            report.leader.map { "; \(machines.describe(.init(leader: $0, term: report.term)))" }
+            ?? ""
         try console.write(outcome + leader + "\n")
         return .done
     }

@@ -5,6 +5,7 @@ internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftPOSIX
 internal import RaftResources
+internal import RaftVerdict
 internal import RaftWire
 
 extension Command {
@@ -106,8 +107,9 @@ extension CommandContext {
         }
         guard status.waitingFor.isEmpty else { return status.waitingFor }
         let limit = max(min(deadline, .now + .seconds(2)), .now + .milliseconds(500))
-        return try client.examine(until: limit, patience: .seconds(1)) {
-            $0.obstaclesToRollout.isEmpty
-        }.view.obstaclesToRollout.map(\.text)
+        let verdict = try client.examine(
+            until: limit, patience: .seconds(1), isGood: \.verdict.isReady
+        ).view.verdict
+        return verdict.obstaclesToRollout.map(verdict.text)
     }
 }

@@ -1,6 +1,7 @@
 internal import RaftCommandLine
 internal import RaftPOSIX
 internal import RaftClient
+internal import RaftVerdict
 internal import RaftWire
 
 extension Flag {

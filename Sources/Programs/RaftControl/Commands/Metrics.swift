@@ -3,6 +3,7 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftVerdict
 internal import RaftWire
 
 extension Flag {
@@ -45,7 +46,7 @@ extension Command {
             Instant.now + (targets.allSatisfy { $0.metrics != nil } ? context.timeout : .zero)
         let view =
             context.arguments.has(.metricsHere)
-            ? nil : try client.examine(until: deadline, isGood: \.isSettled).view
+            ? nil : try client.examine(until: deadline, isGood: \.verdict.isSettled).view
         try context.console.write(configuration.exposition(of: targets, at: asked, judging: view))
         guard targets.haveMetrics else {
             throw client.configuration.nobodyAnswers(of: asked, within: context.timeout)
@@ -62,7 +63,7 @@ extension ClusterConfiguration {
         let texts = indices.map { (peers[$0].id, targets[$0].metrics) }
         var exposition = Exposition()
         exposition.add(reachable: texts.map { ($0, $1 != nil) }, of: cluster)
-        if let view { exposition.add(isHealthy: view.passesCheck, of: cluster) }
+        if let view { exposition.add(isHealthy: view.verdict.passesCheck, of: cluster) }
         for (_, text) in texts { exposition.add(text ?? "") }
         return exposition.text
     }

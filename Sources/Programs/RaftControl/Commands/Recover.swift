@@ -3,6 +3,7 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftVerdict
 internal import RaftWire
 
 extension Flag {
@@ -29,7 +30,7 @@ extension Command {
                 The default --timeout grows with the election timeout, from 15s to 30.6s with the
                 default timing of init.
                 """,
-            flags: [.gone], examples: ["raftctl recover --gone 2,3"])
+            flags: [.gone], examples: ["raftctl recover --gone db2,db3"])
     ) { given in
         let gone = try given.goneIDs()
         let client = try given.connect()
@@ -65,11 +66,9 @@ extension CommandContext {
     fileprivate func goneIDs() throws -> [NodeID] {
         let words = arguments.value(.gone)?.split(separator: ",", omittingEmptySubsequences: false)
         return try (words ?? []).map { word in
-            guard let number = UInt64(word), number <= Term.last.number else {
-                throw arguments.mistake(
-                    "--gone needs ids with commas between them, not \"\(String(word).printable)\"")
-            }
-            return NodeID(number)
+            if let number = UInt64(word), number <= Term.last.number { return NodeID(number) }
+            // The search adds the lost members to its client, so that is not the caller's.
+            return try restarted.id(String(word), connect())
         }
     }
 
@@ -98,7 +97,10 @@ extension CommandContext {
         }
         guard !report.isAccepted else { return nil }
         // That peer knows only of its own reload, and would ask for a step that was just done.
-        return view.refusals.first { !$0.peers.contains(id) }?.text
+        let refusal = view.verdict.detected.first {
+            $0.code == .reloadRefused && !$0.peers.contains(id)
+        }
+        return refusal.map(view.verdict.text)
             ?? "\(client.refusal(report, of: id, "refuses"))"
     }
 }

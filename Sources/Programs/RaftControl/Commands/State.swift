@@ -2,6 +2,7 @@ internal import RaftCommandLine
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
+internal import RaftVerdict
 internal import RaftWire
 
 extension Command {
@@ -10,9 +11,9 @@ extension Command {
             "state", "show how each peer sees the cluster",
             explanation: """
                 Asks every peer how it sees the cluster. LEASE is "held" if no other peer can run the
-                service at the moment. LOG is the index and the term of the last entry. The last
-                line says who leads and how many more peers the cluster can lose, or what is wrong
-                and what to do.
+                service at the moment. LOG is the index and the term of the last entry. Each
+                finding has a line with its next step. The last line says who leads and how many
+                more peers the cluster can lose, and names the worst finding.
 
                 Exits with 0 if a majority of the members, and the leader itself, name the same
                 leader in the same term, and no peer has another history. raftctl check also checks whether the service runs and
@@ -26,7 +27,7 @@ extension Command {
     ) { context in
         let view = try context.state()
         try context.write(json: view.json, lines: view.table(context.console.paint))
-        return view.hasOneLeader ? .done : .no
+        return view.verdict.hasOneLeader ? .done : .no
     }
 }
 

@@ -2,11 +2,13 @@ internal import RaftCommandLine
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
+internal import RaftVerdict
 internal import RaftWire
 
 extension Flag {
     fileprivate static let to = Flag(
-        "--to", .required("ID"), "the peer that is to lead (default: the most up-to-date one)")
+        "--to", .required("ID"),
+        "the id or host of the peer that is to lead (default: the most up-to-date one)")
 }
 
 extension Command {
@@ -20,7 +22,7 @@ extension Command {
                 Exits with 1 if the leadership was not transferred, or not to the peer that --to
                 names.
                 """,
-            flags: [.to], examples: ["raftctl transfer --to 3"])
+            flags: [.to], examples: ["raftctl transfer --to 3", "raftctl transfer --to db2"])
     ) { context in
         let client = try context.connect()
         let target = try context.id(.to, client)
@@ -38,7 +40,8 @@ extension Command {
             throw CommandError(complaint)
         }
         let span = (.now - begun).inWords
-        try context.write(new, client, as: "\(new); peer \(old.leader) handed over in \(span)")
+        let (leader, former) = (view.machines.describe(new), view.machines.names([old.leader]))
+        try context.write(new, client, as: "\(leader); \(former) handed over in \(span)")
         return .done
     }
 }

@@ -3,6 +3,7 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftVerdict
 internal import RaftWire
 
 extension Flag {
@@ -84,16 +85,17 @@ extension CommandContext {
         var view: ClusterView
         // A good view can age in the moment between the end of an examination and its result.
         repeat {
-            (view, _) = try client.examine(until: deadline, patience: timeout) {
-                $0.obstaclesToRollout.isEmpty
-            }
-        } while !view.obstaclesToRollout.isEmpty && Instant.now < deadline
-        guard view.obstaclesToRollout.isEmpty, let leadership = view.agreement.leadership else {
+            (view, _) = try client.examine(
+                until: deadline, patience: timeout, isGood: \.verdict.isReady)
+        } while !view.verdict.isReady && Instant.now < deadline
+        guard view.verdict.isReady, let leadership = view.agreement.leadership else {
             try client.addWait(to: &view, until: .now + .milliseconds(500))
-            let missing = view.obstaclesToRollout.map(\.text).joined(separator: "; ")
-            throw CommandError("not ready after \(timeout.inWords): \(missing)")
+            let missing = view.verdict.obstaclesToRollout.map(view.verdict.text)
+            for line in missing.dropFirst() { console.note(line) }
+            throw CommandError("not ready after \(timeout.inWords): \(missing[0])")
         }
         try write(leadership, client)
+        if !isJSON { console.note("\(view.cluster) is ready: \(view.verdict.summary)") }
         return .done
     }
 }

@@ -5,6 +5,7 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftVerdict
 
 /// The arguments of a command, and the console for its results.
 struct CommandContext {
@@ -57,8 +58,17 @@ struct CommandContext {
 
     var elapsed: Duration { Instant.now - (deadline - timeout) }
 
+    /// Reads the file; if none was named and the machine has several, the error lists them.
+    func configuration() throws -> ClusterConfiguration {
+        let isGuess =
+            configurationPath == ClusterConfiguration.localPath
+            && ClusterConfiguration.usualPath(given: arguments.value(.configuration)) == nil
+        return try .load(
+            isGuess ? ClusterConfiguration.fallbackPath(takesOnlyCluster: true) : configurationPath)
+    }
+
     func connect() throws -> ClusterClient {
-        let configuration = try ClusterConfiguration.load(configurationPath)
+        let configuration = try configuration()
         return try ClusterClient(configuration, keys: keys(of: configuration))
     }
 
@@ -71,27 +81,35 @@ struct CommandContext {
         return try configuration.keyFile.flatMap { try KeyFile.loadIfReadable($0) }
     }
 
-    /// The peer id given with a flag; an unknown id is an error.
+    /// The peer that a flag names; an unknown one is an error.
     func id(_ flag: Flag, _ client: ClusterClient) throws -> NodeID? {
-        try arguments.number(flag, in: 0...Term.last.number).map { try id("\($0)", client) }
+        guard let word = arguments.value(flag), !word.isEmpty else { return nil }
+        return try id(word, client)
     }
 
-    /// Parses a peer id; an unknown id is an error.
+    /// The peer with this id, or the only one on this host; an unknown one is an error.
     func id(_ word: String, _ client: ClusterClient) throws -> NodeID {
-        guard let number = UInt64(word), number <= Term.last.number else {
-            throw arguments.mistake("the id of a peer is a whole number, not \(word.printable)")
+        var named: [NodeID] {
+            client.configuration.peers.filter { peer in
+                UInt64(word).map { $0 == peer.id.number }
+                    ?? (peer.address.host.lowercased() == word.lowercased())
+            }.map(\.id)
         }
-        if client.index(of: NodeID(number)) == nil { try client.followSignposts() }
+        if named.isEmpty { try client.followSignposts() }
         // Asking the peers adds the members that the file omits.
-        if client.index(of: NodeID(number)) == nil {
-            _ = try? client.view(until: min(deadline, .now + .milliseconds(500)))
+        if named.isEmpty { _ = try? client.view(until: min(deadline, .now + .milliseconds(500))) }
+        guard named.count < 2 else {
+            throw arguments.mistake("\(named.asPeers) are on \(word.printable): name one by its id")
         }
-        let ids = client.configuration.peers.map(\.id)
-        guard ids.contains(NodeID(number)) else {
+        guard let id = named.first else {
+            let ids = client.configuration.peers.map(\.id)
+            let known =
+                UInt64(word) == nil ? Machines(client.configuration).names(ids) : ids.asPeers
             throw arguments.mistake(
-                "there is no peer \(number) in \(configurationPath.printable), only \(ids.asPeers)")
+                "there is no peer \(word.printable) in \(configurationPath.printable), only \(known)"
+            )
         }
-        return NodeID(number)
+        return id
     }
 
     /// This machine's peers: the one that is named, or all those that have an address of this
@@ -131,7 +149,7 @@ struct CommandContext {
     func verdict(on view: ClusterView) -> String {
         var view = view
         view.patience = timeout
-        return view.verdict
+        return view.verdict.description
     }
 
     /// Prints a result in the form that the command line asks for.

@@ -12,8 +12,8 @@ extension ParsedArguments {
     ) throws(UsageError) -> String {
         if let name = try clusterName() { return "\(directory)/\(name).json" }
         if let path = usual(value(.configuration)) { return path }
-        let files = ((try? WholeFile.names(in: directory)) ?? []).filter { $0.hasSuffix(".json") }
-        return files.count == 1 ? "\(directory)/\(files[0])" : ClusterConfiguration.localPath
+        return (try? ClusterConfiguration.fallbackPath(takesOnlyCluster: true, in: directory))
+            ?? ClusterConfiguration.localPath
     }
 
     private func clusterName() throws(UsageError) -> String? {

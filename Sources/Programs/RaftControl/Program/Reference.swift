@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+internal import RaftVerdict
 
 extension Raftctl {
     /// The fields of everything that other programs read, for the manual page.
@@ -81,6 +82,20 @@ extension Raftctl {
               in command: how often a lapsed lease has ended it within an hour; an election timeout
               in milliseconds that would have spared it
             """),
+        .init(
+            "Findings",
+            """
+            raftctl check --json prints ok, and findings with code, severity, peers and text, the
+            worst first. An outage means that the service is away or may run twice; it fails the
+            check, and so does a fault. A finding hides those that it causes, and takes their
+            severity. These codes are stable; new versions may add some.
+
+
+            """
+                + Finding.Severity.allCases.reversed().map { severity in
+                    let codes = Finding.Code.allCases.filter { $0.weight.severity == severity }
+                    return "\(severity)\n  " + codes.map(\.rawValue).joined(separator: ", ")
+                }.joined(separator: "\n")),
         .init(
             "JSON of other commands",
             """

@@ -4,6 +4,7 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftVerdict
 internal import RaftWire
 
 /// One cluster of `raftctl serve`: queries its peers, and answers the requests about it.

@@ -2,6 +2,7 @@ internal import RaftJSON
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftVerdict
 internal import RaftWire
 
 // The content of the events that the page gets.
@@ -24,16 +25,14 @@ extension ClusterView {
     /// The verdict of `raftctl state`, its tone, the leader and the lease.
     var toldVerdict: String {
         JSONWriter.line { json in
-            let leadership = agreement.leadership
-            json.write(leadership == nil || holdsLease ? verdict : "\(verdict); \(noLease)", "text")
-            json.write(tone.rawValue, "tone")
+            let (leadership, verdict) = (agreement.leadership, verdict)
+            json.write(verdict.summary, "text")
+            json.write(verdict.colour.tone.rawValue, "tone")
             json.write(leadership?.leader.number, "leader")
             json.write(leadership?.term.number, "term")
-            json.write(holdsLease, "holdsLease")
+            json.write(leaderReport?.holdsLease == true, "holdsLease")
         }
     }
-
-    var noLease: String { "the leader does not hold the lease" }
 
     /// The time that is left of each peer's election timer, in milliseconds, in the order of the
     /// file.
@@ -59,15 +58,5 @@ extension ClusterView {
             $0.lastLog = .zero
             $0.store = nil
         }
-    }
-
-    func changingReports(_ change: (inout StateReport) -> Void) -> ClusterView {
-        var view = self
-        for index in peers.indices {
-            guard var report = peers[index].report else { continue }
-            change(&report)
-            view.peers[index].status = .answered(report)
-        }
-        return view
     }
 }

@@ -3,6 +3,7 @@ internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
 internal import RaftPage
+internal import RaftVerdict
 
 /// The routes of `raftctl serve`: the response for each path, and the query that it needs.
 struct WebService {

@@ -3,6 +3,7 @@ internal import RaftClient
 internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftJSON
+internal import RaftVerdict
 internal import RaftWire
 
 /// The cluster that `raftctl init` is asked for.

@@ -2,6 +2,7 @@ internal import RaftJSON
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftVerdict
 internal import RaftWire
 
 extension ClusterView {
@@ -10,7 +11,10 @@ extension ClusterView {
     /// If a peer's `cluster.json` differs from that of most peers, or from this machine's, a field
     /// says in which part.
     var json: String {
-        let common = commonFile
+        let digests = reports.compactMap(\.configuration)
+        let common = (
+            safety: digests.map(\.safety).mostFrequent, layout: digests.map(\.layout).mostFrequent
+        )
         let here = (safety: configuration?.safety, layout: configuration?.layout)
         return JSONWriter.lines(peers) { peer, json in
             peer.write(to: &json)
@@ -140,5 +144,33 @@ extension CatchUp {
             json.write(received, "received")
             json.write(bytes, "bytes")
         }
+    }
+}
+
+extension ConfigurationDigest {
+    /// The digests of the two parts of a `cluster.json`, as far as they are known.
+    typealias Parts = (safety: String?, layout: String?)
+
+    /// The names are those of the JSON.
+    enum Part: String {
+        /// The ids and the timing.
+        case safety
+        /// The rest, such as addresses and priorities.
+        case layout
+    }
+
+    /// The first part in which the file differs from another one, as far as that is known.
+    func difference(from other: Parts) -> Part? {
+        if let other = other.safety, other != safety { return .safety }
+        if let other = other.layout, other != layout { return .layout }
+        return nil
+    }
+}
+
+extension [String] {
+    /// The most frequent text; if there are several, always the same one.
+    fileprivate var mostFrequent: String? {
+        Dictionary(map { ($0, 1) }, uniquingKeysWith: +)
+            .max { ($0.value, $1.key) < ($1.value, $0.key) }?.key
     }
 }

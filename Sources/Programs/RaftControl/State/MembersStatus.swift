@@ -3,6 +3,7 @@ internal import RaftJSON
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftVerdict
 internal import RaftWire
 
 /// How far the members are from the peers of this machine's file, as the peers report it.
@@ -57,7 +58,8 @@ struct MembersStatus {
         let misplaced = moved.filter { wanted.contains($0.id) }.map {
             "peer \($0.id) answers only at \($0.address); restart it with this file, or start its new machine"
         }
-        return Stranger.findings(hearing.map { ($0.id, $0.stranger) }).map(\.text) + unfinished
+        let strangers = Stranger.findings(hearing.map { ($0.id, $0.stranger) })
+        return strangers.map(ClusterView(of: states, in: file).verdict.text) + unfinished
             + misplaced
     }
 

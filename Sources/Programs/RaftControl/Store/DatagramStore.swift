@@ -4,6 +4,7 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
 internal import RaftStore
+internal import RaftVerdict
 internal import RaftWire
 
 /// Access to the store by datagrams to the peers.
@@ -78,7 +79,7 @@ final class DatagramStore: StoreAccess {
             return StoreProblem(
                 .forbidden, "\(prefix): the cluster has keys; name the key file with --key-file")
         }
-        if let cause = view.stalledStore {
+        if let cause = view.verdict.stalledStore {
             return StoreProblem(.busy, "\(prefix) within \(store.patience.inWords): \(cause)")
         }
         // Versions without a store do not report a version either.
@@ -89,5 +90,12 @@ final class DatagramStore: StoreAccess {
                 + "store; "
                 + (isOld
                     ? "if its raftd is an earlier version, upgrade it" : "try a longer --timeout"))
+    }
+}
+
+extension ClusterClient {
+    /// Asks the peers whether their disks keep the store from answering.
+    func stalledStore() -> String? {
+        (try? view(until: .now + .milliseconds(500)) { $0.isComplete })?.verdict.stalledStore
     }
 }

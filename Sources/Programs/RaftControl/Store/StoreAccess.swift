@@ -42,7 +42,7 @@ extension CommandContext {
             store.causeOfSilence = { (try? connect())?.stalledStore() }
             return store
         }
-        let configuration = try ClusterConfiguration.load(configurationPath)
+        let configuration = try configuration()
         try checkKeyFile(of: configuration)
         let store = DatagramStore(
             try connect(), in: try term(of: configuration, environment), patience: patience)

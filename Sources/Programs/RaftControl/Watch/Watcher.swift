@@ -2,6 +2,7 @@ internal import RaftJSON
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftVerdict
 internal import RaftWire
 
 /// Finds the changes of leader in successive views of the cluster.
@@ -47,7 +48,7 @@ struct Watcher {
         lost = since
         guard let deadline, now >= deadline else { return nil }
         lost = (since.at, true)
-        return LeaderChangeNotice(lost: last, verdict: view.verdict)
+        return LeaderChangeNotice(lost: last, verdict: view.verdict.description)
     }
 
     /// When to look again even if nothing comes in; `nil` if there is nothing to wait for.

@@ -2,6 +2,7 @@ internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
 internal import RaftServer
+internal import RaftVerdict
 internal import RaftWire
 
 // Checks of the verdict that `raftctl check` gives.
@@ -12,6 +13,7 @@ extension Operator {
         case oneWayCut = "does not hear one peer"
         case deaf = "hears nothing"
         case drained = "is drained"
+        case far = "is too far away for the timing"
         case dead = "is dead"
         case warming = "never gets a standby ready again"
     }
@@ -71,6 +73,16 @@ extension Operator {
             if fault == .cut { cluster.network[victim, other].cutUntil = .never }
         case .deaf: for other in peers.indices { cluster.network[other, victim].cutUntil = .never }
         case .drained: if peers[victim].isRunning { cluster.ask(.drain, at: victim) }
+        case .far:
+            let way =
+                settings.timing.electionTimeout.lowerBound.microseconds * chance.number(in: 45...60)
+                / 100
+            for other in peers.indices {
+                cluster.network[other, victim].latency = way...way
+                cluster.network[victim, other].latency = way...way
+            }
+            // A leader takes fewer late replies for an accident.
+            cluster.run(for: .microseconds(way * 3) * RaftNode.lateRounds)
         case .dead: cluster.powerOff(victim)
         case .warming:
             cluster.peers[victim].holdsStandbyBack = true
@@ -90,10 +102,11 @@ extension Operator {
         let end =
             now + (settings.isStandby ? 25_000_000 : CommandReport.distrust.microseconds) + bound
         var view = examine()
-        while isSound, !view.isSound, now < end {
+        while isSound, !view.verdict.passesCheck, now < end {
             // A peer learns only as the leader that its command starts again, and the verdict says so.
             // It refuses the transfer while its resignation lasts.
-            if let leader = cluster.leader, let unable = view.withoutSuccessor?.peers.first,
+            if let leader = cluster.leader,
+                let unable = view.verdict.first(of: [.noSuccessor])?.peers.first,
                 view.report(of: unable)?.command?.state == .cannotStart
             {
                 cluster.ask(.transfer(to: unable), at: leader)
@@ -102,14 +115,12 @@ extension Operator {
         }
         // A peer of an earlier version may get only one entry in a round trip.
         var before = UInt64.max
-        while isSound, !view.isSound, settings.oldPeers > 0, missingEntries < before {
+        while isSound, !view.verdict.passesCheck, settings.oldPeers > 0, missingEntries < before {
             before = missingEntries
             view = examine()
         }
-        guard isSound, let finding = view.findings.first(where: { $0.severity >= .fault }) else {
-            return
-        }
-        cluster.report("the verdict on a healthy cluster is: \(finding.text)")
+        guard isSound, !view.verdict.passesCheck else { return }
+        cluster.report("the verdict on a healthy cluster is: \(view.verdict)")
     }
 
     /// How many entries of the longest log the peers lack together.
@@ -121,38 +132,35 @@ extension Operator {
     /// If the verdict says that the cluster can lose a peer, kills each in turn.
     private mutating func proveSurvival() {
         guard isSound else { return }
-        let view = examine()
-        // A peer that does not answer is a fault, but the verdict has subtracted it already.
-        let isGood =
+        let verdict = examine().verdict
+        let view = verdict.view
+        // `wait --ready` also passes in a cluster that was never meant to lose a peer.
+        let isMeant = view.members.count >= 3 && view.reports.count { $0.priority != 0 } >= 2
+        // `state` promises a spare beside a peer that is down too.
+        let hasSpare =
             view.spare > 0
-            && view.findings.allSatisfy { finding in
-                finding.severity < .fault
-                    || !finding.peers.isEmpty
-                        && finding.peers.allSatisfy { view.report(of: $0) == nil }
-            }
+            && verdict.detected.allSatisfy { $0.severity < .fault || $0.code == .unreachable }
+        let isGood = verdict.isReady && isMeant || hasSpare
         cluster.statistics[isGood ? .goodVerdicts : .badVerdicts] += 1
-        // The operator may have chosen a timing that `check` rejects by its own round trips.
-        var present = settings
-        present.timing = cluster.leader.map { peers[$0].firstFile.timing } ?? settings.timing
-        guard isGood, present.timing == settings.timing || present.leavesTimeForService else {
-            return
-        }
+        guard isGood else { return }
         for victim in peers.indices where peers[victim].isRunning {
-            inCopy { $0.survive(lossOf: victim, promised: view.outcome) }
+            inCopy { $0.survive(lossOf: victim, promised: verdict.summary) }
         }
     }
 
     private mutating func survive(lossOf victim: Int, promised outcome: String) {
         cluster.powerOff(victim)
-        // By then, no lease rests on the victim's answers.
-        let lapse = now + settings.longestTimeout
         let hasCommand = settings.command != nil
-        let works = cluster.run(within: settings.longestTimeout + bound) { cluster in
-            cluster.now >= lapse
-                && cluster.peers.enumerated().contains { index, peer in
-                    peer.isLeading && peer.lease(at: cluster.now) != nil
-                        && (!hasCommand || cluster.hasWorkingService(index))
-                }
+        // One run must outlast several leases, so none of them rests on the victim's answers.
+        let span = max(2_000_000, 2 * settings.longestTimeout)
+        var run: (holder: Int?, since: TrueTime) = (nil, now)
+        let works = cluster.run(within: settings.longestTimeout + bound + span) { cluster in
+            let holder = cluster.peers.indices.first { index in
+                cluster.peers[index].isLeading && cluster.peers[index].lease(at: cluster.now) != nil
+                    && (!hasCommand || cluster.hasWorkingService(index))
+            }
+            if holder != run.holder { run = (holder, cluster.now) }
+            return holder != nil && cluster.now - run.since >= span
         }
         guard isSound else { return }
         guard works else {

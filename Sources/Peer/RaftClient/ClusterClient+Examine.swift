@@ -41,7 +41,7 @@ extension ClusterClient {
 
     /// Asks the leader what a change waits for, if the view shows that one is due.
     package func addWait(to view: inout ClusterView, until deadline: Instant) throws {
-        guard let leader = view.leaderReport, leader.isChanging || view.otherMembers != nil,
+        guard let leader = view.leaderReport, leader.isChanging || view.hasOtherMembers,
             let index = index(of: leader.id)
         else { return }
         view.waitingFor = try membersReports(ofPeersAt: [index], until: deadline).first?.waitingFor
@@ -49,6 +49,11 @@ extension ClusterClient {
 }
 
 extension ClusterView {
+    /// Whether a peer is still trying its path to a peer that answers this machine.
+    fileprivate var isTryingPaths: Bool {
+        reports.contains { $0.untried.contains { report(of: $0) != nil } }
+    }
+
     /// Counts the paths as cut that have been tried in vain for several round trips.
     ///
     /// With a long election timeout, a peer would come to that result only after the deadline.

@@ -1,24 +1,27 @@
 internal import RaftCommandLine
-internal import Raft
-internal import RaftConfiguration
+package import Raft
+package import RaftClient
+package import RaftConfiguration
 
 /// The operator's names for the machines of the peers.
-struct Machines {
+package struct Machines {
     private let peers: [ClusterConfiguration.Peer]
 
     /// For each peer, the address to which its name resolves, if that is known.
-    var addresses: [String?] = []
+    package var addresses: [String?] = []
 
     /// Whether several peers have the same host, as in a cluster on one machine.
     private let areShared: Bool
 
-    init(_ configuration: ClusterConfiguration) {
-        peers = configuration.peers
+    package init(_ configuration: ClusterConfiguration) { self.init(configuration.peers) }
+
+    fileprivate init(_ peers: [ClusterConfiguration.Peer]) {
+        self.peers = peers
         areShared = Set(peers.map(\.address.host)).count < peers.count
     }
 
     /// The machine in one word: `db-2`, `10.0.1.12`; on a shared host `peer 2`.
-    func name(of id: NodeID) -> String {
+    package func name(of id: NodeID) -> String {
         guard let peer = peers.first(where: { $0.id == id }), !areShared else {
             return "peer \(id)"
         }
@@ -26,11 +29,11 @@ struct Machines {
     }
 
     /// The machine's name at the beginning of a sentence: `db-2`, `Peer 2`.
-    func subject(_ id: NodeID) -> String { areShared ? "Peer \(id)" : name(of: id) }
+    package func subject(_ id: NodeID) -> String { areShared ? "Peer \(id)" : name(of: id) }
 
     /// The machine and how to find it: `db-2 (10.0.1.12)`, `10.0.1.12 (peer 2)`,
     /// `peer 2 (127.0.0.1:7002)`.
-    func place(of id: NodeID) -> String {
+    package func place(of id: NodeID) -> String {
         guard let index = peers.firstIndex(where: { $0.id == id }) else { return "peer \(id)" }
         let address = peers[index].address
         if areShared { return "peer \(id) (\(address))" }
@@ -40,5 +43,21 @@ struct Machines {
     }
 
     /// A list of machines: `db-1`, `db-1 or db-3`, `db-1, db-2 or db-3`.
-    func list(_ ids: [NodeID], _ joint: String) -> String { ids.map(name).listed(with: joint) }
+    package func list(_ ids: [NodeID], _ joint: String) -> String {
+        ids.map(name).listed(with: joint)
+    }
+
+    /// The subject of a sentence: `db-1 and db-3`, or `peers 1 and 3` if the hosts have no names.
+    package func names(_ ids: [NodeID]) -> String { areNamed ? list(ids, "and") : ids.asPeers }
+
+    /// A leader, and its machine if that has a name: `peer 2 leads term 4 on db-2`.
+    package func describe(_ leadership: Leadership) -> String {
+        "\(leadership)" + (areNamed ? " on \(name(of: leadership.leader))" : "")
+    }
+
+    private var areNamed: Bool { !areShared && peers.contains(where: \.address.isName) }
+}
+
+extension ClusterView {
+    package var machines: Machines { Machines(peers.map(\.peer)) }
 }

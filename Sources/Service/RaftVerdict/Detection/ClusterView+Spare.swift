@@ -1,4 +1,5 @@
-package import Raft
+internal import Raft
+package import RaftClient
 internal import RaftWire
 
 // How many peers the cluster can lose.
@@ -6,25 +7,10 @@ extension ClusterView {
     /// The number of peers that the cluster can lose and still have a majority and a willing leader.
     package var spare: Int { min(spareVoters, max(0, willing.count - 1)) }
 
-    /// ``spare`` in words.
-    package var outlook: String {
-        spare > 0
-            ? "the cluster can lose \(counted(spare, "more peer"))"
-            : "the cluster cannot lose another peer"
-    }
-
-    /// The outlook, and its reason if more voters than leaders are left.
-    func outlook(for leadership: Leadership) -> String {
-        guard spare < spareVoters else { return outlook }
-        return successors.isEmpty
-            ? "\(outlook), because no other peer would lead"
-            : "\(outlook), because only \(successors.map(\.id).asPeers) would lead then"
-    }
-
     /// The followers that could be elected if the leader were lost.
     var successors: [StateReport] { willing.filter { !$0.isLeader } }
 
-    private var spareVoters: Int { max(0, voters().count - quorum) }
+    var spareVoters: Int { max(0, voters().count - quorum) }
 
     /// A peer that is far behind wins no election before it has the log.
     private var willing: [StateReport] { voters().filter { $0.wouldLead && $0.catchUp == nil } }
@@ -35,7 +21,7 @@ extension ClusterView {
     /// would not lead, but never the leader.
     private func voters(without lost: [NodeID] = []) -> [StateReport] {
         guard let leadership = agreement.leadership else { return [] }
-        let (members, uncounted) = (members, outdatedPeers + lost)
+        let (members, uncounted) = (members, outdatedPeers + distantPeers + lost)
         var voters = reports.filter { report in
             report.leadership == leadership && report.mayVote != false && !report.isDiskHung
                 && members.contains(report.id) && !uncounted.contains(report.id)
@@ -58,21 +44,20 @@ extension ClusterView {
         let isFault = spareVoters == 0 || successors.isEmpty && others.contains(where: \.wouldLead)
         // With only witnesses beside it, the leader was never meant to be replaced.
         guard isFault || others.contains(where: { $0.priority != 0 }) else { return [] }
-        let cause = agreement.leadership.map(outlook(for:)) ?? outlook
-        return [Finding(isFault ? .fault : .warning, [], cause, holdsRollout: true).unsummarized]
+        let drained = find(.successorsDrained) { $0.isDrained && $0.id != leader.id && mayLead($0) }
+        if !isFault, successors.isEmpty, !drained.isEmpty { return drained }
+        return [Finding(.noSpare).asFault(if: isFault)]
     }
 
     /// The cut paths, and the wait for those that are still being tried.
     package var pathFindings: [Finding] {
         let all = talkingMembers
         let trying = all.filter { report in all.contains { report.untried.contains($0.id) } }
-        let wait = trying.map(\.id).finding(
-            .advice, "has", "have", "not heard all others yet", holdsRollout: true)
-        return cutPaths(among: all) + [wait?.unsummarized].compactMap(\.self)
+        return cutPaths(among: all) + find(.pathsUntried, where: trying.contains)
     }
 
     /// A cut path among the other members, if they would be no majority after the loss of these.
-    package func cutPath(afterLossOf lost: [NodeID]) -> Finding? {
+    func cutPath(afterLossOf lost: [NodeID]) -> Finding? {
         guard voters(without: lost).count < quorum else { return nil }
         return cutPaths(among: talkingMembers.filter { !lost.contains($0.id) }).first
     }
@@ -95,19 +80,10 @@ extension ClusterView {
             // A peer that is cut off from the leader is as good as down.
             let ids = [worst.id] + others
             let isFault = spareVoters == 0 || ids.contains { $0 == leaderReport?.id }
-            findings.append(
-                Finding(
-                    isFault ? .fault : .warning, ids,
-                    "the path between peer \(worst.id) and \(others.asPeers) is cut",
-                    remedy: "check the firewalls, in both directions, and the keys and the timing"))
+            findings.append(Finding(.pathCut, ids).asFault(if: isFault))
             left.removeAll { $0.id == worst.id }
         }
         return findings
-    }
-
-    /// Whether a peer is still trying its path to a peer that answers this machine.
-    var isTryingPaths: Bool {
-        reports.contains { $0.untried.contains { report(of: $0) != nil } }
     }
 }
 

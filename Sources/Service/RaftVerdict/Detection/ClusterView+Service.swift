@@ -1,0 +1,119 @@
+package import Raft
+package import RaftClient
+package import RaftWire
+
+// Whether the service runs on the leader, and whether another peer could run it.
+extension ClusterView {
+    var serviceFindings: [Finding] {
+        let leader = leaderReport?.id
+        let parts: [[Finding]] = [
+            onLeader, withoutCommand, withoutSuccessor.filter { $0.code != .commandMissing },
+            find(.gateLost) { $0.command?.lacksGate == true },
+            find(.cleanupFailed, by: \.command?.cleanup),
+            find(.cannotStart) { peer -> String? in
+                guard peer.id != leader, !peer.isUnfit else { return nil }
+                return peer.command?.obstacleToStart
+            },
+            // Only a warning, because a follower cannot know whether the cause is gone.
+            find(.failedBefore) { $0.id != leader && $0.command?.hasFailed == true },
+            find(.interrupted, by: { $0.command?.interruptions.map { counted($0, "time") } }),
+            // Only advice, because the service may never use its right to become another user.
+            find(.mayEscape) { $0.command?.mayEscape == true },
+            reports.contains { $0.command?.standby != nil }
+                ? find(.mixedStandbys) { mayLead($0) && $0.command?.standby == nil } : [],
+        ]
+        return parts.flatMap(\.self)
+    }
+
+    var addressFindings: [Finding] {
+        let unfit = find(.networkUnfit) { peer -> String? in
+            guard peer.isUnfit, mayLead(peer), peer.id != leaderReport?.id else { return nil }
+            return peer.command?.reason ?? "it cannot have the floating address"
+        }
+        let groups = find(.addressesDiffer) { peer -> String? in
+            mayLead(peer) ? peer.command.map { $0.addresses ?? "none" } : nil
+        }
+        let all = groups.map { "\($0.detail) on \(machines.names($0.peers))" }
+        let differ = Finding(
+            .addressesDiffer, groups.flatMap(\.peers), detail: all.joined(separator: "; "))
+        return unfit.map { $0.asFault(if: successors.isEmpty) } + (groups.count > 1 ? [differ] : [])
+    }
+
+    /// Whether a peer is a member, and no witness.
+    func mayLead(_ peer: StateReport) -> Bool { peer.priority != 0 && members.contains(peer.id) }
+
+    private var onLeader: [Finding] {
+        guard let leader = leaderReport, let command = leader.command else { return [] }
+        if let words = command.predicate {
+            return [Finding(.serviceFails, [leader.id], detail: words)]
+        }
+        if command.waiting == .warming { return [Finding(.leaderWarming, [leader.id])] }
+        if command.state != .running { return [Finding(.serviceNotRunning, [leader.id])] }
+        return command.isUnchecked ? [Finding(.unchecked, [leader.id])] : []
+    }
+
+    /// The members that may lead, and lack the command that others have.
+    private var withoutCommand: [Finding] {
+        guard reports.contains(where: { $0.command != nil && $0.priority != 0 }) else { return [] }
+        func lacks(_ peer: StateReport) -> Bool { peer.lacksCommand && mayLead(peer) }
+        let isLeading = leaderReport.map(lacks) == true
+        return find(isLeading ? .leaderLacksCommand : .commandMissing, where: lacks)
+    }
+
+    /// A finding if there are successors, but none of them could take the service over at once.
+    private var withoutSuccessor: [Finding] {
+        let (hasService, successors) = (leaderReport?.command != nil, successors)
+        let unable = successors.filter { $0.command?.isUnable ?? (hasService && $0.lacksCommand) }
+        let standbys = successors.compactMap(\.command?.waiting)
+        // A warming peer that wins the election hands over only to a ready one, never to a cold one.
+        guard leaderReport?.command?.waiting != .warming, !unable.isEmpty,
+            unable.count == successors.count
+                || standbys.contains(.warming) && !standbys.contains(.ready)
+        else { return [] }
+        let (ids, commands) = (unable.map(\.id), unable.compactMap(\.command))
+        guard !commands.isEmpty else { return [Finding(.commandMissing, ids)] }
+        let warming = commands.filter { $0.waiting == .warming }
+        guard !warming.isEmpty else { return [Finding(.noSuccessor, ids)] }
+        return [
+            Finding(warming.contains { $0.reason == nil } ? .standbysWarming : .standbysFail, ids)
+        ]
+    }
+
+    /// Why the others could not elect a leader, or take the service over at once, after a drain.
+    package func obstacle(toDraining ids: [NodeID]) -> Finding? {
+        if let cut = cutPath(afterLossOf: ids) { return cut }
+        guard let leader = leaderReport, ids.contains(leader.id) else { return nil }
+        let drained = changingReports { if ids.contains($0.id) { $0.isDrained = true } }
+        // The leader hands over even to a follower that is catching up, if there is no other.
+        return drained.withoutSuccessor.first
+            ?? drained.changingReports { $0.catchUp = nil }.withoutSuccessor.first
+    }
+}
+
+extension StateReport {
+    /// Version 0.3.0 marks no reply as shortened, but sheds its version before its command.
+    fileprivate var lacksCommand: Bool { !isShortened && command == nil && version != nil }
+
+    var isUnfit: Bool { command?.isUnfit == true }
+}
+
+extension CommandReport {
+    /// How long a follower whose command has failed counts as no successor: its shortest resignation.
+    package static let distrust = Duration.seconds(10)
+
+    /// `warming` or `ready`; `nil` after the answer, and without `--standby`.
+    package var waiting: Standby? { standby == .answered ? nil : standby }
+
+    /// Why a follower's command or standby does not start, such as a process that cannot be ended.
+    fileprivate var obstacleToStart: String? {
+        state == .cannotStart ? reason ?? "unknown reason" : state == .idle ? reason : nil
+    }
+
+    fileprivate var hasFailed: Bool {
+        state == .backingOff && (failedCheck || exits > 0 && lastStatus != 0)
+    }
+
+    fileprivate var isUnable: Bool {
+        waiting == .warming || state == .cannotStart || hasFailed && since < Self.distrust
+    }
+}

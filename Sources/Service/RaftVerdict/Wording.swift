@@ -1,0 +1,215 @@
+internal import RaftCommandLine
+internal import Raft
+internal import RaftClient
+internal import RaftWire
+
+// One sentence for each finding: the cause, and one next step.
+extension Verdict {
+    package typealias Sentence = (cause: String, remedy: String)
+
+    /// The line of a finding.
+    package func text(of finding: Finding) -> String {
+        let (cause, remedy) = sentence(for: finding)
+        return remedy.isEmpty ? cause : "\(cause): \(remedy)"
+    }
+
+    package func sentence(for finding: Finding) -> Sentence {
+        let (ids, detail) = (finding.peers, finding.detail.printable)
+        let names = view.machines.names(ids)
+        let (are, have, s) = ids.count == 1 ? ("is", "has", "s") : ("are", "have", "")
+        let (log, dmesg) = ("see the log of raftd there", "see dmesg there")
+        let sameCommand = "give raftd the same command there, or priority 0"
+        let retry = "correct what the log there names, then try it with raftctl transfer"
+        let makeRoom = "make room with raftctl delete --prefix"
+        let key = "\"bootstrap\": false"
+        return switch finding.code {
+        case .twoHistories:
+            (
+                "there are two histories, \(detail)",
+                "to keep either, stop the peers of the other, empty their data directories, and start them"
+            )
+        case .secondCluster:
+            (
+                "\(names) hear\(s) peer \(detail), which has another history of this cluster",
+                Stranger.Kind.foreign.remedy
+            )
+        case .twoLeaders:
+            (
+                "\(names) lead term \(detail) at the same time, after forged datagrams or lost votes",
+                "restart all of them but one, and sign datagrams (raftctl keygen)"
+            )
+        case .termsExhausted:
+            (
+                "\(names) \(are) in the highest possible term, which was forged",
+                "stop all peers, empty their data directories, and sign datagrams (raftctl keygen)"
+            )
+        case .nothingToJoin:
+            (
+                "no peer that answers has a cluster to join, and \(key) forbids \(names) to found one",
+                "start a member, or if all disks are new, remove the key for one start"
+            )
+        case .disksMissing:
+            (
+                "too few members answer with their disks, and with \(key) the cluster waits",
+                "start the members, or mount their disks; if those are gone for good, type raftctl recover"
+            )
+        case .noEligiblePeer: view.whyNoPeerWouldLead
+        case .noMajority: (view.howFewAnswer, view.howToGetMajority(from: ids))
+        case .noLeader: view.disagreement
+        case .gateLost:
+            (
+                "\(names) \(have) lost the gate of a unit, which may run twice",
+                "restore the drop-in with raftctl join, and restart raftd there"
+            )
+        case .leaderLacksCommand:
+            ("\(names) \(have) no command, so the service runs nowhere", sameCommand)
+        case .serviceFails: ("the service on \(names) \(detail)", log)
+        case .leaderWarming:
+            ("the service does not work yet, because its standby on \(names) is warming", "wait")
+        case .serviceNotRunning:
+            ("the service does not run on \(names) at present", "if that lasts, \(log)")
+        // The configuration words these with their next step, as for `raftd --check`.
+        case .badFile, .unsignedWithoutKeys, .evenNumber: (detail, "")
+        case .reloadRefused:
+            (
+                "\(names) \(have) refused a reload" + (detail.isEmpty ? "" : " (\(detail))"),
+                "correct the file, and reload"
+            )
+        case .otherTiming: view.whoNeedsRestart(ids)
+        case .awaitsReload:
+            (
+                "\(names) \(have) other ids than this machine's cluster.json",
+                "put the newer file on every machine, and reload"
+            )
+        case .otherMembers:
+            (
+                "the members are \(names), not those of this machine's cluster.json\(view.changeWait)",
+                "see raftctl members"
+            )
+        case .unreachable: view.whyUnreachable(ids)
+        case .otherAddress:
+            ("\(names) answers only at \(detail)", "restart it with this file, or correct the file")
+        case .outdated:
+            ("\(names) run\(s) an earlier version, which cannot join these members", "upgrade it")
+        case .logDamaged:
+            (
+                "\(names) \(have) a damaged log",
+                "if the others cannot replace it, restart the peer with its data files moved away, "
+                    + "and run raftctl recover if there is no leader then"
+            )
+        case .diskReadOnly: ("\(names) \(have) a read-only disk", dmesg)
+        case .diskUnwritable: ("\(names) cannot write to the data directory", log)
+        case .diskHung: ("a write to the disk of \(names) hangs", dmesg)
+        case .diskFull:
+            ("the disk\(ids.count == 1 ? "" : "s") of \(names) \(are) full", "make some room")
+        case .filesRewritten:
+            ("\(names) lost data files recently and wrote them anew", "find out what removed them")
+        case .storeStalled:
+            ("the store waits until a majority can save entries", "repair the disks")
+        case .storeFull: ("the store is full (\(detail))", makeRoom)
+        case .narrowPath:
+            (
+                "the path to \(names) carries datagrams of \(Limits.queryBytes) bytes, but loses those "
+                    + "of \(Limits.datagramBytes), so a long value would stop the store",
+                "give the path an MTU of 1280 or more"
+            )
+        case .tooFar:
+            (
+                "\(names) \(are) too far from the leader to renew its lease in time",
+                Self.advice(view.leaderReport?.fittingTimeout) ?? Observation.advice(nil)
+            )
+        case .slowRoundTrip: ("the round trip to \(names) is too long for the timing", detail)
+        case .noLease: ("the leader does not hold the lease", "if that lasts, check its network")
+        case .commandMissing:
+            ("\(names) \(have) no command, and cannot run the service", sameCommand)
+        case .addressesDiffer:
+            (
+                "the floating addresses differ (\(detail))",
+                "give raftd the same --floating-ip everywhere"
+            )
+        case .cleanupFailed: ("the clean-up on \(names) \(detail), and is being repeated", log)
+        case .noSuccessor:
+            ("no other peer can start the service, because it fails on \(names)", retry)
+        case .standbysFail:
+            ("no standby is ready to take over, because it keeps failing on \(names)", log)
+        case .standbysWarming: ("no standby is ready to take over", "wait")
+        case .replyShortened:
+            ("the state of \(names) is too long for a reply, so a part is unknown", log)
+        case .pathCut:
+            (
+                "the path between \(view.machines.names([ids[0]])) and "
+                    + "\(view.machines.names(Array(ids.dropFirst()))) is cut",
+                "check the firewalls, in both directions, and the keys"
+            )
+        case .clusterExists:
+            (
+                "\(names) found\(s) no cluster, because peer \(detail) already belongs to one",
+                Stranger.Kind.elder.remedy
+            )
+        case .memberHeard:
+            (
+                "\(names) hear\(s) the missing member \(detail), so no recovery begins",
+                Stranger.Kind.member.remedy
+            )
+        case .waitsToJoin: ("\(names) wait\(s) to join, because of \(key)", "see raftctl members")
+        case .membersChanging: ("the members are changing\(view.changeWait)", "see raftctl members")
+        case .needsRestart:
+            ("\(names) need\(s) a restart to use the reloaded \(detail)", "restart raftd there")
+        case .otherLayout:
+            (
+                "\(names) \(have) a different cluster.json, but the same ids and timing",
+                "put the newer file on every machine, and reload"
+            )
+        case .noVote: ("\(names) may not vote yet", detail.isEmpty ? "wait" : "wait for \(detail)")
+        case .catchingUp: ("\(names) \(are) catching up, with \(detail) to go", "wait")
+        case .networkUnfit:
+            ("\(names) cannot lead, because \(detail)", "check its network, and its --floating-ip")
+        case .cannotStart: ("\(names) could not start the service (\(detail))", retry)
+        case .failedBefore: ("\(names) \(have) not run the service since it failed there", retry)
+        case .unchecked: ("the service has not passed its health check yet", "wait")
+        case .interrupted:
+            (
+                "a lapsed lease has ended the service on \(names) \(detail) within an hour",
+                Self.advice(view.reports.compactMap(\.command?.sparingTimeout).max())
+                    ?? "find out why the network or a machine was silent"
+            )
+        case .successorsDrained, .drained:
+            ("\(names) \(are) drained", "when the work there is done, type raftctl undrain")
+        case .noSpare: (view.outlook, "stop no machine")
+        case .storeFilling: ("the store has little room left (\(detail))", makeRoom)
+        case .sharedHost:
+            (
+                "\(names) are on one host, \(detail), and its loss leaves no majority",
+                "give each peer its own machine"
+            )
+        case .notReady: ("\(names) \(are) not ready, because \(detail)", "if that lasts, \(log)")
+        case .pathsUntried: ("\(names) \(have) not heard all others yet", "wait")
+        case .lastUpgrade:
+            (
+                "after the upgrade of \(names) there is no way back, because the peers then record "
+                    + "their members, and earlier programs refuse those data directories",
+                "export the store first"
+            )
+        case .mixedBootstrap:
+            (
+                "\(key) prevents a second cluster only if every file has it",
+                "add it to the cluster.json of \(detail), and reload"
+            )
+        case .mixedStandbys:
+            (
+                "only some peers run with --standby",
+                "add it on \(names), or the service starts cold there"
+            )
+        case .mayEscape:
+            (
+                "\(names) \(have) CAP_SETUID without CAP_KILL, so workers of another user would outlive the lease",
+                "add CAP_KILL to AmbientCapabilities= and CapabilityBoundingSet="
+            )
+        case .singlePeer: ("a single peer survives no failure", "use three peers to survive one")
+        }
+    }
+
+    private static func advice(_ shortestTimeout: Duration?) -> String? {
+        shortestTimeout.map { Observation.advice(Timing(shortestTimeout: $0).electionTimeout) }
+    }
+}

@@ -1,0 +1,126 @@
+import Raft
+import RaftConfiguration
+import RaftWire
+import Testing
+
+@testable import RaftClient
+@testable import RaftControl
+@testable import RaftVerdict
+
+@Suite("One cause is one finding, with one next step")
+struct PrecedenceTests {
+    private func digest(_ count: UInt64, timeout: Duration = .milliseconds(300))
+        -> ConfigurationDigest
+    {
+        ConfigurationDigest(
+            Membership((1...count).map(NodeID.init)), Timing(shortestTimeout: timeout), layout: [])
+    }
+
+    private func placed(_ view: ClusterView, on host: (Int) -> String) throws -> ClusterView {
+        ClusterView(of: view.reports, in: try cluster(of: view.peers.count, on: host))
+    }
+
+    @Test("no finding is its own cause", arguments: Finding.Code.allCases)
+    func noCircle(code: Finding.Code) {
+        let causes = Finding.Code.causes.merging(Finding.Code.causesOnPeer, uniquingKeysWith: +)
+        var reached: Set = [code]
+        for _ in causes { reached = Set(reached.flatMap { causes[$0] ?? [] }) }
+        #expect(reached == [])
+    }
+
+    @Test("the first line is as severe as all that it hides, and every line has a next step")
+    func severity() throws {
+        for verdict in try faultyViews().prefix(300).map(\.verdict) {
+            #expect(verdict.findings.first?.severity ?? .advice == verdict.severity)
+            #expect(verdict.findings.allSatisfy { !verdict.sentence(for: $0).remedy.isEmpty })
+        }
+    }
+
+    @Test(
+        "halfway through a change of the timing, it says who still needs a restart",
+        arguments: [
+            (
+                3,
+                "peers 1 and 3 still need a restart for the new timing: restart raftd on peer 1 next"
+            ),
+            (
+                5,
+                "peers 1, 3, 4 and 5 still need a restart for the new timing: restart raftd on peer 3 next"
+            ),
+        ])
+    func timing(count: Int, text: String) throws {
+        let new = digest(UInt64(count), timeout: .seconds(1))
+        var view = try servingView(of: count) { reports in
+            for index in reports.indices where index != 1 {
+                (reports[index].unheard, reports[index].restartKeys) = ([NodeID(2)], "timeouts")
+            }
+            (reports[1].configuration, reports[1].leader) = (new, nil)
+            reports[1].stranger = Stranger(.member, id: NodeID(1), at: "127.0.0.1:7001")
+        }
+        #expect(view.texts == [text])
+        view.configuration = new
+        #expect(view.texts == [text] && view.verdict.obstaclesToRollout.count == 1)
+    }
+
+    @Test("a newcomer that starts before the reload is one finding")
+    func newcomer() throws {
+        let view = try servingView(of: 4) { reports in
+            for index in 0...2 {
+                reports[index].members.removeLast()
+                reports[index].configuration = digest(3)
+            }
+            (reports[3].members, reports[3].leader, reports[3].mayVote) = ([], nil, false)
+            reports[3].stranger = Stranger(.elder, id: NodeID(1), at: "127.0.0.1:7001")
+        }
+        #expect(view.codes == [.awaitsReload])
+        #expect(view.verdict.cell(of: view.peers[3]).text == "no member")
+    }
+
+    @Test("a follower that is too far away is no spare, and holds up a rollout")
+    func tooFar() throws {
+        let view = try servingView {
+            ($0[0].distant, $0[0].fittingTimeout) = ([NodeID(3)], .seconds(1))
+        }
+        #expect(view.spare == 0 && view.verdict.obstaclesToRollout.map(\.code) == [.tooFar])
+        #expect(view.texts[0].hasSuffix("[1000, 2000]"))
+    }
+
+    @Test("lapsed leases are a warning that names the machine and a timing")
+    func interrupted() throws {
+        let view = try servingView {
+            $0[0].command?.interruptions = 4
+            $0[0].command?.sparingTimeout = .seconds(3)
+        }
+        #expect(view.verdict.passesCheck && view.verdict.isReady)
+        #expect(
+            try placed(view) { "db\($0)" }.texts == [
+                "a lapsed lease has ended the service on db1 4 times within an hour: in cluster.json, "
+                    + #"set "electionTimeoutMilliseconds": [3000, 4500]"#
+            ])
+    }
+
+    @Test("a majority on one host is a warning, except on loopback")
+    func sharedHost() throws {
+        let view = try placed(servingView()) { $0 == 2 ? "db2" : "db1" }
+        #expect(
+            view.verdict.findings == [Finding(.sharedHost, [NodeID(1), NodeID(3)], detail: "db1")])
+        #expect(try placed(servingView(of: 5)) { "db\($0 / 2)" }.codes == [])
+        for host in ["localhost", "[::1]"] { #expect(try placed(view) { _ in host }.codes == []) }
+    }
+
+    @Test("a shortened reply is not taken for a peer without a command, nor for a good one")
+    func shortened() throws {
+        let view = try servingView { ($0[0].isShortened, $0[0].command) = (true, nil) }
+        #expect(view.codes == [.replyShortened] && !view.verdict.isReady)
+    }
+
+    @Test("a failed check has no exit status, and its machine is not called idle")
+    func failedCheck() throws {
+        var command = CommandReport(state: .backingOff, since: .zero, lastStatus: 0)
+        (command.failedCheck, command.failures) = (true, 3)
+        let view = try servingView { $0[1].command = command }
+        #expect(view.peers.map { view.verdict.cell(of: $0).text } == ["running", "failed", "idle"])
+        command.state = .running
+        #expect(command.trouble == "keeps failing its check, 3 times in a row")
+    }
+}
