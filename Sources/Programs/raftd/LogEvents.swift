@@ -1,8 +1,8 @@
-// Tests/System/Kit/events.py writes this file from the sources.
-
 import RaftCommandLine
 
 /// Every event of the log, for the manual page.
+///
+/// `Tests/System/Kit/events.py` compares the names and fields with the sources.
 let logEvents: [ProgramSyntax.Section] = [
     .init(
         "Log events",
@@ -14,299 +14,249 @@ let logEvents: [ProgramSyntax.Section] = [
         configuration is to blame, cluster and peer are null.
 
         addressAdded (info)
-          “the other peers have changed: listens at …” Fields: address.
+          The peer also listens at this address, to reach a changed set of peers. Fields: address.
         addressChanged (warning)
-          “hears no other peer, and this machine has another address: listens at …” Fields:
-          address.
+          The peer heard no other peer, and listens at its machine's new address. Fields: address.
         addressLost (error)
-          “this machine no longer has the address …, so no other peer can reach this one: give the
-          machine that address again, or correct its name or cluster.json on all machines” Fields:
-          address.
+          The machine has lost the peer's address, so no other peer can reach it. Fields: address.
         bootstrapped (info)
-          “the cluster is new; may vote”
+          The cluster is new, so the peer may vote.
         cleanupFailed (error)
-          “the clean-up …”
+          The clean-up has failed, so the machine may still act as the leader.
         cleanupSucceeded (info)
-          “the clean-up was repeated, and has succeeded”
+          A repeat of the failed clean-up has succeeded.
         clusterAwaited (warning)
-          “waits to join a cluster, and founds none, because bootstrap is false in cluster.json;
-          start a member, or if no peer has data, remove that key for one start”
+          The peer waits to join a cluster, and founds none, because bootstrap is false.
         commandCannotEnd (error)
-          “cannot end process … of …: …” Fields: command, pid.
+          The guard cannot kill a process of the service. Fields: command, pid.
         commandCannotStart (error)
-          “cannot start …: …; retrying, at most every 10 s” Fields: command, detail.
+          The service cannot be started. Fields: command, detail.
         commandEnded (info, warning)
-          “restarting in … ms / hands over the leadership / stops raftd as well” Fields: command,
-          reason, status.
+          The service has ended. Fields: command, reason, status.
         commandHealthy (info)
-          “the check of … passes” Fields: command.
+          The health check passes. Fields: command.
         commandLacking (warning)
-          “hands over to peer …: that peer has a command, and this one has none; give it the same
-          command, or priority 0” Fields: other.
+          The leader has no command, and hands over to a peer that has one. Fields: other.
         commandLingers (error)
-          “… was killed, but …; hands over, and starts nothing here until that is gone” Fields:
-          command, detail.
+          The service or its clean-up has survived a kill. Nothing starts here until it is gone.
+          Fields: command, detail.
         commandMissing (warning)
-          “will not be able to start … if this peer leads: …” Fields: command, detail.
+          The peer could not start the service if it led. Fields: command, detail.
         commandResumed (info)
-          “… continues” Fields: command.
+          The service continues after a signal had stopped it. Fields: command.
         commandStarted (info)
-          “started … (pid …): holds the lease of term …” Fields: term, command, pid.
+          The service has started under the lease. Fields: term, command, pid.
         commandStopped (warning)
-          “a signal has stopped process … of …; to let it continue, type kill -CONT …” Fields:
-          command, pid.
+          A signal has suspended a process of the service. Fields: command, pid.
         commandUnhealthy (warning)
-          “the check of … …, … times in a row” Fields: command, failures, output.
+          The health check has failed. Fields: command, failures, output.
         committed (debug)
-          “entries up to … are committed” Fields: index.
+          The log is committed up to this entry. Fields: index.
         configurationRead (info, warning)
-          “nothing has changed in the configuration” Fields: logLevel, restartKeys.
+          The peer has reloaded cluster.json. Fields: logLevel, restartKeys.
         configurationRefused (error)
-          “configuration refused, the old one stays: …” Fields: detail.
+          A reload has failed, and the old configuration stays. Fields: detail.
         contradicted (warning)
-          “ignores peer …, which contradicts what was decided in term …: a data directory was
-          rolled back to a snapshot or a backup, two processes run under one id, or somebody
-          forges datagrams” Fields: term, other.
+          The peer ignores another that contradicts a decision: a disk was rolled back, an id is
+          used twice, or datagrams are forged. Fields: term, other.
         datagramsRefused (warning)
-          “refused … datagrams within a minute: …” Fields: count, sources.
+          The peer has rejected datagrams in the last minute. Fields: count, sources.
         diskFull (error)
-          “the disk is full: make some room. Until then this peer votes, but saves no changes of
-          the store: …” Fields: detail.
+          The disk is full. The peer votes, but saves no changes of the store. Fields: detail.
         diskHasRoom (info)
-          “the disk has room again; all changes are saved”
+          The disk has room again.
         diskHung (error)
-          “a write to the disk has not ended for 5 s: see dmesg. Until it does, this peer saves no
-          change of the store and no vote, and falls silent in the next election”
+          A write to the disk hangs, so the peer can save neither changes nor votes.
         diskRecovered (info)
-          “the write to the disk has ended”
+          The write that hung has ended.
         diskUnwritable (error)
-          “cannot write to the data directory, so this peer neither votes nor saves changes.
-          Repair the directory, or run raftctl export, before you stop this peer: …” Fields:
-          detail.
+          The peer cannot write its data, so it neither votes nor saves changes. Fields: detail.
         diskWritable (info)
-          “can write to the data directory again”
+          The peer can write its data again.
         drained (info)
-          “is drained: it does not lead until raftctl undrain says so”
+          The peer is drained until raftctl undrain.
         earlierPromise (info)
-          “does not vote for … ms, because a leader may rely on a longer election timeout: …”
+          The peer delays its vote, because a leader may rely on a longer election timeout.
         earlierVersion (error)
-          “peer … runs an earlier version, which cannot join a cluster that has recorded its
-          members; upgrade it” Fields: other.
+          Another peer needs an upgrade before it can join. Fields: other.
         electionLost (info)
-          “lost the election for term …” Fields: term.
+          The peer has lost an election. Fields: term.
         electionStarted (info)
-          “stands for election in term …, because …” Fields: term, reason.
+          The peer stands for election. Fields: term, reason.
         evenNumber (warning)
-          “…”
+          The number of peers is even, which survives no more failures than one peer fewer.
         fatal (error)
-          “…”
+          The peer exits because of an error.
         filesRewritten (error)
-          “files of the data directory were removed or replaced: …. This peer has written them
-          anew from its memory, and nothing is lost; find out what touched them” Fields: files.
+          Data files were removed or replaced. The peer has restored them. Fields: files.
         following (info)
-          “follows peer …, the leader of term …” Fields: term, leader, reason.
+          The peer follows a leader. Fields: term, leader, reason.
         foundingHeld (warning)
-          “founds no cluster, because peer … at … already belongs to one; …” Fields: other,
-          address.
+          The peer founds no cluster, because another already has one. Fields: other, address.
         givesWay (warning, info)
-          “hands over to peer …: …” Fields: other, reason.
+          The leader hands over by itself. Fields: other, reason.
         guardFailed (error)
-          “cannot start another guard of the command: …; retrying every second” Fields: detail.
+          The peer cannot start a new guard, and retries. Fields: detail.
         guardLost (error)
-          “the guard has ended; no command was running”
+          The guard has died. If the service ran here, it has ended too.
         heartbeatLate (debug)
-          “no heartbeat from leader … in time; probes it” Fields: leader.
+          A heartbeat is late, so the peer probes the leader. Fields: leader.
         heartbeatsDelayed (warning)
-          “heartbeats left … ms late within 10 s, because this process did not get a processor:
-          raise its limit (CPUQuota=, --cpus) or take load off the machine, or the leadership may
-          be lost” Fields: delayMicroseconds.
+          Heartbeats left late, because raftd got no processor. Fields: delayMicroseconds.
         hookFailed (error)
-          “cannot run the command of --on-change: …” Fields: detail.
+          The command of --on-change cannot be started. Fields: detail.
         keysRead (info)
-          “…” Fields: key, keys.
+          The peer has read the key file, and signs with this key. Fields: key, keys.
         keysRefused (error)
-          “key file refused, the old keys stay: …” Fields: detail, key.
+          The key file cannot be used, and the old keys stay. Fields: detail, key.
         leaderless (warning)
-          “there has been no leader for … s: …” Fields: term, answering, peers.
+          The peer has known no leader for some time. Fields: term, answering, peers.
         leadershipLost (info)
-          “no longer leads term …: …” Fields: term, reason.
+          The peer no longer leads. Fields: term, reason.
         leadershipWon (info)
-          “leads term … with … of … votes, because …” Fields: term, votes, reason.
+          The peer has won an election. Fields: term, votes, reason.
         leaderSuspected (info)
-          “suspects leader …: …” Fields: leader, reason.
+          The peer suspects that the leader is gone. Fields: leader, reason.
         leaseOutOfReach (warning)
-          “cannot renew its lease in time: a majority takes … ms to answer; …” Fields:
-          roundTripMicroseconds, electionTimeoutMicroseconds.
+          A majority answers too slowly to keep the lease alive. Fields: roundTripMicroseconds,
+          electionTimeoutMicroseconds.
         linesLost (warning)
-          “lost … lines of this log” Fields: lines.
+          Lines of this log were dropped. Fields: lines.
         listening (info)
-          “listens at …, one of … peers of cluster …; …” Fields: address, peers, term, version.
+          The peer has started. Fields: address, peers, term, version.
         logDamaged (error)
-          “the log is damaged; this peer does not vote, and leaves its files untouched until the
-          others can replace the log: …” Fields: detail.
+          The Raft log is damaged. The peer does not vote until it is replaced. Fields: detail.
         logReplaced (warning)
-          “sets the damaged log aside as log.damaged, and gets a new one from the leader. Check
-          the disk, and delete that file when this peer has entry … again” Fields: index.
+          The peer keeps its damaged log as log.damaged, and fetches the leader's. Fields: index.
         logSetAside (warning)
-          “a recovery replaces this peer's log, which may have changes that the cluster lacks. A
-          copy is in …: see "A replaced log" in the manual, or delete it” Fields: file.
+          A recovery replaces the peer's log. The file is a copy of the old one. Fields: file.
         members (info)
-          “the members are …” Fields: members.
+          These peers are the members. Fields: members.
         membersChange (info)
-          “the members change from … to …” Fields: members, wanted.
+          A change of the members has begun. Fields: members, wanted.
         membersUnsaved (warning)
-          “cannot save the members, so a change of them may have to wait; retrying: …” Fields:
-          detail.
+          The peer cannot save the members, and retries. Fields: detail.
         membersWait (warning)
-          “a change of the members waits: …” Fields: detail.
+          A change of the members has to wait. Fields: detail.
         memoryUnsaved (warning)
-          “cannot save what this peer remembers of the others, which would show an old
-          cluster.json or a rolled-back disk: …” Fields: detail.
+          The peer cannot save what it remembers of the other peers. Fields: detail.
         misconfigured (warning)
-          “…”
+          The peer runs, but its setup has a mistake, which the message names.
         nameResolved (info)
-          “peer … at … has the address …” Fields: other, address, hosts.
+          The name of another peer has been resolved. Fields: other, address, hosts.
         nameUnknown (warning)
-          “peer … at … has no address yet: …; retrying” Fields: other, address, detail.
+          The name of another peer does not resolve yet. Fields: other, address, detail.
         otherCluster (warning)
-          “peer … is in cluster "…", this one in "…": …” Fields: other.
+          Another peer has a different cluster name. Fields: other.
         otherConfiguration (error)
-          “peer … has another cluster.json: …; neither believes the other until both have the
-          same” Fields: other, detail.
+          Two peers ignore each other, because their cluster.json differs. Fields: other, detail.
         otherHistory (error)
-          “peer … has another history than this peer, so they exchange no entries” Fields: other.
+          Another peer has a different history, so the two exchange no entries. Fields: other.
         otherLayout (warning)
-          “peer … has another cluster.json: peers, addresses, priorities, probing or preempt
-          differ; safe, but all should have the same” Fields: other.
+          Another peer's cluster.json differs in a way that is safe. Fields: other.
         otherMembers (warning)
-          “may not vote yet: cluster.json names peers …, but this peer last knew a leader of peers
-          …. If the file is old, replace it and restart. Otherwise this peer votes when it hears a
-          leader of these peers, …” Fields: known, peers.
+          The peer does not vote yet, because cluster.json lists other peers than it last knew.
+          Fields: known, peers.
         outOfDescriptors (error)
-          “no file descriptor is free: close some, or raise the limit (ulimit -n). Until then this
-          peer votes, but saves no commands: …” Fields: detail.
+          No file descriptor is free. The peer votes, but saves no changes. Fields: detail.
         peerBack (info)
-          “peer … answers again: … of …; …” Fields: other, answering, peers.
+          A silent peer answers again. Fields: other, answering, peers.
         peerKeyUnknown (warning)
-          “peer … signs with key …, which is not in the key file here, so it is ignored: add that
-          key here, or give that peer a key that is in the file” Fields: other, key.
+          Another peer is ignored, because it signs with an unknown key. Fields: other, key.
         peerSigned (warning)
-          “peer … accepts only signed datagrams, and there is no key file here: give this peer the
-          key file” Fields: other.
+          Another peer requires signatures, and this peer has no key file. Fields: other.
         peerSilent (warning)
-          “peer … does not answer: … of … left; …” Fields: other, answering, peers.
+          Another peer has stopped answering. Fields: other, answering, peers.
         peerUnsigned (warning)
-          “peer … does not sign and is ignored: give it the key file, or set "unsigned" to
-          "accepted" here until it has one” Fields: other.
+          Another peer is ignored, because it does not sign. Fields: other.
         portChanged (warning)
-          “peer … speaks from port …, not …: a router (NAT, a published container port) has
-          changed it; …” Fields: other, source.
+          Another peer sends from an unexpected port, as behind a NAT. Fields: other, source.
         preVoteRefused (debug)
-          “refuses peer … a pre-vote for term …: …” Fields: term, other, reason.
+          The peer refuses a pre-vote. Fields: term, other, reason.
         preVoteStarted (debug)
-          “asks if it could win term …, because …” Fields: term, reason.
+          The peer asks whether it could win an election. Fields: term, reason.
         recoverAwaited (error)
-          “the majority is lost, and bootstrap is false in cluster.json; bring the lost disks
-          back, or type raftctl recover”
+          The majority is lost, and the peer waits for its disks or for raftctl recover.
         recovered (warning)
-          “the majority was lost, and the cluster goes on with the members …; …” Fields: members,
-          term.
+          The cluster goes on after the loss of its majority. Fields: members, term.
         recoveryHeld (warning)
-          “begins no recovery, because member … runs at …; …” Fields: other, address.
+          The peer begins no recovery, because a member still runs. Fields: other, address.
         removed (warning)
-          “this peer was removed, or another disk has its id: the members are …. It keeps its
-          data, and neither votes nor leads; you can stop it” Fields: members.
+          The peer is no longer a member, and neither votes nor leads. Fields: members.
         repaired (warning)
-          “…”
+          The peer has repaired its data directory at its start.
         repairWaits (warning)
-          “cannot replace its damaged log yet: waits for …” Fields: others.
+          The peer needs these peers to replace its damaged log. Fields: others.
         rolledBack (error)
-          “the data directory was rolled back to a snapshot or a backup: it was at term …, and
-          peer … remembers an answer of this peer in term …. This peer goes on as if the directory
-          were empty, and votes when all others have answered” Fields: term, other, remembered.
+          The data directory was rolled back. The peer goes on as if it were empty. Fields: term,
+          other, remembered.
         sameConfiguration (info)
-          “peer … has the same cluster.json again” Fields: other.
+          Another peer has the same cluster.json again. Fields: other.
         secondCluster (error)
-          “peer … at … has another history of this cluster; …” Fields: other, address.
+          Another machine runs a second history of this cluster. Fields: other, address.
         segmentsDropped (warning)
-          “peer … answers, but misses datagrams that leave joined (UDP segmentation offload):
-          sends them one by one from now on. Check the network's drivers and filters” Fields:
-          other.
+          The path to a peer drops batched datagrams, so they leave one by one. Fields: other.
         signalReceived (info)
-          “received …, …” Fields: signal.
+          The peer has received a signal. Fields: signal.
         snapshotTooLarge (error)
-          “a snapshot of … bytes is too large to send, so the log keeps growing; shrink the state
-          to at most … bytes” Fields: bytes.
+          The snapshot is too large to send, so the log keeps growing. Fields: bytes.
         snapshotUnreadable (error)
-          “cannot read the snapshot of the cluster's data, and answers no client; install the
-          version of raftd that the other peers run, and restart”
+          This version cannot read the cluster's snapshot, and answers no client.
         socketFailed (error)
-          “the command cannot use the store: …” Fields: detail.
+          The service has no socket for the store. Fields: detail.
         socketRestored (warning)
-          “made the store's socket again, because it was gone; keep cleaning jobs away from it”
+          The store's socket was gone, and the peer has made it again.
         standbyReady (info)
-          “… asks to lead, … ms after its start” Fields: command, warmingMicroseconds.
+          The standby asks to lead. Fields: command, warmingMicroseconds.
         standbySlow (warning)
-          “… has not asked to lead within … s; with --standby, it must run raftctl lead or send
-          POST /lead” Fields: command, warmingMicroseconds.
+          The standby has still not asked to lead. Fields: command, warmingMicroseconds.
         standbyStarted (info)
-          “started … (pid …) as a standby” Fields: command, pid.
+          The command has started as a standby. Fields: command, pid.
         stopped (info)
-          “stopped”
+          The peer has shut down.
         storeFull (error)
-          “refused a change, because the store is full: its keys use … of … bytes; make room with
-          raftctl delete --prefix” Fields: keys, bytes.
+          The store is full, and has rejected a change. Fields: keys, bytes.
         storeResumed (info)
-          “a majority saves entries again, so the store answers”
+          A majority saves entries again, so the store answers.
         storeStalled (error)
-          “no majority has saved an entry for 3 s, so the store takes no changes, and a new leader
-          answers no reads: raftctl check shows which disks are full or hang”
+          No majority saves entries, so the store takes no changes.
         suspicionLifted (info)
-          “leader … is heard again” Fields: leader.
+          The peer hears the suspected leader again. Fields: leader.
         termAdvanced (debug)
-          “learns of term … from peer …” Fields: term, other.
+          The peer has learned of a later term. Fields: term, other.
         termLedTwice (error)
-          “two leaders had term …, first peer … and then peer …: the data directory of a peer was
-          rolled back to a snapshot or a backup. RAFT_TERM … was given out twice; run "raftctl
-          transfer" for a new one” Fields: term, leader, other.
+          A disk was rolled back, so two leaders got the same RAFT_TERM. Run raftctl transfer.
+          Fields: term, leader, other.
         termsUsedUp (error)
-          “term … is the highest possible one, so it was forged: no leader can be elected again;
-          stop all peers, empty their data directories, and sign datagrams (raftctl keygen)”
-          Fields: term.
+          A forged term is the highest possible one, so no election can follow. Fields: term.
         tokenBegins (warning)
-          “RAFT_TERM begins at 1, because no peer remembers an earlier term. If this cluster has
-          run before, its data directories are lost (containers need a volume), and a store that
-          checks the token refuses every write”
+          RAFT_TERM begins at 1. If the cluster has run before, its data is lost.
         transferRefused (info)
-          “cannot hand over: …” Fields: reason.
+          The peer cannot hand over. Fields: reason.
         transferStarted (info)
-          “hands term … over to peer …” Fields: term, other.
+          The leader begins a hand-over. Fields: term, other.
         undrained (info)
-          “is no longer drained: it may lead again”
+          The peer is no longer drained.
         unencodable (error)
-          “cannot send a message to peer …: …” Fields: other, detail.
+          A message to another peer cannot be encoded. Fields: other, detail.
         unsignedAccepted (warning)
-          “accepts unsigned datagrams as well, because "unsigned" is "accepted"; remove that once
-          all peers sign”
+          The peer has keys, but is set to accept unsigned datagrams too.
         unsignedBelieved (warning)
-          “accepted … unsigned datagrams within a minute, because "unsigned" is "accepted"; remove
-          that once all peers sign” Fields: count.
+          The peer has accepted unsigned datagrams in the last minute. Fields: count.
         voteGranted (info)
-          “votes for peer … in term …” Fields: term, other.
+          The peer votes for a candidate. Fields: term, other.
         voteRefused (info)
-          “refuses peer … its vote in term …: …” Fields: term, other, reason.
+          The peer refuses a candidate its vote. Fields: term, other, reason.
         votingRightsAwaited (warning)
-          “cannot vote: waits for peer… …” Fields: others.
+          The peer cannot vote until these peers answer. Fields: others.
         votingRightsRecovered (info)
-          “heard from every other peer; may now vote in terms above …” Fields: term.
+          The peer has heard all others, and may vote in later terms. Fields: term.
         votingRightsVouched (info)
-          “may vote, because the operator vouches for this peer”
+          The peer may vote, because the operator vouches for it.
         warmingHandOver (info)
-          “hands over to peer …: that peer's standby is ready, and this one's is not” Fields:
-          other.
+          The leader is not ready, and hands over to a peer whose standby is. Fields: other.
         workLingers (error)
-          “the work of RaftPeer's lead has ignored its cancellation for 10 s; hands over as after
-          a death”
+          The work of a RaftPeer ignores its cancellation, and the peer hands over anyway.
         """#),
     .init(
         "Reasons",

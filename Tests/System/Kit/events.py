@@ -1,44 +1,16 @@
 #!/usr/bin/env python3
-"""Writes the list of all log events for the manual page of raftd, from the sources.
+"""Checks that the manual page of raftd lists the log events of the sources, with their levels, fields and reasons.
 
-usage: events.py            write it into LogEvents.swift
-       events.py --check    only check whether it is up to date
+The explanations in LogEvents.swift are written by hand.
 """
 
 import glob
 import os
 import re
 import sys
-import textwrap
 
 TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
 TARGET = os.path.join(TOP, "Sources/Programs/raftd/LogEvents.swift")
-FRAME = '''\
-// Tests/System/Kit/events.py writes this file from the sources.
-
-import RaftCommandLine
-
-/// Every event of the log, for the manual page.
-let logEvents: [ProgramSyntax.Section] = [
-    .init(
-        "Log events",
-        #"""
-{events}
-        """#),
-    .init(
-        "Reasons",
-        #"""
-{reasons}
-        """#),
-]
-'''
-INTRODUCTION = '''\
-With --log-format json, each line is an object with time, level, event, cluster, peer,
-message and the event's fields. Names of events and fields are stable. The field other is
-the peer that the event is about, detail is text of the system or a file, and spans end
-in Microseconds. The event fatal is the last line before an exit with an error; if the
-configuration is to blame, cluster and peer are null.
-'''
 
 # The name of the field that each kind stands for.
 KINDS = {"term": "term", "leader": "leader", "other": "other", "reason": "reason",
@@ -54,9 +26,6 @@ REASONS = {
     "CommandEnd": "commandEnded",
 }
 
-# A value that is interpolated into a Swift string.
-VALUE = r"\\\((?:[^()]|\((?:[^()]|\([^()]*\))*\))*\)"
-
 
 def sources(*patterns):
     for pattern in patterns:
@@ -66,14 +35,13 @@ def sources(*patterns):
 
 
 class Event:
-    """The levels, the sentence and the fields of an event, from the sources."""
+    """The levels and the fields of an event, from the sources."""
 
     def __init__(self):
-        self.levels, self.line, self.fields = [], "", []
+        self.levels, self.fields = [], []
 
-    def add(self, levels, body, start):
+    def add(self, levels, body):
         self.levels += [level for level in levels if level not in self.levels]
-        self.line = self.line or sentence(body, start)
         for kind, text in re.findall(
                 r'\.(number|text|span|term|leader|other|reason|detail)\((?:"([A-Za-z]+)")?', body):
             field = text + ("Microseconds" if kind == "span" else "") or KINDS.get(kind)
@@ -93,7 +61,7 @@ def events():
             chunk = re.sub(r'"\s*\+\s*"', "", re.sub(r"\s+", " ", chunk))
             if name := NAME.search(chunk):
                 levels = re.findall(r"\.(error|warning|info|debug)\b", name[1])
-                found.setdefault(name[2], Event()).add(levels, chunk, name.end())
+                found.setdefault(name[2], Event()).add(levels, chunk)
     return found
 
 
@@ -101,25 +69,6 @@ def chunks(text):
     """The declarations; if one names several events, its cases."""
     for part in re.split(r"\n +(?:public |package |private |fileprivate )?static ", text):
         yield from re.split(r"\n +case \.", part) if len(NAME.findall(part)) > 1 else [part]
-
-
-def sentence(chunk, start):
-    """The longest text after the event's name; if that consists only of values, the texts before it.
-
-    An event that only passes on a sentence has an ellipsis.
-    """
-    after, before = texts(chunk[start:]), texts(chunk[:start])
-    line = max(after, key=len, default="")
-    if not re.search("[a-z]{4}", line):
-        line = " / ".join(text.strip(" ;") for text in before if " " in text)
-    return line or "…"
-
-
-def texts(code):
-    """The texts in quotation marks, without names of fields, and with an ellipsis for each value."""
-    code = re.sub(r'\.(?:number|text|span)\("[A-Za-z]+"', "", code)
-    found = re.findall(rf'"((?:{VALUE}|\\.|[^"\\])*)"', code)
-    return [re.sub("…+", "…", re.sub(VALUE, "…", text)).replace('\\"', '"') for text in found]
 
 
 def reasons():
@@ -136,11 +85,17 @@ def reasons():
     return found
 
 
-def entry(term, text):
-    return "\n".join([term, *textwrap.wrap(text, 90, initial_indent="  ", subsequent_indent="  ", break_on_hyphens=False)])
+def listed():
+    """The entries of the manual page: an event with its fields, or some events with their reasons."""
+    with open(TARGET, encoding="utf-8") as file:
+        entries = re.findall(r"^ {8}(\w.*)\n((?: {10}.*\n)+)", file.read(), re.M)
+    for term, lines in entries:
+        text = " ".join(lines.split())
+        yield term, text.partition("Fields: ")[2].rstrip(".") if "(" in term else text
 
 
-def source():
+def wanted():
+    """The entries that the sources call for."""
     found, words = events(), reasons()
     reserved = {"time", "level", "event", "cluster", "peer", "message"}
     for name, event in found.items():
@@ -148,28 +103,20 @@ def source():
             raise SystemExit(f"{name} has a field that every line has already")
     if missing := set(REASONS) - set(words):
         raise SystemExit(f"there are no reasons of {', '.join(sorted(missing))}: see REASONS")
-    lines = [INTRODUCTION]
-    for name in sorted(found, key=str.lower):
-        event = found[name]
-        fields = f" Fields: {', '.join(event.fields)}." if event.fields else ""
-        lines.append(entry(f"{name} ({', '.join(event.levels)})", f"“{event.line}”{fields}"))
-    causes = ["The field reason of these events has one of these words.\n"]
-    causes += [entry(label, ", ".join(words[owner])) for owner, label in REASONS.items()]
-    return FRAME.format(events=textwrap.indent("\n".join(lines), " " * 8), reasons=textwrap.indent("\n".join(causes), " " * 8))
+    for name, event in found.items():
+        yield f"{name} ({', '.join(event.levels)})", ", ".join(event.fields)
+    for owner, label in REASONS.items():
+        yield label, ", ".join(words[owner])
 
 
 def main():
-    renewed = source()
-    with open(TARGET, encoding="utf-8") as file:
-        if file.read() == renewed:
-            print("the manual page has the events of the log as they are")
-            return 0
-    if sys.argv[1:] == ["--check"]:
-        print("the manual page lists other events of the log: run Tests/System/Kit/events.py")
+    page, code = set(listed()), set(wanted())
+    for verb, entries in (("lacks", code - page), ("has, unlike the sources,", page - code)):
+        for term, words in sorted(entries):
+            print(f"LogEvents.swift {verb} {term}: {words or 'no fields'}")
+    if page != code:
         return 1
-    with open(TARGET, "w", encoding="utf-8") as file:
-        file.write(renewed)
-    print("renewed the events of the log in LogEvents.swift; commit it")
+    print("the manual page has the events of the log as they are")
     return 0
 
 
