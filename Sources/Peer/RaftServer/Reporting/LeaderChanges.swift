@@ -6,6 +6,9 @@ struct LeaderChanges: Hashable, Sendable {
     /// How many changes are kept.
     static let capacity = 256
 
+    /// How many gaps in the service are kept for one leadership, which must fit into a datagram.
+    static let gapCapacity = 8
+
     private var changes: [Change] = []
     private var count: UInt64 = 0
 
@@ -73,11 +76,30 @@ struct LeaderChanges: Hashable, Sendable {
         changes[last].change.cause = cause.rawValue
     }
 
-    /// Notes that this peer's command was started in a term; only the first start counts.
+    /// Notes that this peer's command was started in a term.
     mutating func noteCommand(of id: NodeID, in term: Term, at now: Instant) {
         let index = changes.lastIndex { $0.change.leader == id && $0.change.term == term }
-        guard let index, changes[index].commandAt == nil else { return }
-        changes[index].commandAt = now
+        guard let index else { return }
+        let entry = changes[index]
+        changes[index].commandAt = entry.commandAt ?? now
+        if let last = entry.change.gaps.indices.last, entry.change.gaps[last].until == nil {
+            changes[index].change.gaps[last].until = now - entry.at
+        }
+    }
+
+    /// Notes that this peer's command of a term has ended, or could not start.
+    mutating func noteGap(_ cause: ServiceGap.Cause, of id: NodeID, in term: Term, at end: Instant)
+    {
+        let index = changes.lastIndex { $0.change.leader == id && $0.change.term == term }
+        guard let index else { return }
+        var (gaps, from) = (changes[index].change.gaps, max(.zero, end - changes[index].at))
+        if let last = gaps.last {
+            guard let start = last.until else { return }
+            if cause == last.cause, from - start < ServiceGap.leastRun {
+                from = gaps.removeLast().from
+            }
+        }
+        changes[index].change.gaps = gaps.suffix(Self.gapCapacity - 1) + [.init(cause, from: from)]
     }
 
     /// The changes after the one with this number, each with its age.

@@ -1,5 +1,5 @@
 public import Raft
-internal import RaftWire
+package import RaftWire
 
 /// A peer with all its decisions: which datagrams it accepts, what it answers, what it applies to
 /// its state machine, when it hands over, and what it logs.
@@ -317,6 +317,10 @@ extension RaftServer {
     /// Notes among the changes of leader that the work of this term has started.
     package mutating func noteWorkStarted(in term: Term, at now: Instant) {
         leaders.noteCommand(of: node.id, in: term, at: now)
+    }
+
+    package mutating func noteWorkEnded(_ cause: ServiceGap.Cause, in term: Term, at end: Instant) {
+        leaders.noteGap(cause, of: node.id, in: term, at: end)
     }
 }
 

@@ -23,6 +23,9 @@ package struct LeaderChange: Hashable, Sendable {
     /// How long ago the leader first started its command in this leadership; only the leader knows.
     package var commandAge: Duration?
 
+    /// The last gaps in the service under this leadership, oldest first; only the leader knows.
+    package var gaps: [ServiceGap] = []
+
     /// Whether the leader already led when this peer started, so that the peer does not know when
     /// the leadership began.
     package var beganEarlier: Bool
@@ -66,6 +69,7 @@ extension LeaderChange: WireObject {
             age: try fields.milliseconds("agoMilliseconds"),
             commandAge: try fields.millisecondsIfPresent("commandAgoMilliseconds"),
             beganEarlier: try fields.flagIfPresent("beganEarlier"))
+        if fields.contains("gaps") { gaps = try fields.list("gaps") }
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -77,6 +81,7 @@ extension LeaderChange: WireObject {
         try fields.write(age, "agoMilliseconds")
         try fields.writeIfPresent(commandAge, "commandAgoMilliseconds")
         fields.writeIfSet(beganEarlier, "beganEarlier")
+        if !gaps.isEmpty { try fields.write(gaps, "gaps") }
     }
 }
 

@@ -120,11 +120,10 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         case .withdrawn(let request): front.room.withdraw(.socket(request))
         case .listed(let listing): front.finish(listing, by: &peer, &turn)
         case .guardReport(let report):
-            if case .started(let term, _) = report, term != .zero {
-                peer.noteWorkStarted(in: term, at: turn.now)
-            }
+            remember(report, at: turn.now)
             accept(command?.take(report, &turn), &turn)
         case .guardGone:
+            rememberEnd(.failed, at: turn.now)
             if command == nil { turn.note(.guardLost(running: nil)) }
             accept(command?.loseGuard(&turn), &turn)
         case .guardFailed(let reason):
@@ -170,6 +169,28 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         case .resign(let span): peer.resign(unpreferredUntil: turn.now + span)
         case .exit(let status): leave(status: status, &turn)
         }
+    }
+}
+
+// The runs of the service, for `raftctl history`.
+extension ServiceServer {
+    private mutating func remember(_ report: GuardReport, at now: Instant) {
+        if case .started(let term, _) = report, term != .zero {
+            peer.noteWorkStarted(in: term, at: now)
+        }
+        if case .cannotStart(command?.run?.term, _, _) = report { rememberEnd(.failed, at: now) }
+        guard case .ended(command?.run?.term, let end) = report else { return }
+        switch end.reason {
+        case .itself, .check, .address: rememberEnd(.failed, at: now)
+        case .lease: rememberEnd(.lease, at: now)
+        case .ordered, .shutdown: rememberEnd(.stopped, at: now)
+        }
+    }
+
+    /// A peer that was paused learns of the end late, but no run outlives its lease.
+    private mutating func rememberEnd(_ cause: ServiceGap.Cause, at now: Instant) {
+        guard let run = command?.run else { return }
+        peer.noteWorkEnded(cause, in: run.term, at: min(now, run.leaseUntil))
     }
 }
 

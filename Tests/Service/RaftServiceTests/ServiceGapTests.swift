@@ -1,0 +1,52 @@
+import Raft
+import RaftGuard
+import RaftWire
+import Testing
+
+@testable import RaftServer
+@testable import RaftService
+
+@Suite("A leader remembers the gaps in its service")
+struct ServiceGapTests {
+    private func gaps(_ rig: inout Rig) -> [ServiceGap] {
+        guard case .leaderChanges(let page)? = rig.ask(.leaderChanges(after: 0)) else { return [] }
+        return page.changes.flatMap(\.gaps)
+    }
+
+    private func restart(_ rig: inout Rig, because reason: CommandEnd.Reason) {
+        rig.take(.commandEnded(1, reason))
+        rig.leadOn(for: .milliseconds(500))
+        rig.take(.guardReport(.started(Term(5), process: 813)))
+    }
+
+    @Test("a crash loop is one gap, and a later lapse of the lease is another")
+    func crashLoop() {
+        var rig = Rig.running()
+        for _ in 1...3 { restart(&rig, because: .itself) }
+        rig.leadOn(for: .seconds(2))
+        restart(&rig, because: .lease)
+        let found = gaps(&rig)
+        #expect(found.map(\.cause) == [.failed, .lease])
+        let lengths = found.map { ($0.until ?? .zero) - $0.from }
+        #expect(lengths == [.milliseconds(1_500), .milliseconds(500)])
+    }
+
+    @Test("a leader that was paused dates the gap from the end of its lease")
+    func paused() throws {
+        var rig = Rig.running()
+        rig.now = rig.now + .seconds(5)
+        rig.take(.commandEnded(1, .lease))
+        let gap = try #require(gaps(&rig).first)
+        #expect(gap.from < .seconds(1) && gap.until == nil)
+    }
+
+    @Test("only the last gaps are kept, so that the reply fits into a datagram")
+    func capacity() {
+        var rig = Rig.running()
+        for _ in 1...30 {
+            restart(&rig, because: .lease)
+            rig.leadOn(for: .seconds(1))
+        }
+        #expect(gaps(&rig).count == LeaderChanges.gapCapacity)
+    }
+}
