@@ -5,6 +5,10 @@ import Testing
 
 @Suite("raftctl history claims no more about a gap than the peers know")
 struct LeaderGapTests {
+    private let machines: Machines
+
+    init() throws { machines = Machines(try cluster(of: 3)) }
+
     /// Peer 1 leads term 1; this peer loses it at `end` for a reason, and hears of peer 2 at `next`.
     private func history(
         of peer: UInt64, end: UInt64, _ cause: String, next: UInt64
@@ -24,7 +28,8 @@ struct LeaderGapTests {
 
     /// The cells of the last row, from the length of the leadership on.
     private func cells(_ histories: RememberedChanges...) -> [String] {
-        let line = LeaderTimeline(histories).lines(Paint(isOn: false), at: instant(9_000)) { _ in
+        let line = LeaderTimeline(histories).lines(Paint(isOn: false), machines, at: instant(9_000))
+        { _ in
             "x"
         }
         return (line.last ?? "").split(separator: "  ").dropFirst(3).map {

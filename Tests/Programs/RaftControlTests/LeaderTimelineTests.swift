@@ -8,6 +8,10 @@ import Testing
 
 @Suite("raftctl history")
 struct LeaderTimelineTests {
+    private let machines: Machines
+
+    init() throws { machines = Machines(try cluster(of: 3)) }
+
     private func history(
         of peer: UInt64, _ changes: [(time: UInt64, term: UInt64, leader: UInt64?)]
     ) -> RememberedChanges {
@@ -21,7 +25,7 @@ struct LeaderTimelineTests {
     }
 
     private func story(_ histories: [RememberedChanges], at now: UInt64) -> String {
-        LeaderTimeline(histories).lines(Paint(isOn: false), at: instant(now)) {
+        LeaderTimeline(histories).lines(Paint(isOn: false), machines, at: instant(now)) {
             "\($0.microseconds / 1_000)"
         }.joined(separator: "\n")
     }
@@ -114,7 +118,7 @@ struct LeaderTimelineTests {
     @Test("the service gap grows while no service runs, with or without a leader")
     func growingGap() {
         func last(_ timeline: LeaderTimeline) -> String? {
-            timeline.lines(Paint(isOn: false), at: instant(5_000)) { _ in "x" }.last
+            timeline.lines(Paint(isOn: false), machines, at: instant(5_000)) { _ in "x" }.last
         }
         let led = last(alone([(1, 100, 1_000, 200), (2, 1_050, nil, nil)]))
         #expect(led?.contains("2    3.9 s       50 ms        4.0 s") == true, "\(led ?? "")")
@@ -136,7 +140,7 @@ struct LeaderTimelineTests {
     @Test("the table has a column for the service gap if any gap is known")
     func serviceColumn() {
         #expect(
-            services().lines(Paint(isOn: false), at: instant(2_000)) { _ in "x" } == [
+            services().lines(Paint(isOn: false), machines, at: instant(2_000)) { _ in "x" } == [
                 "SINCE  TERM  LEADER  LED FOR  GAP BEFORE  SERVICE GAP  WHY",
                 "x         1       1   400 ms           -            -  the leader's process died",
                 "x         2       2   945 ms       55 ms       400 ms  the leader's process died",
@@ -167,7 +171,8 @@ struct LeaderTimelineTests {
         let timeline = LeaderTimeline([history(of: 1, [(100, 1, 1), (500, 1, nil)]), newcomer])
         #expect(timeline.tenures.map(\.beganEarlier) == [false, true])
         #expect(timeline.tenures.map(\.gap) == [nil, nil], "nobody knows how long the gap was")
-        let line = timeline.lines(Paint(isOn: false), at: instant(1_900)) { _ in "x" }.last
+        let line = timeline.lines(Paint(isOn: false), machines, at: instant(1_900)) { _ in "x" }
+            .last
         #expect(
             line == "x         2       2  at least 1.0 s           -  the leader's process died")
         let json = timeline.json(of: try cluster(of: 3), at: instant(1_900)) { _ in "x" }
@@ -269,7 +274,7 @@ struct LeaderTimelineTests {
     func empty() throws {
         let timeline = LeaderTimeline([history(of: 1, [])])
         #expect(
-            timeline.lines(Paint(isOn: false), at: instant(1)) { _ in "" }
+            timeline.lines(Paint(isOn: false), machines, at: instant(1)) { _ in "" }
                 == ["the peers remember no leader"])
         #expect(timeline.json(of: try cluster(of: 1), at: instant(1)) { _ in "" } == "[]\n")
     }

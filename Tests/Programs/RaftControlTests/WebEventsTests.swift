@@ -123,7 +123,7 @@ struct WebEventsTests {
         _ = desk.service.answerAtOnce(at: instant(0))
         _ = desk.service.answer(
             view: try view([.leads(1), .follows(1, 1), .nothing]), at: instant(0))
-        desk.service.publish(history: "[1]", time: 1, at: instant(0))
+        desk.service.publish(history: "[1]", outages: "[2]", time: 1, at: instant(0))
         desk.service.server.forget(first)
         let second = desk.ask("/events")
         _ = desk.service.answerAtOnce(at: instant(9_000))
@@ -221,10 +221,11 @@ struct WebEventsTests {
         var desk = try WebDesk()
         let first = desk.ask("/events")
         _ = desk.service.answerAtOnce(at: instant(0))
-        desk.service.publish(history: "[1]", time: 1_764_455_000_000, at: instant(0))
+        desk.service.publish(
+            history: "[1]", outages: "[2]", time: 1_764_455_000_000, at: instant(0))
         #expect(
             desk.text(first).contains(
-                "event: history\ndata: {\"now\":1764455000000,\"changes\":[1]}\n"))
+                "event: history\ndata: {\"now\":1764455000000,\"changes\":[1],\"outages\":[2]}\n"))
         let second = desk.ask("/events")
         _ = desk.service.answerAtOnce(at: instant(9_000))
         #expect(!desk.text(second).contains("event: history"))

@@ -15,9 +15,9 @@ extension Command {
                 elected. If there is no leader, the last line says since when. Times are in UTC, by
                 this machine's clock.
 
-                If the peers guard a command, SERVICE GAP is the time from the end of one leadership
-                to the start of the command in the next. It leaves out how long the service takes to
-                stop before a hand-over and to get ready, and restarts on one leader.
+                If the peers guard a command, SERVICE GAP is the time from its end to its next start,
+                without the time that it takes to stop and to get ready. The last eight gaps under
+                one leader have their own lines. Failures within 1 s of a start extend a gap.
 
                 A gap counts from the old leader's last sign of life. After a hang it is "at most"
                 that long, because the service may have run on. A peer forgets everything when it
@@ -34,7 +34,8 @@ extension Command {
         let clock = { WallClock.timestamp(of: $0, at: now) }
         try context.write(
             json: timeline.json(of: client.configuration, at: now, clock: clock),
-            lines: timeline.lines(context.console.paint, at: now, clock: clock))
+            lines: timeline.lines(
+                context.console.paint, Machines(client.configuration), at: now, clock: clock))
         return .done
     }
 }

@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftClient
+internal import RaftWire
 
 /// The changes of leader that the peers remember, merged.
 struct LeaderTimeline: Equatable {
@@ -36,6 +37,12 @@ struct LeaderTimeline: Equatable {
         var serviceBound: Bound?
         /// The peers that remember it.
         var witnesses: [NodeID]
+        /// The gaps in the service that the leader remembers.
+        var outages: [Outage]
+        /// The outage that this leader did not end; `nil` if no peer remembers its beginning.
+        var lastOutage: Outage?
+        /// The leader before, if it handed over after its service had failed.
+        var failedLeader: NodeID?
     }
 
     /// The tenures, in the order of their terms.
@@ -59,12 +66,13 @@ struct LeaderTimeline: Equatable {
                 Tenure(
                     leadership: leadership, since: change.at, beganEarlier: change.beganEarlier,
                     cause: change.cause, commandSince: change.commandSince,
-                    witnesses: [history.peer]))
+                    witnesses: [history.peer], outages: change.outages))
             return
         }
         tenures[index].since = min(tenures[index].since, change.at)
         tenures[index].cause = tenures[index].cause ?? change.cause
         tenures[index].commandSince = tenures[index].commandSince ?? change.commandSince
+        tenures[index].outages += change.outages
         guard !tenures[index].witnesses.contains(history.peer) else { return }
         tenures[index].witnesses.append(history.peer)
         tenures[index].beganEarlier = tenures[index].beganEarlier && change.beganEarlier
@@ -111,7 +119,7 @@ struct LeaderTimeline: Equatable {
     /// When the last leader was lost, as far as the peers remember; `nil` while there is a leader.
     var leaderlessSince: Instant? { tenures.last?.until }
 
-    /// When the service ended, if there is no leader; `nil` if that is not known.
+    /// When the service ended, if it does not run; `nil` if that is not known.
     private(set) var serviceEnd: Instant?
     private(set) var serviceBound: Bound?
 
@@ -126,7 +134,12 @@ struct LeaderTimeline: Equatable {
                 old.until = nil
                 if new.witnesses == [old.leadership.leader] { new.beganEarlier = true }
             }
-            noteServiceEnd(after: old, by: new.since)
+            noteServiceEnd(after: &old, by: new.since)
+            if old.openOutage?.cause == .failed,
+                new.cause == ElectionCause.leadershipTransfer.rawValue
+            {
+                new.failedLeader = old.leadership.leader
+            }
             (new.serviceEnd, new.serviceBound) = (serviceEnd, serviceBound)
             if let end = old.until, !new.beganEarlier {
                 (new.gap, new.gapBound) = (max(.zero, new.since - end), old.endBound)
@@ -134,19 +147,21 @@ struct LeaderTimeline: Equatable {
             old.until = min(old.until ?? new.since, new.since)
             (tenures[index - 1], tenures[index]) = (old, new)
         }
-        if let last = tenures.last { noteServiceEnd(after: last, by: last.until) }
+        guard var last = tenures.last else { return }
+        noteServiceEnd(after: &last, by: last.until)
+        tenures[tenures.count - 1] = last
     }
 
-    /// Assumes that the service ends with the leader, unless the leader is known to have started
-    /// none.
-    ///
     /// If no peer remembers any start of a command, there may be no command at all.
-    private mutating func noteServiceEnd(after tenure: Tenure, by limit: Instant?) {
-        guard !tenure.hadNoService, tenures.contains(where: { $0.commandSince != nil }) else {
-            return
-        }
-        serviceEnd = tenure.until.map { min($0, limit ?? $0) }
-        serviceBound = tenure.endBound
+    var hasCommand: Bool { tenures.contains { $0.commandSince != nil } }
+
+    /// Assumes that the service ends with the leader, unless the leader remembers an earlier end, or
+    /// has started none.
+    private mutating func noteServiceEnd(after tenure: inout Tenure, by limit: Instant?) {
+        let loss = tenure.until.map { Outage(since: min($0, limit ?? $0), bound: tenure.endBound) }
+        tenure.lastOutage = [tenure.openOutage, loss].compactMap(\.self).min { $0.since < $1.since }
+        guard !tenure.hadNoService, hasCommand else { return }
+        (serviceEnd, serviceBound) = (tenure.lastOutage?.since, tenure.lastOutage?.bound)
     }
 
     /// How long the service has been down, if there is no leader.
@@ -156,8 +171,13 @@ struct LeaderTimeline: Equatable {
 }
 
 extension LeaderTimeline.Tenure {
+    fileprivate var openOutage: Outage? { outages.last { $0.until == nil } }
+
+    /// The outages after which this leader has started the service again, or still can.
+    var restarts: [Outage] { outages.filter { $0.until != nil || until == nil } }
+
     /// Whether it is certain that no command was started, which only the leader itself remembers.
-    fileprivate var hadNoService: Bool {
+    var hadNoService: Bool {
         commandSince == nil && witnesses.contains(leadership.leader)
     }
 

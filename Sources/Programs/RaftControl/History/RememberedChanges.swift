@@ -12,6 +12,13 @@ struct RememberedChanges: Equatable {
         let at: Instant
         var commandSince: Instant?
         var beganEarlier = false
+        var gaps: [ServiceGap] = []
+
+        var outages: [Outage] {
+            gaps.map {
+                Outage(since: at + $0.from, until: $0.until.map { at + $0 }, cause: $0.cause)
+            }
+        }
     }
 
     let peer: NodeID
@@ -31,7 +38,7 @@ extension RememberedChanges {
                     term: change.term, leader: change.leader, cause: change.cause,
                     at: received.at - change.age,
                     commandSince: change.commandAge.map { received.at - $0 },
-                    beganEarlier: change.beganEarlier)
+                    beganEarlier: change.beganEarlier, gaps: change.gaps)
             }
         }
         if pages.last?.reply.nextPage != nil {

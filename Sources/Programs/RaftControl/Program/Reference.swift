@@ -114,7 +114,8 @@ extension Raftctl {
               ledMilliseconds, isOver, nobodyBeforeMilliseconds (gap without a leader, null if
               unknown), noServiceBeforeMilliseconds (gap without a service, if known),
               nobodyBeforeIs and noServiceBeforeIs (atMost or atLeast, if that gap is only a
-              bound), cause, rememberedBy
+              bound), cause, rememberedBy, why (a sentence, if the service failed before), gaps
+              (under this leader: since, milliseconds, isOver, why; cause: failed, lease, stopped)
             raftctl get, put, delete, export
               key, revision; if it reads, value, or value64 (Base64) for bytes that are not
               UTF-8
@@ -147,7 +148,8 @@ extension Raftctl {
               Sent once in a heartbeat; every 200 ms if no peer answers. milliseconds left of
               each election timer, in the order of the peers, or null
             history
-              Sent first, and after a change. changes: the array of raftctl history --json; now:
+              Sent first, and after a change. changes: the array of raftctl history --json;
+              outages: all times without the service, like its gaps, with is and tone; now:
               this machine's time in milliseconds since 1970
             """),
     ]

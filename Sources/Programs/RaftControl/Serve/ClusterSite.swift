@@ -1,5 +1,6 @@
 internal import RaftAuthentication
 internal import RaftHTTP
+internal import RaftJSON
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
@@ -200,7 +201,13 @@ final class ClusterSite {
             service.watch.rememberedEnd = timeline?.serviceEnd ?? timeline?.leaderlessSince
             let clock = { WallClock.timestamp(of: $0, at: now) }
             if let changes = timeline?.json(of: client.configuration, at: now, clock: clock) {
-                service.publish(history: changes, time: WallClock.millisecondsSince1970, at: now)
+                let outages = JSONWriter.lines(timeline?.outages ?? []) { outage, json in
+                    outage.write(to: &json, at: now, clock: clock)
+                    json.write(Tone.bad.rawValue, "tone")
+                }
+                service.publish(
+                    history: changes, outages: outages, time: WallClock.millisecondsSince1970,
+                    at: now)
             }
         }
         guard isHistoryOld, !service.watchers.isEmpty, questions.rounds[.history] == nil else {

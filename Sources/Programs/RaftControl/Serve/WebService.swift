@@ -213,7 +213,8 @@ extension WebService {
     /// may differ.
     ///
     /// `changes` is the array of `raftctl history --json`; `time` is in milliseconds since 1970.
-    mutating func publish(history changes: String, time: UInt64, at now: Instant) {
-        publish("history", #"{"now":\#(time),"changes":\#(changes)}"#, at: now)
+    mutating func publish(history changes: String, outages: String, time: UInt64, at now: Instant) {
+        publish(
+            "history", #"{"now":\#(time),"changes":\#(changes),"outages":\#(outages)}"#, at: now)
     }
 }

@@ -3,15 +3,18 @@ internal import RaftJSON
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftWire
 
 extension LeaderTimeline {
-    /// A line for each tenure, oldest first, and one for the present if there is no leader.
-    func lines(_ paint: Paint, at now: Instant, clock: (Instant) -> String) -> [String] {
+    /// A line for each tenure and restart, oldest first, and one for a present without a leader.
+    func lines(_ paint: Paint, _ machines: Machines, at now: Instant, clock: (Instant) -> String)
+        -> [String]
+    {
         guard !tenures.isEmpty else { return ["the peers remember no leader"] }
         let numbers = ["TERM", "LEADER", "LED FOR", "GAP BEFORE", "SERVICE GAP"]
         var table = Table(
             columns: [("SINCE", false)] + numbers.map { ($0, true) } + [("WHY", false)],
-            rows: tenures.map { $0.row(at: now, clock: clock) })
+            rows: tenures.flatMap { $0.rows(machines, at: now, clock: clock) })
         if let since = leaderlessSince {
             table.rows.append([
                 "\(clock(since))", "-", .init("nobody", .bad),
@@ -20,7 +23,9 @@ extension LeaderTimeline {
             ])
         }
         let gaps = tenures.map { $0.serviceGap(at: now) } + [serviceGap(at: now)]
-        if gaps.allSatisfy({ $0 == nil }) { table.removeColumn(at: numbers.count) }
+        if gaps.allSatisfy({ $0 == nil }), tenures.allSatisfy(\.restarts.isEmpty) {
+            table.removeColumn(at: numbers.count)
+        }
         return table.lines(paint)
     }
 
@@ -47,6 +52,9 @@ extension LeaderTimeline {
             }
             json.write(tenure.cause, "cause")
             json.write(tenure.witnesses.map(\.number), "rememberedBy")
+            if let failure = tenure.failure(Machines(configuration)) { json.write(failure, "why") }
+            guard !tenure.restarts.isEmpty else { return }
+            json.writeList(of: tenure.restarts, "gaps") { $0.write(to: &$1, at: now, clock: clock) }
         }
     }
 }
@@ -54,13 +62,36 @@ extension LeaderTimeline {
 extension LeaderTimeline.Tenure {
     fileprivate func length(at now: Instant) -> Duration { (until ?? now) - since }
 
-    fileprivate func row(at now: Instant, clock: (Instant) -> String) -> [Table.Cell] {
-        [
-            "\(clock(since))", "\(leadership.term)",
-            .init("\(leadership.leader)", until == nil ? .good : .plain),
+    fileprivate func failure(_ machines: Machines) -> String? {
+        failedLeader.map { "the service failed on \(machines.name(of: $0))" }
+    }
+
+    fileprivate func rows(_ machines: Machines, at now: Instant, clock: (Instant) -> String)
+        -> [[Table.Cell]]
+    {
+        let (term, leader) = (leadership.term, leadership.leader)
+        let name = machines.areShared ? "\(leader)" : machines.name(of: leader)
+        let first: [Table.Cell] = [
+            "\(clock(since))", "\(term)", .init(name, until == nil ? .good : .plain),
             .init(length(at: now), beganEarlier ? .atLeast : nil), .init(gap, gapBound),
-            .init(serviceGap(at: now), serviceBound), "\(cause?.causeInWords ?? "")",
+            .init(serviceGap(at: now), serviceBound),
+            .init(failure(machines) ?? cause?.causeInWords ?? ""),
         ]
+        return restarts.reduce(into: [first]) { rows, gap in
+            let why = "\(gap.cause?.inWords ?? "")\(gap.until == nil ? "; it is still down" : "")"
+            let length = Table.Cell(gap.length(at: now).inWords)
+            rows.append(["\(clock(gap.since))", "\(term)", "\(name)", "", "", length, "\(why)"])
+        }
+    }
+}
+
+extension ServiceGap.Cause {
+    var inWords: String {
+        switch self {
+        case .failed: "the service failed"
+        case .lease: "a lapsed lease ended the service"
+        case .stopped: "raftd stopped the service"
+        }
     }
 }
 

@@ -1,0 +1,97 @@
+import Raft
+import RaftConfiguration
+import RaftWire
+import Testing
+
+@testable import RaftControl
+
+@Suite("raftctl history and the page show when the service was away")
+struct OutageTests {
+    private let configuration: ClusterConfiguration
+
+    init() throws {
+        let peers = (1...3).map { #"{"id":\#($0),"address":"db\#($0):7001"}"# }
+        let json = #"{"cluster":"web","peers":[\#(peers.joined(separator: ","))]}"#
+        configuration = try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
+    }
+
+    /// A peer that leads the term of its id, and starts its command after 10 ms.
+    private func leader(
+        _ id: UInt64, from: UInt64, to: UInt64? = nil, starts: Bool = true,
+        _ gaps: [ServiceGap] = []
+    ) -> RememberedChanges {
+        var changes = [
+            RememberedChanges.Change(
+                term: Term(id), leader: NodeID(id), cause: "handover", at: instant(from),
+                commandSince: starts ? instant(from + 10) : nil, gaps: gaps)
+        ]
+        if let to {
+            changes.append(.init(term: Term(id), leader: nil, cause: "handover", at: instant(to)))
+        }
+        return RememberedChanges(peer: NodeID(id), changes: changes)
+    }
+
+    private func rows(_ timeline: LeaderTimeline) -> [String] {
+        timeline.lines(Paint(isOn: false), Machines(configuration), at: instant(20_000)) {
+            "\($0.microseconds / 1_000)"
+        }.dropFirst(2).map { $0.split(separator: " ").joined(separator: " ") }
+    }
+
+    private func json(_ timeline: LeaderTimeline) -> String {
+        timeline.json(of: configuration, at: instant(20_000)) { _ in "x" }
+    }
+
+    @Test("a hand-over after a failure names the machine, and the gap counts from the failure")
+    func failure() {
+        func timeline(_ cause: ServiceGap.Cause) -> LeaderTimeline {
+            LeaderTimeline([
+                leader(1, from: 0, to: 9_992, [.init(cause, from: .seconds(5))]),
+                leader(2, from: 10_000),
+            ])
+        }
+        #expect(
+            rows(timeline(.failed)) == ["10000 2 db2 10.0 s 8 ms 5.0 s the service failed on db1"])
+        #expect(
+            rows(timeline(.stopped)) == ["10000 2 db2 10.0 s 8 ms 5.0 s the leader handed over"])
+        let fields = #""cause":"handover","rememberedBy":[2],"why":"the service failed on db1""#
+        #expect(json(timeline(.failed)).contains(fields))
+    }
+
+    @Test("each gap under one leader has a line")
+    func oneLeader() {
+        let lapse = ServiceGap(.lease, from: .seconds(2), until: .seconds(3))
+        let timeline = LeaderTimeline([
+            leader(1, from: 0, [lapse, .init(.failed, from: .seconds(15))])
+        ])
+        #expect(
+            rows(timeline) == [
+                "2000 1 db1 1.0 s a lapsed lease ended the service",
+                "15000 1 db1 5.0 s the service failed; it is still down",
+            ])
+        #expect(timeline.outages.map(\.until) == [instant(3_000), nil])
+        let fields = #""gaps":[{"since":"x","milliseconds":1000,"isOver":true,"cause":"lease","#
+        #expect(json(timeline).contains(fields))
+    }
+
+    @Test("an outage lasts through a leader whose service fails at once", arguments: [false, true])
+    func severalLeaders(starts: Bool) {
+        let timeline = LeaderTimeline([
+            leader(1, from: 0, to: 2_000),
+            leader(
+                2, from: 2_008, to: 15_000, starts: starts,
+                [.init(.failed, from: .milliseconds(20))]),
+            leader(3, from: 15_690),
+        ])
+        #expect(timeline.outages == [Outage(since: instant(2_000), until: instant(15_700))])
+    }
+
+    @Test("without a command, the leader is the service")
+    func noCommand() {
+        let timeline = LeaderTimeline([
+            leader(1, from: 0, to: 2_000, starts: false),
+            leader(2, from: 2_008, to: 5_000, starts: false),
+        ])
+        #expect(timeline.outages.map(\.since) == [instant(2_000), instant(5_000)])
+        #expect(timeline.outages.map(\.until) == [instant(2_008), nil])
+    }
+}
