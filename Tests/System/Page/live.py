@@ -198,6 +198,7 @@ def watches_a_failover(cluster, first):
                 return !body.querySelector('blockquote') || !body.innerText.includes('before');
             }).map((event) => event.because); })()""")
         check(not unexplained, f"not explained: {unexplained}")
+        browser.wait("player.drawing.gaps.some((gap) => gap.from > 0 && gap.names[0].startsWith('outage of '))")
         print("a kill -9, and the next leader")
         cluster.servers[watched].send_signal(signal.SIGSTOP)
         browser.wait(f"{status}.includes('The server says nothing')")

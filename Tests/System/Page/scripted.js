@@ -62,13 +62,16 @@ window.failOver = (from, to, term, count = 3) => {
 };
 
 /* Changes of leader that the peers remember, as the server sends them whose clock is so far ahead. */
-window.recall = (changes, ahead = 0) => send('history', {
-  now: Date.now() + ahead,
+window.recall = (changes, ahead = 0, outages = []) => send('history', {
+  now: Date.now() + ahead, outages,
   changes: changes.map((one) => ({ ...one, since: new Date(Date.parse(one.since) + ahead).toISOString() })),
 });
 window.led = (leader, term, agoMilliseconds, ledMilliseconds, isOver = false, more = {}) => ({
   leader, term, cause: 'refused', isOver, ledMilliseconds, nobodyBeforeMilliseconds: 12,
   since: new Date(Date.now() - agoMilliseconds).toISOString(), ...more,
+});
+window.outage = (agoMilliseconds, milliseconds, more = {}) => ({
+  since: new Date(Date.now() - agoMilliseconds).toISOString(), milliseconds, isOver: true, tone: 'bad', ...more,
 });
 
 window.text = (id) => document.getElementById(id).innerText;

@@ -447,46 +447,53 @@ def gives_a_woken_leader_no_star(page):
     check(page.get(stars) == [2], "a peer that comes back and wins a new term gets its star")
 
 
-GAPS = "player.drawing.gaps.map((one) => [one.from / 1e6, one.to / 1e6, one.isBlind ? 'blind' : 'no leader'])"
-GAP_WORDS = "written(/without a leader|no leader|leader unknown/)"
+GAPS = "player.drawing.gaps.map((one) => [one.from / 1e6, one.to / 1e6])"
+RED = "written(/./).filter((one) => one.colour === player.drawing.colours.alarm)"
+RED_WORDS = f"{RED}.map((one) => one.words)"
 
 
-def claims_no_gap_that_it_cannot_see(page):
-    """While the peers that do not answer may have a leader, the lanes say so in grey, as the first line does."""
-    for name, others in (("two are silent", "1: silent, 2: silent"), ("one is dead, one silent", "1: away, 2: silent")):
-        page.open(f"send('state', peersLed(1, 1)); pass(20); send('state', peersLed(null, 1, 3, {{ {others} }})); pass(20)")
-        check(page.get(GAPS) == [[20, 40, "blind"]], f"{name}: {page.get(GAPS)}")
-        words = page.get(f"{GAP_WORDS}.map((one) => [one.words, one.colour === player.drawing.colours.quiet])")
-        check(words == [["leader unknown", True]], f"{name}: {words}")
-    page.do("send('state', peersLed(null, 1, 3, { 1: away, 2: away })); pass(15)")
-    words = page.get(f"{GAP_WORDS}.map((one) => one.words)")
-    check(words == ["at least 15 s without a leader", "leader unknown"], f"then no majority is left: {words}")
-    page.open("send('state', peersLed(1, 1)); pass(20); send('state', peersLed(1, 1, 3, { 1: silent })); pass(20)")
-    check(page.get(GAPS) == [[20, 40, "blind"]], f"the followers still hear their leader: {page.get(GAPS)}")
+def marks_an_outage_before_it_was_opened(page):
+    """The outage is red and the election in it is not, even after the peers have forgotten most of it."""
+    page.open("runs(2, 2)")
+    for outage in ("outage(30000, 13700)", "outage(20008, 8)"):
+        page.do(f"recall([led(1, 1, 50000, 29992, true), led(2, 2, 20000, 20000)], 0, [{outage}])")
+        seen = page.get(f"[{GAPS}, {RED_WORDS}]")
+        check(seen == [[[-30, -16.3]], ["outage of 13.7 s"]], f"after {outage}: {seen}")
+
+
+def is_red_only_if_the_server_says_so(page):
+    """Neither dead peers nor the memory of a minority make the lanes red."""
+    page.open("runs(1, 1); pass(20); send('state', peersLed(null, 1, 3, { 1: away, 2: away })); pass(5);"
+              "recall([], 0, [outage(5000, 5000, { isOver: false })])")
+    check(page.get(f"[{GAPS}, {RED_WORDS}]") == [[], []], f"by itself: {page.get(RED_WORDS)}")
+    page.do("tell('billing is down: start raftd', 'bad'); pass(10)")
+    check(page.get(GAPS) == [[20, 35]], f"the peers know the beginning: {page.get(GAPS)}")
+    page.do("runs(1, 2); recall([]); pass(5)")
+    seen = page.get(f"[{GAPS}, {RED_WORDS}]")
+    check(seen == [[[25, 35]], ["billing is down"]], f"if no peer remembers it: {seen}")
 
 
 def names_each_gap_by_its_own_length(page):
     """The words of a failover never stand over the outage that follows it."""
-    page.open("""send('state', peersLed(1, 1)); pass(20); failOver(1, 2, 2); pass(2);
-        send('state', peersLed(null, 2, 3, { 1: away, 2: away })); pass(12)""")
+    page.open("runs(1, 1); pass(35); recall([], 0, [outage(15000, 40), outage(12500, 12500)])")
     left, right = page.get("['from', 'to'].map((end) => player.drawing.x(player.drawing.gaps.at(-1)[end]))")
-    words = {one["words"]: one["right"] > left and one["left"] < right for one in page.get(GAP_WORDS)}
-    check(words == {"12 s without a leader": True, "40 ms without a leader": False}, f"over the outage: {words}")
+    words = {one["words"]: one["right"] > left and one["left"] < right for one in page.get(RED)}
+    check(words == {"outage of 12.5 s": True, "outage of 40 ms": False}, f"over the outage: {words}")
 
 
-def gives_one_figure_for_a_gap(page):
-    """The peers know a gap better than the page, so the lanes and the table both give their figure."""
-    page.open("send('state', peersLed(1, 1)); pass(30); failOver(1, 2, 2); pass(20)")
+def gives_the_figures_of_the_peers(page):
+    """A bound stays a bound, and the table says why the service was away."""
+    page.open("runs(2, 2); pass(30); recall([], 0, [outage(20000, 134, { is: 'atMost' })])")
+    check(page.get(RED_WORDS) == ["outage of at most 134 ms"], page.get(RED_WORDS))
     cells = "[...page['remembered-body'].rows[0].cells].slice(4).map((cell) => cell.textContent)"
-    for more, lanes, table in (
-            ("nobodyBeforeMilliseconds: 34, noServiceBeforeMilliseconds: 41", "34 ms without a leader",
-             ["34 ms", "41 ms", "the leader's process was gone"]),
-            ("nobodyBeforeMilliseconds: 134, nobodyBeforeIs: 'atMost'", "at most 134 ms without a leader",
-             ["at most 134 ms", "–", "the leader's process was gone"]),
-            ("nobodyBeforeMilliseconds: null, cause: 'handover'", "no leader", ["–", "–", "the leader handed over"])):
+    for more, table in (
+            ("nobodyBeforeMilliseconds: 34, noServiceBeforeMilliseconds: 41", ["34 ms", "41 ms", "the leader's process was gone"]),
+            ("nobodyBeforeMilliseconds: 134, nobodyBeforeIs: 'atMost'", ["at most 134 ms", "–", "the leader's process was gone"]),
+            ("nobodyBeforeMilliseconds: null, cause: 'handover'", ["–", "–", "the leader handed over"]),
+            ("cause: 'handover', why: 'the service failed on db-1'", ["12 ms", "–", "the service failed on db-1"]),
+            ("gaps: [outage(900, 70, { why: 'the service failed' })]", ["", "70 ms", "the service failed"])):
         page.do(f"recall([led(1, 1, 90000, 69466, true), led(2, 2, 20500, 20500, false, {{ {more} }})])")
-        seen = page.get(f"[{GAP_WORDS}.map((one) => one.words), {cells}]")
-        check(seen == [[lanes], table], f"{more}: {seen}")
+        check(page.get(cells) == table, f"{more}: {page.get(cells)}")
 
 
 # A report of these peers, of which those in `members` have a vote.
@@ -500,12 +507,10 @@ def keeps_its_past_when_the_members_change(page):
     page.open(AMONG + """const all = [1, 2, 3, 4, 5], few = [1, 2, 3];
         among(all, all, 5, 1); pass(20); among(few, all, 5, 1); pass(0.7); among(few, few, 1, 2); pass(20);
         recall([led(5, 1, 50000, 29968, true), led(1, 2, 20000, 20000, false, { nobodyBeforeMilliseconds: 32 })])""")
-    check(page.get(GAPS) == [[20.668, 20.7, "no leader"]], f"the gaps: {page.get(GAPS)}")
+    check(page.get(GAPS) == [], f"the gaps: {page.get(GAPS)}")
     check(page.get(LANES) == ["follower leader"] + ["follower follower"] * 2 + ["follower", "leader"], page.get(LANES))
     signs = "player.drawing.signs.filter(({ mark }) => mark !== 'lead').map(({ mark, event }) => `${mark} ${event.peer + 1}`)"
     check(page.get(signs) == ["leave 4", "leave 5"], f"the signs: {page.get(signs)}")
-    page.do("send('state', peersLed(null, 2, 3, { 1: away })); pass(5)")
-    check(page.get(GAPS)[-1] == [40.7, 45.7, "no leader"], f"two of three members are a majority: {page.get(GAPS)}")
     page.do("among([1, 2, 3], [1, 2, 3], 1, 3); for (let count = 0; count < 31; count += 1) pass(60)")
     check(page.get("[player.recording.peers, page.cards.children.length]") == [[1, 2, 3], 3], "their lanes go with their past")
     page.open(AMONG + """among([2, 3, 4], [2, 3, 4], 2, 2); pass(5); among([1, 2, 3, 4], [2, 3, 4], 2, 2); pass(5);
@@ -577,6 +582,9 @@ def shows_where_the_service_ran(page):
         2: command('running', 5200), 3: idle }); pass(1)""")
     check(page.get("player.drawing.services.map((one) => one.peer + 1)") == [1, 2], "a late answer is none")
     check(page.get("player.recording.machines") == ["db-1", "db-2", "db-3"], "the machines have names")
+    page.do("recall([led(2, 5, 6000, 6000)])")
+    labels = page.get("[text('event-list'), text('cards'), text('remembered-body'), page.lanes.ariaLabel]")
+    check(all("db-2" in one and "peer 2" not in one.lower() for one in labels), f"the labels: {labels}")
     page.open("send('state', peersLed(1, 4))")
     page.holds("!player.drawing.services.length && !player.recording.machines", "without a command there is no row")
 
@@ -608,12 +616,10 @@ def marks_round_moments(page):
 
 
 def shows_only_what_matters_from_afar(page):
-    """Leaders, gaps and faults; closer up everything."""
+    """Leaders and faults; closer up everything."""
     page.open("send('state', peersLed(1, 1)); pass(30); failOver(1, 2, 2); pass(20)")
     signs = "[...new Set(player.drawing.signs.map((one) => one.mark))].sort()"
     check(page.get(signs) == ["crash", "lead"], f"signs: {page.get(signs)}")
-    gaps = page.get("player.drawing.gaps.map((one) => Math.round(one.to - one.from))")
-    check(gaps == [40000], f"gaps: {gaps}")
     page.do("player.frameMoments([30e6, 30.1e6])")
     check("stand" in page.get(signs), f"signs closer up: {page.get(signs)}")
 
@@ -848,8 +854,9 @@ TESTS = [follows_until_somebody_moves, plays_up_to_the_present, steps_both_ways,
          keeps_what_is_looked_at, knows_nothing_of_the_past_by_itself, knows_the_time, keeps_no_more_than_its_window,
          is_not_flooded_by_the_store, loses_a_viewers_place_to_time_only, leaves_alone_what_says_the_same, survives_a_cancelled_drag,
          explains_ends_and_reports, walks_as_far_as_it_was_seen, shows_where_the_logs_end, takes_a_click, shows_many_peers, shows_one_lease_at_a_time, shows_where_the_service_ran,
-         gives_a_woken_leader_no_star, claims_no_gap_that_it_cannot_see, names_each_gap_by_its_own_length,
-         gives_one_figure_for_a_gap, keeps_its_past_when_the_members_change, shows_whether_a_standby_is_ready,
+         gives_a_woken_leader_no_star, marks_an_outage_before_it_was_opened, is_red_only_if_the_server_says_so,
+         names_each_gap_by_its_own_length,
+         gives_the_figures_of_the_peers, keeps_its_past_when_the_members_change, shows_whether_a_standby_is_ready,
          calls_only_a_restart_a_restart, shows_an_operator_what_to_do,
          breaks_the_bar_at_a_restart, shows_a_writer_that_stands_still, marks_round_moments,
          shows_only_what_matters_from_afar, shows_the_command, says_where_the_service_runs,

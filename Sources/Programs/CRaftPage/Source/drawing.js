@@ -38,7 +38,7 @@ class Drawing extends Lanes {
     this.drawFolds();
     this.drawAxis();
     this.drawSpans();
-    if (this.isFar) this.drawGaps();
+    if (this.isFar || recording.isGrowing) this.drawGaps();
     this.drawServices();
     recording.peers.forEach((_, peer) => this.drawLane(peer));
     if (!this.isFar) this.drawDatagrams(selected);

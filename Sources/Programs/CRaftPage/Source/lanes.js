@@ -7,7 +7,7 @@ class Lanes extends Axis {
   refresh() {
     this.stretches = this.recording.stretches;
     this.terms = [...new Set(this.stretches.flat().map((one) => one.term))].sort((a, b) => a - b);
-    this.gaps = gapsOf(this.recording, this.stretches);
+    this.gaps = this.recording.gaps;
     this.leases = leasesOf(this.recording);
     this.standbys = standbysOf(this.recording);
     const { services, peers } = this;
@@ -39,17 +39,15 @@ class Lanes extends Axis {
     });
   }
 
-  /** The times without a leader in red, and in grey if too few peers answered to tell. The newest gets its words first. */
+  /** The gaps, each in its tone. The longest gets its words first. */
   drawGaps() {
     const { colours, unit } = this;
     const gaps = this.visible(this.gaps);
-    for (const [gap, from, to] of [...gaps].reverse()) {
-      const colour = gap.isBlind ? colours.quiet : colours.alarm;
-      this.box(from, this.axisHeight, Math.max(2 * unit, to - from), this.height, colour, gap.isBlind ? 0.12 : 0.25);
-      const span = gap.words ?? `${gap.isLeast ? "at least " : ""}${roundSpanWords(gap.to - gap.from)}`;
+    for (const [gap, from, to] of [...gaps].sort(([one], [other]) => (other.to - other.from) - (one.to - one.from))) {
+      const colour = colours[TONES[gap.tone][0]];
+      this.box(from, this.axisHeight, Math.max(2 * unit, to - from), this.height, colour, 0.25);
       const others = gaps.filter(([other]) => other !== gap);
-      const names = gap.isBlind ? ["leader unknown"] : span ? [`${span} without a leader`, span] : ["no leader"];
-      names.some((words) => this.nameGap(words, from, to, others, colour));
+      gap.names.some((words) => this.nameGap(words, from, to, others, colour));
     }
   }
 
@@ -72,7 +70,7 @@ class Lanes extends Axis {
       const { peer, term, event, isRestart } = service;
       this.line([[from, y - 9 * unit], [from, y + 9 * unit]], colours.card, (isRestart ? 5 : 2) * unit);
       const left = Math.max(from, this.plot.left) + 6 * unit;
-      const name = recording.machines?.[peer] ?? `peer ${recording.peers[peer]}`;
+      const name = recording.nameOf(recording.peers[peer]);
       const font = { size: 11.5, weight: "600" };
       const fitting = (room) => [`${isRestart ? "restarted" : "runs"} on ${name}, fencing token ${term}`, `${name}, token ${term}`, `token ${term}`, `${term}`]
         .find((some) => this.textWidth(some, 11.5, "600") < room);
@@ -202,11 +200,11 @@ class Lanes extends Axis {
     const y = this.y(peer);
     const id = recording.peers[peer];
     const look = lookOf(state);
-    const colour = { leader: colours.good, candidate: colours.vote, down: colours.alarm, away: colours.alarm }[look] ?? colours.quiet;
+    const colour = { leader: colours.good, candidate: colours.vote, down: colours.fault, away: colours.fault }[look] ?? colours.quiet;
     const hasTerm = look !== "none" && !recording.untaught.includes("terms");
-    this.name(this.isNarrow ? `${id}` : `Peer ${id}`, y - 9 * unit, colours.ink, 14, "650");
+    this.name(recording.nameOf(id, this.isNarrow ? "" : "Peer"), y - 9 * unit, colours.ink, 14, "650");
     if (!recording.untaught.includes("roles")) this.name(roleWords(state), y + 8 * unit, colour, 11.5, "600");
-    this.name(recording.machines?.[peer] ?? (hasTerm ? `term ${state.term}` : ""), y + 23 * unit, colours.quiet, 11);
+    this.name(recording.machines?.[peer] ? `peer ${id}` : hasTerm ? `term ${state.term}` : "", y + 23 * unit, colours.quiet, 11);
     if (this.hasLog && !this.isNarrow) this.drawLog(state, y);
     else if (recording.commands) this.writeLog(state, y - 38 * unit);
   }

@@ -17,8 +17,8 @@ const LEGEND = [
   ["vote", "asks for a vote"], ["reply", "replies: the head is open"], ["preVote", "asks for a pre-vote"],
   ["heartbeat", "sends a heartbeat"], ["append", "sends entries of the log"], ["probe", "asks for a sign of life"],
   ["transfer", "tells a peer to take over"], ["refused", "the host says that no process listens"],
-  ["service", "where the service runs"], ["gap", "zoomed out: no leader"],
-  ["blind", "zoomed out: too few peers answer to tell who leads"], ["fault", "a fault of the network"],
+  ["service", "where the service runs"], ["gap", "live: the service is away, or may run twice; else: no leader"],
+  ["fault", "a fault of the network"],
   ["fold", "a rest: click its length"], ["lost", "is lost on the way"], ["ballots", "the votes so far: yes, no, and none yet"],
   ["log", "the terms of the log's entries: committed up to the line"],
 ];
@@ -36,7 +36,6 @@ const LEGEND_DRAWINGS = {
   },
   service: (brush) => brush.box(2, 5, 40, 16, brush.colours.accent),
   gap: (brush) => brush.box(16, 0, 12, 26, brush.colours.alarm, 0.25),
-  blind: (brush) => brush.box(16, 0, 12, 26, brush.colours.quiet, 0.12),
   fault: (brush) => brush.box(2, 5, 40, 16, brush.colours.alarm, 0.16),
   fold: (brush) => brush.box(8, 0, 28, 26, brush.colours.fold),
   reply: (brush) => brush.arrow([4, 20], [40, 6], "vote", true),

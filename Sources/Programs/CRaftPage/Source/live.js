@@ -42,6 +42,9 @@ class LiveRecording extends Recording {
     this.listed = [];
     /** The leaderships that the peers remember. */
     this.tenures = [];
+    /** The outages that the peers remember, and the times in which the headline was red. An open one ends at infinity. */
+    this.outages = [];
+    this.alarms = [];
     /** For each peer, the last moment at which its last report was certainly still true. */
     this.known = [];
   }
@@ -163,7 +166,7 @@ class LiveRecording extends Recording {
       .filter(({ leader, term }) => leader && term);
     report.forEach((peer) => {
       const place = this.peers.indexOf(peer.id);
-      const event = eventOf(peer, place, this.stateNow(place), this.end, leaderships);
+      const event = eventOf(peer, place, this.stateNow(place), this.end, leaderships, (id) => this.nameOf(id));
       const last = this.lives[place].at(-1);
       if (event?.isGrowth && last?.isGrowth && this.end - last.at < GROWTH) Object.assign(last.after, event.state);
       else if (event) this.addEvent({ ...event, at: this.end, known: this.known[place] });
@@ -209,24 +212,25 @@ class LiveRecording extends Recording {
     }));
   }
 
-  /** The times in which a peer that does not answer may lead. As for the first line of the page, a silent peer proves nothing. */
-  get blindSpans() {
-    const isSure = (states) => {
-      const members = states.filter(({ member }) => member);
-      const quorum = Math.floor(members.length / 2) + 1;
-      const answering = members.filter(({ process }) => process === "running");
-      const silent = this.peers.filter((_, peer) => isSilent(states[peer]));
-      return answering.length + members.filter(isSilent).length < quorum
-        || answering.length >= quorum && !answering.some(({ leader }) => silent.includes(leader));
-    };
-    const [spans, states] = [[], [...this.firstStates]];
-    [{ at: this.begin }, ...this.events].forEach(({ at, peer, after }, place) => {
-      if (after) states[peer] = after;
-      const to = this.events[place]?.at ?? this.end;
-      if (at >= to || isSure(states)) return;
-      if (spans.at(-1)?.to === at) spans.at(-1).to = to; else spans.push({ from: at, to });
+  /** An outage without an end needs a red headline, because the peers that remember it may only be cut off. */
+  get gaps() {
+    const isRed = this.alarms.at(-1)?.to === Infinity;
+    const untilNow = (span) => ({ ...span, to: Math.min(span.to, this.end) });
+    const outages = this.outages.filter(({ to }) => to < Infinity || isRed).map((one) => {
+      const span = gapWords(Math.round((untilNow(one).to - one.from) / 1000), one.is);
+      return { ...untilNow(one), names: [`outage of ${span}`, span] };
     });
-    return spans;
+    const isExplained = ({ from, to }) => outages.some((one) => one.from <= (from + to) / 2 && one.to >= (from + to) / 2);
+    return [...this.alarms.map(untilNow).filter((one) => !isExplained(one)), ...outages];
+  }
+
+  /** Marks the time of a red headline; without a headline, nothing is known from here on. */
+  noteHeadline({ tone, text } = {}) {
+    const open = this.alarms.find(({ to }) => to === Infinity);
+    if (open && tone !== "bad") open.to = this.end;
+    if (open || tone !== "bad") return;
+    const names = [text.replace(/( \w+ \{|: ).*/, "")];
+    this.alarms = [...this.alarms.filter(({ to }) => to > this.begin), { from: this.end, to: Infinity, tone, names }];
   }
 
   /** Only the lease that began last counts: a frozen peer cannot report the end of its own. */
@@ -251,13 +255,17 @@ class LiveRecording extends Recording {
     });
   }
 
-  /** Takes the leaderships that the peers remember. The server's clock is `ahead` by so many milliseconds. */
-  remember(changes, ahead) {
-    this.tenures = changes.map(({ leader, term, since, isOver, ledMilliseconds, nobodyBeforeMilliseconds, nobodyBeforeIs }) => {
-      const from = (Date.parse(since) - ahead - liveSince) * 1000;
-      return { leader, term, from, to: from + ledMilliseconds * 1000 + (isOver ? 0 : BLUR),
-        gap: nobodyBeforeMilliseconds * 1000, words: gapWords(nobodyBeforeMilliseconds, nobodyBeforeIs) };
-    });
+  /** Takes the leaderships and outages that the peers remember. The server's clock is `ahead` by so many milliseconds. */
+  remember(changes, outages, ahead) {
+    const moment = (since) => (Date.parse(since) - ahead - liveSince) * 1000;
+    this.tenures = changes.map(({ leader, term, since, isOver, ledMilliseconds }) => (
+      { leader, term, from: moment(since), to: moment(since) + ledMilliseconds * 1000 + (isOver ? 0 : BLUR) }));
+    const told = outages.map(({ since, milliseconds, isOver, is, tone }) => (
+      { from: moment(since), to: isOver ? moment(since) + milliseconds * 1000 : Infinity, is, tone }));
+    // A peer that dies takes its memory along, but the page keeps what it was told.
+    const isWithin = (one, all) => all.some(({ from, to }) => from - BLUR <= one.from && one.to <= to + BLUR);
+    const kept = this.outages.filter((one) => one.to < Infinity && !isWithin(one, told));
+    this.outages = [...kept, ...told.filter((one) => !isWithin(one, kept))].filter(({ to }) => to > this.end - KEPT);
     this.arrangeLanes();
     this.begin = Math.min(this.begin, ...this.past.map((span) => span.from));
   }
@@ -273,20 +281,6 @@ class LiveRecording extends Recording {
       return (unwatched[peer] ?? []).map((gap) => ({ peer, look: "leader", term, from: Math.max(from, gap.from), to: Math.min(to, gap.to) }));
     }).filter((span) => span.from < span.to);
   }
-
-  /** The gap ends where the page first `saw` the next leader, unless that was much later. */
-  gapBetween(before, term, saw) {
-    const place = this.tenures.findIndex((one) => one.term === term);
-    if (this.tenures[place - 1]?.term !== before) return undefined;
-    const { from, gap, words } = this.tenures[place];
-    const to = saw - from > BLUR ? from : saw;
-    return { from: to - gap, to, words };
-  }
-}
-
-/** Whether a peer may be running, but does not answer. */
-function isSilent({ process, reason }) {
-  return process === "none" || process === "away" && !reason?.startsWith("connection refused");
 }
 
 /** The steps of an election, and the peer that each of them is about. */
@@ -297,6 +291,7 @@ function candidateOf({ after }) { return after.leader ?? after.vote; }
 class LiveCluster {
   constructor(address) {
     this.address = address;
+    document.documentElement.classList.add("live");
     this.player = new Player(page);
     this.player.offerDetails();
     this.status = new LiveStatus();
@@ -316,7 +311,7 @@ class LiveCluster {
     on("settings", (settings) => this.takeSettings(settings));
     on("timers", (spans) => this.takeTimers(spans));
     on("answers", (ages) => this.recording?.noteAnswers(ages, performance.now()));
-    on("headline", (headline) => this.status.takeHeadline(headline));
+    on("headline", (headline) => this.takeHeadline(headline));
     on("state", (report) => this.take(report));
     on("history", (history) => this.takeHistory(history));
     source.onerror = () => {
@@ -329,7 +324,13 @@ class LiveCluster {
   lose(isSilent = false) {
     this.isTold = false;
     this.lostAt ??= this.heardUntil ?? 0;
+    this.recording?.noteHeadline();
     this.status.lose(isSilent);
+  }
+
+  takeHeadline(headline) {
+    this.status.takeHeadline(headline);
+    if (this.isTold) this.recording?.noteHeadline(headline);
   }
 
   takeSettings(settings) {
@@ -347,7 +348,8 @@ class LiveCluster {
     const hasDropped = this.recording.advance(now);
     this.heardUntil = this.recording.end;
     const hasNews = this.recording.take(report) || hasDropped;
-    this.status.take(report);
+    this.recording.noteHeadline(this.status.headline);
+    this.status.take(report, this.recording);
     if (isOther) this.player.show(this.recording);
     else this.player.grow(hasNews);
   }
@@ -361,11 +363,11 @@ class LiveCluster {
   }
 
   /** Takes what the peers remember, and what the time is for the server. */
-  takeHistory({ changes, now }) {
+  takeHistory({ changes, outages = [], now }) {
     const ahead = now - Date.now();
     if (Math.abs(ahead - clockAhead) > BLUR / 1000) clockAhead = ahead;
     this.status.takeHistory(changes);
-    this.recording?.remember(changes, ahead);
+    this.recording?.remember(changes, outages, ahead);
     if (this.recording) this.player.grow(true);
   }
 

@@ -8,6 +8,9 @@ function lookOf(state) {
   return state.process === "running" ? state.role : state.process;
 }
 
+/** For each tone a colour of the style sheet, and a sign for the icon. */
+const TONES = { good: ["good", "✓"], warning: ["vote", "!"], bad: ["alarm", "✕"], unknown: ["quiet", "?"] };
+
 const LOOK_WORDS = { none: "", paused: "stopped", away: "no answer", outside: "no member" };
 
 /** What a peer is, in a word or two; nothing if that is not known. */
@@ -53,41 +56,24 @@ function stretchesOf({ begin, end, lives, firstStates, past = [] }, peer, keyOf 
   return stretches;
 }
 
-/** The times in which no leader was seen, from the first leader on. A gap `isBlind` if there may have been one. The
-    peers know a gap better than a page that asks them now and then, so their figure counts, and stands in `words`. */
-function gapsOf(recording, stretches) {
-  const { end, blindSpans } = recording;
+/** The times of a recorded run without a leader, from the first leader on. */
+function gapsOf({ end, stretches }) {
   const found = [];
   let last;
   const leaders = stretches.flat().filter(({ look }) => look === "leader").sort((one, other) => one.from - other.from);
-  for (const { from, to, term } of [...leaders, { from: end, to: end }]) {
-    const told = last && recording.gapBetween(last.term, term, from);
-    if (told?.words) {
-      if (told.from < told.to) found.push(told);
-    } else if (last?.to < from - (told ? ROUNDING : 0)) {
-      found.push(...partsOf({ from: last.to, to: from }, blindSpans).map((part) => ({ ...part, words: told?.words })));
-    }
-    last = { term, to: Math.max(last?.to ?? to, to) };
+  for (const { from, to } of [...leaders, { from: end, to: end }]) {
+    const span = last < from && roundSpanWords(from - last);
+    if (span) found.push({ from: last, to: from, tone: "bad", names: [`${span} without a leader`, span] });
+    last = Math.max(last ?? to, to);
   }
   return found;
 }
 
-/** The peers remember whole milliseconds, so two leaderships that touch may seem so many microseconds apart. */
-const ROUNDING = 2000;
-
 /** A gap that the peers remember, in the same words for the lanes and for the table; nothing if it is not known. */
 function gapWords(milliseconds, bound) {
   if (milliseconds === null || milliseconds === undefined) return "";
-  return `${{ atMost: "at most ", atLeast: "at least " }[bound] ?? ""}${milliseconds ? spanWords(milliseconds * 1000) : "0 ms"}`;
-}
-
-/** A gap, divided where a blind span begins or ends. A part beside a blind span may have been longer: it `isLeast`. */
-function partsOf({ from, to }, blindSpans) {
-  const blind = blindSpans.filter((span) => span.from < to && span.to > from)
-    .map((span) => ({ from: Math.max(from, span.from), to: Math.min(to, span.to), isBlind: true }));
-  const sure = [{ to: from }, ...blind].map((span, place) => (
-    { from: span.to, to: blind[place]?.from ?? to, isLeast: blind.length > 0 }));
-  return [...blind, ...sure].filter((part) => part.from < part.to).sort((one, other) => one.from - other.from);
+  const shown = milliseconds < 1000 ? milliseconds : milliseconds - (milliseconds % 100);
+  return `${{ atMost: "at most ", atLeast: "at least " }[bound] ?? ""}${shown ? spanWords(shown * 1000) : "0 ms"}`;
 }
 
 /** In these states there is a process of the guarded command. */

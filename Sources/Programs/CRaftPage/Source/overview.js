@@ -8,7 +8,7 @@ class Overview extends Brush {
     this.resize(strip.clientWidth || 300, strip.clientHeight || 46);
   }
 
-  draw({ scale, stretches, view }, horizon) {
+  draw({ scale, stretches, view, gaps, recording }, horizon) {
     const { colours, width, height } = this;
     this.clear();
     const x = (drawn) => 6 + scale.share(drawn) * (width - 12);
@@ -19,6 +19,10 @@ class Overview extends Brush {
       const [left, right] = [x(scale.drawn(from)), x(scale.drawn(Math.min(to, horizon)))];
       this.box(left, 5 + row * (peer + 0.5) - thick / 2, Math.max(1, right - left), thick, colours[look]);
     }));
+    for (const gap of recording.isGrowing ? gaps : []) {
+      const [left, right] = [gap.from, gap.to].map((time) => x(scale.drawn(Math.max(time, recording.begin))));
+      this.box(left, 0, Math.max(2, right - left), height, colours[TONES[gap.tone][0]], 0.4);
+    }
     const [from, to] = [x(view.from), x(view.to)];
     // The part outside the view is shaded.
     this.box(0, 0, from, height, colours.ink, 0.13);

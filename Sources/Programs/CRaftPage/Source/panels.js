@@ -186,7 +186,7 @@ class EventList {
     const tone = mark === "crash" || mark === "cut" ? "alarm" : mark === "lead" ? "lead" : undefined;
     return element("li", { "data-event": event.id, class: tone },
       element("time", { title: localWords(event.at) }, momentWords(event.at)),
-      element("div", {}, element("b", {}, sentence(subjectWords(recording, event))), jointWords(recording, event),
+      element("div", {}, element("b", {}, subjectWords(recording, event, true)), jointWords(recording, event),
         element("span", {}, words)));
   }
 
@@ -235,7 +235,7 @@ class StateCards {
   show(recording, cursor) {
     if (this.peers !== recording.peers) {
       this.peers = recording.peers;
-      this.cards = recording.peers.map((id) => new StateCard(id));
+      this.cards = recording.peers.map((id) => new StateCard(id, recording.nameOf(id, "Peer")));
       this.box.replaceChildren(...this.cards.map((card) => card.element));
     }
     this.cards.forEach((card, peer) => card.show(recording, recording.stateAt(peer, cursor), cursor.time));
@@ -251,14 +251,14 @@ const ON_CARDS = {
 };
 
 class StateCard {
-  constructor(id) {
+  constructor(id, title) {
     this.role = element("span");
     this.rows = Object.keys(ON_CARDS).map((name) => {
       const value = element("td");
       return { name, value, element: element("tr", {}, element("th", { scope: "row" }, STATE_NAMES[name]), value) };
     });
     this.log = element("div", { class: "log", role: "img" });
-    this.element = element("article", { "data-peer": id }, element("h3", {}, `Peer ${id}`, this.role),
+    this.element = element("article", { "data-peer": id }, element("h3", {}, title, this.role),
       element("table", {}, element("tbody", {}, ...this.rows.map((row) => row.element))), this.log);
   }
 

@@ -187,7 +187,7 @@ class Player {
     this.cards.show(this.recording, this.cursor);
     this.list.mark(this.cursor.index);
     const states = this.recording.states(this.cursor.index)
-      .map((state, peer) => `peer ${this.recording.peers[peer]} ${lookOf(state)} in term ${state.term}`);
+      .map((state, peer) => `${this.recording.nameOf(this.recording.peers[peer])} ${lookOf(state)} in term ${state.term}`);
     const words = `${this.isFollowing ? "" : "At "}${this.momentName}: ${states.join(", ")}`;
     if (this.page.lanes.ariaLabel !== words) this.page.lanes.ariaLabel = words;
   }

@@ -99,11 +99,11 @@ class Recording {
   /** For each peer, the stretches in which it looks the same. */
   get stretches() { return this.peers.map((_, peer) => stretchesOf(this, peer)); }
 
-  /** The times for which it is not known whether there is a leader. */
-  get blindSpans() { return []; }
+  /** The times to mark across all lanes, each with its `tone` and its `names`, the longest first. */
+  get gaps() { return gapsOf(this); }
 
-  /** What the peers remember of the time between the leaders of two terms, if they remember both. */
-  gapBetween() { return undefined; }
+  /** The machine of the peer with this id, or else the id after a word. */
+  nameOf(id, word = "peer") { return this.machines?.[this.peers.indexOf(id)] ?? `${word} ${id}`.trim(); }
 
   /** The newest event of a peer up to this one, or up to this moment. */
   lastOf(peer, isUpTo) { return this.lives[peer][countOf(this.lives[peer], isUpTo) - 1]; }

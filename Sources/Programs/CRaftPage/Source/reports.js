@@ -4,7 +4,7 @@
 
 /** The event between the last state of a peer and its new report; `undefined` if nothing has changed. `leaderships` are
     all that the page has heard of last, each with its `leader` and `term`. */
-function eventOf(peer, place, before, now, leaderships) {
+function eventOf(peer, place, before, now, leaderships, nameOf) {
   if (!peer.reachable) {
     const { reason = null } = peer;
     const wasAway = before.process === "away";
@@ -22,7 +22,7 @@ function eventOf(peer, place, before, now, leaderships) {
   // If it has never answered this page, only its followers have told of its election.
   const isKnown = before.led === peer.term || before.process === "away" && before.term === 0
     && leaderships.some(({ leader, term }) => leader === peer.id && term === peer.term);
-  return { peer: place, because: "reported", state, isGrowth, isLate, says: linesOf(peer, before, isLate || isKnown) };
+  return { peer: place, because: "reported", state, isGrowth, isLate, says: linesOf(peer, before, isLate || isKnown, nameOf) };
 }
 
 /** The hosts of the peers, if each has one of its own. */
@@ -58,7 +58,7 @@ function reportedState(peer, before, now) {
 }
 
 /** The lines that a peer would log about it. An election that is no news gets none. */
-function linesOf({ id, role, term, leader, votedFor, mayVote, cause }, before, isOldElection) {
+function linesOf({ id, role, term, leader, votedFor, mayVote, cause }, before, isOldElection, nameOf) {
   // The state before is not known, so nothing is news.
   if (before.process === "none") return [];
   const wasSeen = before.process === "running";
@@ -68,9 +68,9 @@ function linesOf({ id, role, term, leader, votedFor, mayVote, cause }, before, i
     [before.role === "leader" && (role !== "leader" || isNew && wasSeen), "leadershipLost", `no longer leads term ${before.term}`],
     [becomes("candidate") && term !== before.term, "electionStarted", `stands for election in term ${term}`],
     [wasSeen && ![null, id].includes(votedFor) && (isNew || votedFor !== before.vote), "voteGranted",
-      `has voted for peer ${votedFor} in term ${term}`],
+      `has voted for ${nameOf(votedFor)} in term ${term}`],
     [becomes("leader") && !isOldElection, "leadershipWon", `leads term ${term}${CAUSES[cause] ? `, elected because ${CAUSES[cause].what}` : ""}`],
-    [![null, id].includes(leader) && (isNew || leader !== before.leader), "following", `follows peer ${leader}, the leader of term ${term}`],
+    [![null, id].includes(leader) && (isNew || leader !== before.leader), "following", `follows ${nameOf(leader)}, the leader of term ${term}`],
     [mayVote === false && (before.mayVote || !wasSeen), "votingRightsAwaited",
       "cannot vote: its disk was empty, and it has not heard everybody"],
   ].filter(([isSo]) => isSo).map(([, kind, text]) => ({ kind, text, reason: kind === "leadershipLost" ? undefined : cause }));

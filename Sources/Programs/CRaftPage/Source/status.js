@@ -6,9 +6,6 @@
 /** A duration in whole seconds. */
 function wholeSeconds(milliseconds) { return spanWords(Math.max(1, Math.floor(milliseconds / 1000)) * 1e6); }
 
-/** For each tone a colour of the style sheet, and a sign for the icon. */
-const TONES = { good: ["good", "✓"], warning: ["vote", "!"], bad: ["alarm", "✕"], unknown: ["quiet", "?"] };
-
 /** A sign on a disc, as the tab of the page shows it. */
 function iconOf(colour, sign) {
   const brush = new Brush(element("canvas"));
@@ -43,7 +40,8 @@ class LiveStatus {
     this.show("unknown", ["Connecting …"]);
   }
 
-  take(report) {
+  take(report, recording) {
+    this.recording = recording;
     this.lostSince = undefined;
     this.report = report;
     if (this.changes) this.showChanges();
@@ -103,20 +101,22 @@ class LiveStatus {
     this.showChanges();
   }
 
-  /** A line for each change of leader, the newest first. The server sends them again and again, so
-      equal lines stay: somebody may be reading them. */
+  /** A line for each change of leader and each gap under one, the newest first. The server sends them
+      again and again, so equal lines stay: somebody may be reading them. */
   showChanges() {
-    const lines = this.changes.slice(-12).reverse().map((change) => {
-      const { since, leader, term, isOver, ledMilliseconds, cause } = change;
+    const rows = this.changes.slice(-12).flatMap((change) => {
+      const { since, leader, term, isOver, ledMilliseconds, cause, why, gaps = [] } = change;
+      const head = (time) => [timeElement(Date.parse(time) - clockAhead), this.recording?.nameOf(leader) ?? `peer ${leader}`, term];
       // The peers are asked for what they remember more seldom than for what they are.
       const isLeader = this.report?.some((peer) => peer.id === leader && peer.isLeader && peer.term === term);
-      return element("tr", {}, ...[
-        timeElement(Date.parse(since) - clockAhead), `peer ${leader}`, term,
+      return [[
+        ...head(since),
         isOver ? spanWords(ledMilliseconds * 1000) : isLeader ? "leads now" : "leads no longer",
         gapWords(change.nobodyBeforeMilliseconds, change.nobodyBeforeIs) || "–",
-        gapWords(change.noServiceBeforeMilliseconds, change.noServiceBeforeIs) || "–", CAUSES[cause]?.what ?? cause ?? "–",
-      ].map((cell) => element("td", {}, cell)));
+        gapWords(change.noServiceBeforeMilliseconds, change.noServiceBeforeIs) || "–", why ?? CAUSES[cause]?.what ?? cause ?? "–",
+      ], ...gaps.map((gap) => [...head(gap.since), "", "", gap.isOver ? gapWords(gap.milliseconds) : "until now", gap.why])];
     });
+    const lines = rows.slice(-12).reverse().map((row) => element("tr", {}, ...row.map((cell) => element("td", {}, cell))));
     const body = page["remembered-body"];
     if (lines.map((line) => line.textContent).join("") !== body.textContent) body.replaceChildren(...lines);
     page.remembered.hidden = !lines.length;

@@ -208,15 +208,16 @@ function replyLabel(datagram) {
   return `term ${reply.term}`;
 }
 
-/** Who an event is about. */
-function subjectWords(recording, event) {
-  return event.peer === undefined ? "the network" : `peer ${recording.peers[event.peer]}`;
+/** Who an event is about. A machine's name keeps its spelling, even if it `isFirst` in a sentence. */
+function subjectWords(recording, event, isFirst = false) {
+  if (event.peer === undefined) return isFirst ? "The network" : "the network";
+  return recording.nameOf(recording.peers[event.peer], isFirst ? "Peer" : "peer");
 }
 
 /** Who and what, as one sentence: "Peer 1 votes for peer 2 in term 1". */
 function eventSentence(recording, event) {
   const words = eventWords(recording, event);
-  return sentence(subjectWords(recording, event)) + jointWords(recording, event) + words;
+  return subjectWords(recording, event, true) + jointWords(recording, event) + words;
 }
 
 /** What stands between who and what. */
@@ -534,7 +535,7 @@ function stateWords(name, value, recording, now) {
       if (value[1] === null) return "held";
       if (now < value[0]) return `from ${spanWords(value[0] - now)} on`;
       return now < value[1] ? `${spanWords(value[1] - now)} left` : "run out";
-    case "vote": case "leader": return `peer ${value}`;
+    case "vote": case "leader": return recording.nameOf(value);
     default: return String(value);
   }
 }
