@@ -56,6 +56,25 @@ groups:
         labels: { severity: page }
         annotations:
           summary: The command of peer {{ $labels.peer }} has failed more than four times in 5 min.
+      - alert: RaftCommandInterrupted
+        expr: max by (cluster, exported_cluster, peer) (increase(raft_command_interruptions_total[1h])) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: A lapsed lease has ended the service on peer {{ $labels.peer }} within the last hour; see raftctl check.
+      # With metrics --here there is no verdict, and a witness looks like a successor. So there, the second part fires
+      # if the drained peers leave only one other.
+      - alert: RaftSuccessorsDrained
+        expr: >
+          max by (cluster, exported_cluster) (raft_finding{code="successorsDrained"}) == 1
+            or (
+              count by (cluster, exported_cluster) (max by (cluster, exported_cluster, peer) (raft_drained) == 0) == 1
+                and max by (cluster, exported_cluster) (raft_drained) == 1
+                unless max by (cluster, exported_cluster) (raft_healthy)
+            )
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: Every successor in cluster {{ or $labels.exported_cluster $labels.cluster }} has been drained for an hour; run raftctl undrain.
       - alert: RaftLeaderWarming
         expr: >
           max by (cluster, exported_cluster) (raft_standby_state{state="warming"} == 1

@@ -180,6 +180,34 @@ tests:
     alert_rule_test:
       - { eval_time: 9m, alertname: RaftCommandKeepsFailing, exp_alerts: [ { exp_labels: {severity: page, cluster: a, peer: "1"}, exp_annotations: {summary: The command of peer 1 has failed more than four times in 5 min.} } ] }
       - { eval_time: 9m, alertname: RaftCleanupFails, exp_alerts: [ { exp_labels: {severity: page, cluster: a, peer: "2"}, exp_annotations: {summary: "The clean-up of peer 2 fails, so its machine may still act as the leader."} } ] }
+  - name: one lapsed lease alerts for an hour, and a restart of the peer does not
+    interval: 1m
+    input_series:
+      - { series: 'raft_command_interruptions_total{cluster="a",peer="1"}', values: 0 0 1x65 }
+      - { series: 'raft_command_interruptions_total{cluster="a",peer="2"}', values: 3 3 0x65 }
+    alert_rule_test:
+      - { eval_time: 55m, alertname: RaftCommandInterrupted, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "1"}, exp_annotations: {summary: "A lapsed lease has ended the service on peer 1 within the last hour; see raftctl check."} } ] }
+      - { eval_time: 63m, alertname: RaftCommandInterrupted, exp_alerts: [] }
+  # The drain in cluster b ends in time. Clusters c and d have no verdict, and d has another successor.
+  - name: drained successors alert after an hour
+    interval: 1m
+    input_series:
+      - { series: 'raft_finding{cluster="a",code="successorsDrained",severity="warning"}', values: 1x65 }
+      - { series: 'raft_finding{cluster="b",code="successorsDrained",severity="warning"}', values: 1x30 stale }
+      - { series: 'raft_finding{cluster="b",code="storeFull",severity="warning"}', values: 1x65 }
+      - { series: 'raft_drained{cluster="c",peer="1"}', values: 0x65 }
+      - { series: 'raft_drained{cluster="c",peer="2"}', values: 1x65 }
+      - { series: 'raft_drained{cluster="c",peer="3"}', values: 1x65 }
+      - { series: 'raft_drained{cluster="d",peer="1"}', values: 0x65 }
+      - { series: 'raft_drained{cluster="d",peer="2"}', values: 0x65 }
+      - { series: 'raft_drained{cluster="d",peer="3"}', values: 1x65 }
+    alert_rule_test:
+      - { eval_time: 59m, alertname: RaftSuccessorsDrained, exp_alerts: [] }
+      - eval_time: 61m
+        alertname: RaftSuccessorsDrained
+        exp_alerts:
+          - { exp_labels: {severity: ticket, cluster: a}, exp_annotations: {summary: "Every successor in cluster a has been drained for an hour; run raftctl undrain."} }
+          - { exp_labels: {severity: ticket, cluster: c}, exp_annotations: {summary: "Every successor in cluster c has been drained for an hour; run raftctl undrain."} }
   - name: a target label "cluster" does not mix two clusters up
     interval: 1m
     input_series:
