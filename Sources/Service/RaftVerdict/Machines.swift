@@ -11,7 +11,7 @@ package struct Machines {
     package var addresses: [String?] = []
 
     /// Whether several peers have the same host, as in a cluster on one machine.
-    let areShared: Bool
+    package let areShared: Bool
 
     package init(_ configuration: ClusterConfiguration) { self.init(configuration.peers) }
 

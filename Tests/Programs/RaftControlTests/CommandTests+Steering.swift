@@ -45,7 +45,8 @@ extension CommandTests {
                 to: peers.path)
             #expect(
                 peers.run("drain 1 --timeout 20s").error
-                    == "peer 1 cannot be asked: connection refused: no process listens there")
+                    == "peer 1 cannot be asked: connection refused: no process listens, or a firewall rejects"
+            )
             _ = consume first
         }
     }

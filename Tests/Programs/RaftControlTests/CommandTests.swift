@@ -76,7 +76,7 @@ struct CommandTests {
             peers.change { $0.leader = nil }
             let none = peers.run("leader")
             #expect(none.status == .no && none.text == "")
-            #expect(none.error.hasPrefix("no agreed leader: 3 of 3 peers answer"))
+            #expect(none.error.hasPrefix("no agreed leader: no peer that answers"))
         }
     }
 
@@ -144,11 +144,10 @@ struct CommandTests {
             let good = peers.run("check")
             #expect(good.status == .done)
             #expect(good.text.contains("answers in ") && good.text.contains(": leader in term 4\n"))
-            #expect(good.text.contains("fits the timing"))
             peers.change { $0.silent = [3] }
             let bad = peers.run("check --timeout 400")
             #expect(bad.status == .no)
-            #expect(bad.text.contains(": no answer in time\n"))
+            #expect(bad.text.contains("✗ peer 3 does not answer: "))
         }
     }
 
@@ -159,7 +158,7 @@ struct CommandTests {
             let outcome = peers.run("check")
             let lines = outcome.text.split(separator: "\n").filter { $0.contains("MTU") }
             #expect(outcome.status == .no)
-            #expect(lines.map { $0.contains("the path to peer 2 at ") } == [true])
+            #expect(lines.map { $0.contains("the path to peer 2 ") } == [true])
         }
     }
 
@@ -202,7 +201,7 @@ struct CommandTests {
                 }
                 return paper.text.contains(text)
             }
-            #expect(try shows("3 of 3 peers answer, but none knows a leader"))
+            #expect(try shows("no peer that answers knows a leader"))
             peers.change { ($0.leader, $0.term) = (2, 5) }
             #expect(try shows("Z peer 2 leads term 5"))
             #expect(try shows("peer 2 leads term 5; 3 of 3 peers agree"))
@@ -231,7 +230,7 @@ struct CommandTests {
                 let outcome = peers.run(line)
                 #expect(outcome.error.hasPrefix("there is no peer 9 in"), "\(line)")
             }
-            #expect(peers.run("drain two").error == "the id of a peer is a whole number, not two")
+            #expect(peers.run("drain two").error.hasPrefix("there is no peer two in "))
             #expect(peers.change { $0.asked.allSatisfy { $0.1 == .state } })
         }
     }

@@ -2,6 +2,7 @@ import Raft
 import Testing
 
 @testable import RaftControl
+@testable import RaftVerdict
 
 @Suite("raftctl history claims no more about a gap than the peers know")
 struct LeaderGapTests {

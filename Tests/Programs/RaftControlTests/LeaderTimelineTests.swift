@@ -5,6 +5,7 @@ import Testing
 
 @testable import RaftClient
 @testable import RaftControl
+@testable import RaftVerdict
 
 @Suite("raftctl history")
 struct LeaderTimelineTests {

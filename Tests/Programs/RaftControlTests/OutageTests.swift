@@ -4,6 +4,7 @@ import RaftWire
 import Testing
 
 @testable import RaftControl
+@testable import RaftVerdict
 
 @Suite("raftctl history and the page show when the service was away")
 struct OutageTests {

@@ -99,6 +99,14 @@ struct PrecedenceTests {
             ])
     }
 
+    @Test("if the only successor is drained, the metrics have the finding for the alert")
+    func drained() throws {
+        let view = try servingView { ($0[1].isDrained, $0[2].priority) = (true, 0) }
+        let line = #"raft_finding{cluster="demo",code="successorsDrained",severity="warning"} 1"#
+        #expect(view.codes == [.successorsDrained])
+        #expect(try cluster(of: 3).exposition(of: [], at: [], judging: view).contains(line))
+    }
+
     @Test("a majority on one host is a warning, except on loopback")
     func sharedHost() throws {
         let view = try placed(servingView()) { $0 == 2 ? "db2" : "db1" }

@@ -37,7 +37,7 @@ struct StandbyViewTests {
 
     @Test("check names the peers without --standby, if others have it")
     func mixed() throws {
-        #expect(try view([nil, nil, nil]).codes == [])
+        #expect(try view([nil, nil, nil]).codes == [.serviceNotRunning])
         #expect(try view([.answered, .ready, .warming]).codes == [])
         #expect(
             try view([.answered, nil, .ready]).texts.first?.contains("on peer 2,") == true)

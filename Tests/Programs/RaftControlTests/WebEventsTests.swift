@@ -77,8 +77,8 @@ struct WebEventsTests {
         look([leader(1), follower(2, of: 1), nil], at: 5)
         #expect(
             told(
-                #"{"text":"peer 1 leads term 4; 2 of 3 peers agree; the cluster cannot lose another peer","#
-                    + #""tone":"warning""#))
+                #"{"text":"peer 1 leads term 4; 2 of 3 peers agree; the cluster cannot lose another peer; "#
+                    + #"peer 3 does not answer (connection refused)","tone":"warning""#))
         look([leader(1, holdsLease: false), follower(2, of: 1), follower(3, of: 1)], at: 10)
         #expect(
             told(
@@ -101,9 +101,9 @@ struct WebEventsTests {
         wait(800, at: 130)
         #expect(
             told(
-                #"{"text":"peer 1 leads term 4, but its service does not run: exited, next try "#
-                    + #"in 800 ms; "#))
-        #expect(desk.text(watcher).split(separator: "event: verdict").count == 7)
+                #"{"text":"peer 1 leads term 4; 3 of 3 peers agree; the cluster can lose 1 more peer; "#
+                    + #"the service on peer 1 exited","tone":"bad""#))
+        #expect(desk.text(watcher).split(separator: "event: verdict").count == 6)
     }
 
     @Test("a new watcher is noticed even if a HEAD request arrives in the same turn")

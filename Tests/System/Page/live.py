@@ -184,7 +184,7 @@ def watches_a_failover(cluster, first):
         cluster.kill(first)
         second = cluster.wait_for_leader(other_than=first)
         browser.wait(f"{status}.startsWith('page-test runs on peer {second} ')")
-        browser.wait(f"{status}.includes('raftd does not run on peer {first}. Read in its log')")
+        browser.wait(f"{status}.includes('Peer {first} does not answer (connection refused). Start raftd')")
         browser.wait(f"page.places.textContent.includes('peer {second} running')")
         browser.wait(f"announced.some((news) => news.startsWith('page-test runs on peer {second} '))")
         check(cluster.get(first, "/health")[0].status == 503, "a dead peer is not healthy")

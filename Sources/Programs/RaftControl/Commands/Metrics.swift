@@ -63,7 +63,7 @@ extension ClusterConfiguration {
         let texts = indices.map { (peers[$0].id, targets[$0].metrics) }
         var exposition = Exposition()
         exposition.add(reachable: texts.map { ($0, $1 != nil) }, of: cluster)
-        if let view { exposition.add(isHealthy: view.verdict.passesCheck, of: cluster) }
+        if let view { exposition.add(view.verdict, of: cluster) }
         for (_, text) in texts { exposition.add(text ?? "") }
         return exposition.text
     }

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftVerdict
 
 /// The merged metrics of several peers in the Prometheus text format, grouped by metric.
 struct Exposition {
@@ -61,11 +62,20 @@ struct Exposition {
     }
 
     /// Adds the verdict on a cluster.
-    mutating func add(isHealthy: Bool, of cluster: String) {
+    mutating func add(_ verdict: Verdict, of cluster: String) {
         let name = "raft_healthy"
         add(
             "# HELP \(name) Whether the service runs once and can move, as raftctl check says.\n"
-                + "# TYPE \(name) gauge\n\(name){cluster=\"\(cluster)\"} \(isHealthy ? 1 : 0)\n")
+                + "# TYPE \(name) gauge\n\(name){cluster=\"\(cluster)\"} \(verdict.passesCheck ? 1 : 0)\n"
+        )
+        for finding in verdict.detected where finding.severity > .advice {
+            add(
+                """
+                # HELP raft_finding A finding of raftctl check, or a consequence that it hides.
+                # TYPE raft_finding gauge
+                raft_finding{cluster="\(cluster)",code="\(finding.code)",severity="\(finding.severity)"} 1
+                """)
+        }
     }
 
     /// The merged text; the metrics are in the order in which they were added.

@@ -3,6 +3,7 @@ internal import RaftJSON
 internal import Raft
 internal import RaftClient
 internal import RaftConfiguration
+internal import RaftVerdict
 internal import RaftWire
 
 extension LeaderTimeline {

@@ -134,7 +134,7 @@ extension LeaderCommand {
         _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy, _ turn: inout ServiceTurn
     ) -> CommandAttempts.Consequence? {
         guard let run else { return nil }
-        if isLapse(end, of: run, at: turn.now) { interruptions.add(run) }
+        if isLapse(end, at: turn.now) { interruptions.add(run) }
         let next = attempts.finish(run, end, run.isStandby ? .restart : policy, &turn)
         enter(next == nil ? .idle : .backingOff, at: turn.now)
         return next
@@ -143,8 +143,8 @@ extension LeaderCommand {
     /// Whether a lapsed lease has ended a service that had begun.
     ///
     /// After a pause of the machine, the daemon may stop or kill the service before the guard wakes.
-    private func isLapse(_ end: CommandEnd, of run: CommandRun, at now: Instant) -> Bool {
-        guard !run.isStandby, run.isAnswered || end.exit != nil else { return false }
+    func isLapse(_ end: CommandEnd, at now: Instant) -> Bool {
+        guard let run, !run.isStandby, run.isAnswered || end.exit != nil else { return false }
         let noticed = run.isStopping ? since : now
         let isByDaemon = end.reason == .ordered || end.reason == .itself && end.exit == .signal(9)
         return end.reason == .lease

@@ -180,7 +180,7 @@ extension ServiceServer {
         }
         if case .cannotStart(command?.run?.term, _, _) = report { rememberEnd(.failed, at: now) }
         guard case .ended(command?.run?.term, let end) = report else { return }
-        switch end.reason {
+        switch command?.isLapse(end, at: now) == true ? .lease : end.reason {
         case .itself, .check, .address: rememberEnd(.failed, at: now)
         case .lease: rememberEnd(.lease, at: now)
         case .ordered, .shutdown: rememberEnd(.stopped, at: now)
