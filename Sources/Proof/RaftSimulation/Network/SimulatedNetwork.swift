@@ -137,7 +137,7 @@ struct SimulatedNetwork: Sendable {
 /// A one-way link between two peers.
 struct Link: Hashable, Sendable {
     /// The latency without faults, in microseconds.
-    let latency: ClosedRange<Int64>
+    var latency: ClosedRange<Int64>
 
     /// Whether nothing gets through in the whole run.
     var isSevered = false
