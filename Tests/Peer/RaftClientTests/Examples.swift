@@ -3,8 +3,6 @@ import RaftConfiguration
 import RaftWire
 
 @testable import RaftClient
-@testable import RaftControl
-@testable import RaftVerdict
 
 /// A cluster of this many peers, at ports 7001 and up.
 func cluster(of count: Int, on host: (Int) -> String = { _ in "127.0.0.1" }) throws
@@ -74,11 +72,4 @@ extension StateReport {
         report.holdsLease = true
         return report
     }
-}
-
-extension ClusterView {
-    var codes: [Finding.Code] { verdict.findings.map(\.code) }
-
-    /// The lines of the findings.
-    var texts: [String] { verdict.findings.map(verdict.text) }
 }

@@ -27,6 +27,13 @@ func servingView(of count: Int = 3, _ change: (inout [StateReport]) -> Void = { 
     return ClusterView(cluster: "demo", peers: peers, configuration: file.digest)
 }
 
+extension ClusterView {
+    var codes: [Finding.Code] { verdict.findings.map(\.code) }
+
+    /// The lines of the findings.
+    var texts: [String] { verdict.findings.map(verdict.text) }
+}
+
 @Suite("The verdict says whether the service runs once, and can move")
 struct FindingTests {
     /// Whether `raftctl check` passes, and whether `raftctl wait --ready` does.

@@ -1,4 +1,5 @@
 import Raft
+import RaftVerdict
 import RaftWire
 import Testing
 
