@@ -24,8 +24,11 @@ extension DatagramCodec {
             try change.write(to: &fields)
             return fields.finish().count + ",".utf8.count
         }
-        let page = LeaderChangePage(
-            changes: Array(changes.prefix(count)), hasMore: count < changes.count)
+        var taken = Array(changes.prefix(count))
+        var page: LeaderChangePage { .init(changes: taken, hasMore: count < changes.count) }
+        while count == 1, !taken[0].gaps.isEmpty, try bytes(of: reply(page)).count > maximumBytes {
+            taken[0].gaps.removeFirst()
+        }
         return try encode(reply(page), maximumBytes: maximumBytes)
     }
 

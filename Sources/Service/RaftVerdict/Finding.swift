@@ -10,11 +10,11 @@ package struct Finding: Hashable, Sendable {
 
         case badFile, reloadRefused, otherTiming, awaitsReload, otherMembers, unreachable
         case otherAddress, outdated, logDamaged, diskReadOnly, diskUnwritable, diskHung, diskFull
-        case filesRewritten, storeStalled, storeFull, narrowPath, tooFar, slowRoundTrip, noLease
+        case filesRewritten, storeStalled, storeFull, narrowPath, slowRoundTrip, noLease
         case commandMissing, addressesDiffer, cleanupFailed, noSuccessor, standbysFail
         case standbysWarming, replyShortened
 
-        case pathCut, clusterExists, memberHeard, waitsToJoin, membersChanging, needsRestart
+        case tooFar, pathCut, clusterExists, memberHeard, waitsToJoin, membersChanging, needsRestart
         case otherLayout, noVote, catchingUp, networkUnfit, cannotStart, failedBefore, unchecked
         case interrupted, successorsDrained, drained, noSpare, storeFilling, sharedHost
 
@@ -67,13 +67,14 @@ extension Finding.Code {
             (.outage, true)
         case .badFile, .reloadRefused, .otherTiming, .awaitsReload, .otherMembers, .unreachable,
             .otherAddress, .outdated, .logDamaged, .diskReadOnly, .diskUnwritable, .diskHung,
-            .diskFull, .storeStalled, .narrowPath, .tooFar, .slowRoundTrip, .noLease,
+            .diskFull, .storeStalled, .narrowPath, .slowRoundTrip, .noLease,
             .cleanupFailed, .noSuccessor, .standbysFail, .standbysWarming, .replyShortened:
             (.fault, true)
         // A restart makes none of these worse, and is how a new command or address is rolled out.
         case .filesRewritten, .storeFull, .commandMissing, .addressesDiffer: (.fault, false)
         case .membersChanging, .unchecked, .successorsDrained, .noSpare: (.warning, true)
-        case .pathCut, .clusterExists, .memberHeard, .waitsToJoin, .needsRestart, .otherLayout,
+        case .tooFar, .pathCut, .clusterExists, .memberHeard, .waitsToJoin, .needsRestart,
+            .otherLayout,
             .noVote, .catchingUp, .networkUnfit, .cannotStart, .failedBefore, .interrupted,
             .drained, .storeFilling, .sharedHost:
             (.warning, false)

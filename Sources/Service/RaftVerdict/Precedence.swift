@@ -4,7 +4,6 @@ internal import Raft
 extension Finding.Code {
     /// For a consequence, the causes that explain it anywhere in the cluster.
     static let causes: [Self: [Self]] = [
-        .noLeader: [.otherTiming],
         .secondCluster: [.twoHistories],
         .otherMembers: [.awaitsReload],
         .clusterExists: [.otherTiming, .awaitsReload],
@@ -12,6 +11,7 @@ extension Finding.Code {
         .waitsToJoin: [.nothingToJoin, .otherTiming, .awaitsReload],
         .membersChanging: [.awaitsReload, .otherMembers],
         .evenNumber: [.awaitsReload],
+        .singlePeer: [.noMajority],
         .slowRoundTrip: [.tooFar],
         .noSpare: ofDisk + [
             .otherTiming, .unreachable, .outdated, .tooFar, .pathCut, .noVote, .catchingUp,
@@ -22,6 +22,7 @@ extension Finding.Code {
     /// For a consequence, the causes that explain it if they are about all of its peers.
     static let causesOnPeer: [Self: [Self]] = [
         .serviceNotRunning: [.noLease, .cleanupFailed],
+        .unreachable: [.noMajority],
         .replyShortened: [.narrowPath],
         .noLease: [.serviceFails],
         .otherTiming: [.reloadRefused],

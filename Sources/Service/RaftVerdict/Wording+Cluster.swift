@@ -52,13 +52,15 @@ extension ClusterView {
     }
 
     func howToGetMajority(from absent: [NodeID]) -> String {
-        for case .unreachable(.unresolved) in peers.map(\.status) { return "check the name server" }
+        let reasons = peers.compactMap(\.unreachableReason).distinct.filter { $0 != .noAnswer }
+        let why = reasons.map { " (\($0.description.printable))" }.joined()
+        for case .unresolved in reasons { return "check the name server\(why)" }
         guard absent.count == members.count else {
             let lost = ", or see raftctl recover if they are gone for good"
-            return "bring back \(enough(of: absent))" + (newestMembers == nil ? "" : lost)
+            return "bring back \(enough(of: absent))\(why)" + (newestMembers == nil ? "" : lost)
         }
         guard ids(.noAnswer).count == peers.count else {
-            return "start \(absent.count == 1 ? "it" : "them")"
+            return "start \(absent.count == 1 ? "it" : "them")\(why)"
         }
         // Peers drop datagrams that name another cluster, without a reply.
         return "start them; if they run, check that they are in cluster \"\(cluster)\""
@@ -73,7 +75,7 @@ extension ClusterView {
     }
 
     func whyUnreachable(_ ids: [NodeID]) -> Verdict.Sentence {
-        let silence = "\(machines.list(ids, "and")) \(ids.count == 1 ? "does" : "do") not answer"
+        let silence = "\(machines.names(ids)) \(ids.count == 1 ? "does" : "do") not answer"
         let reason = peers.first { $0.id == ids.first }?.unreachableReason ?? .noAnswer
         return switch reason {
         case .refused:
@@ -95,7 +97,11 @@ extension ClusterView {
         let next = ids.first { ($0 == leader) == (restarted + 1 >= quorum) } ?? ids[0]
         let cause =
             "\(machines.names(ids)) still need\(ids.count == 1 ? "s" : "") a restart for the"
-        let step = "restart raftd on \(machines.names([next])) next"
+        let absent = leader == nil ? [] : members.filter { report(of: $0) == nil }
+        let step =
+            absent.isEmpty
+            ? "restart raftd on \(machines.names([next])) next"
+            : "first bring back \(machines.names(absent))"
         guard ids.contains(where: { report(of: $0)?.restartKeys == nil }) else {
             return ("\(cause) new timing", step)
         }

@@ -210,6 +210,9 @@ extension Verdict {
     }
 
     private static func advice(_ shortestTimeout: Duration?) -> String? {
-        shortestTimeout.map { Observation.advice(Timing(shortestTimeout: $0).electionTimeout) }
+        shortestTimeout.map {
+            Observation.advice(Timing(shortestTimeout: $0).electionTimeout)
+                + " (see \"Change the timing\" in the manual)"
+        }
     }
 }

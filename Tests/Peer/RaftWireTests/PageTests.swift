@@ -47,6 +47,18 @@ struct PageTests {
         }
     }
 
+    @Test("a change that is too long for a page loses its oldest gaps")
+    func longChange() throws {
+        var change = changes[0]
+        change.gaps = (1...8).map { ServiceGap(.failed, from: .seconds($0 * 10_000_000)) }
+        let bytes = try codec.encode([change], from: NodeID(1), sequence: 2, maximumBytes: 400)
+        guard case .reply(.leaderChanges(let page), _, _) = try codec.decode(bytes) else {
+            Issue.record("no history")
+            return
+        }
+        #expect(page.changes[0].gaps.count < 8 && page.changes[0].gaps.last == change.gaps.last)
+    }
+
     @Test("an empty history gives an empty page")
     func noHistory() throws {
         let bytes = try codec.encode([], from: NodeID(1), sequence: 2, maximumBytes: 1_200)

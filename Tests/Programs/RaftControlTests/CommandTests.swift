@@ -132,7 +132,7 @@ struct CommandTests {
             #expect(peers.asked(of: 1) == [])
             let all = peers.run("metrics --timeout 20")
             #expect(all.text.contains("peer=\"3\"} 0\n"))
-            #expect(all.text.hasSuffix("\nraft_healthy{cluster=\"demo\"} 0\n"))
+            #expect(all.text.contains("\nraft_healthy{cluster=\"demo\"} 0\n"))
             #expect(all.status == .no && all.error.hasPrefix("none of the 3 peers answer"))
             #expect(peers.run("history --timeout 20").error.hasPrefix("none of the 3 peers answer"))
         }

@@ -60,6 +60,8 @@ struct PrecedenceTests {
         #expect(view.texts == [text])
         view.configuration = new
         #expect(view.texts == [text] && view.verdict.obstaclesToRollout.count == 1)
+        view.peers[1].status = .unreachable(.refused)
+        #expect(view.texts[0].hasSuffix("new timing: first bring back peer 2"))
     }
 
     @Test("a newcomer that starts before the reload is one finding")
@@ -82,7 +84,10 @@ struct PrecedenceTests {
             ($0[0].distant, $0[0].fittingTimeout) = ([NodeID(3)], .seconds(1))
         }
         #expect(view.spare == 0 && view.verdict.obstaclesToRollout.map(\.code) == [.tooFar])
-        #expect(view.texts[0].hasSuffix("[1000, 2000]"))
+        #expect(view.texts[0].contains("[1000, 2000]"))
+        #expect(view.obstacle(toLosing: [NodeID(2)])?.hasSuffix("too far from the leader)") == true)
+        let five = try servingView(of: 5) { $0[0].distant = [NodeID(3)] }
+        #expect(five.codes == [.tooFar] && five.verdict.isReady)
     }
 
     @Test("lapsed leases are a warning that names the machine and a timing")
@@ -95,7 +100,7 @@ struct PrecedenceTests {
         #expect(
             try placed(view) { "db\($0)" }.texts == [
                 "a lapsed lease has ended the service on db1 4 times within an hour: in cluster.json, "
-                    + #"set "electionTimeoutMilliseconds": [3000, 4500]"#
+                    + #"set "electionTimeoutMilliseconds": [3000, 4500] (see "Change the timing" in the manual)"#
             ])
     }
 

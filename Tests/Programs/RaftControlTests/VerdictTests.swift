@@ -31,7 +31,8 @@ struct VerdictTests {
             ),
             (
                 [.leads(4), .follows(1, 4), .nothing, .refuses],
-                "no agreed leader: only 2 of 4 peers answer: bring back peer 3 or peer 4"
+                "no agreed leader: only 2 of 4 peers answer: bring back peer 3 or peer 4 "
+                    + "(connection refused: no process listens, or a firewall rejects)"
             ),
             (
                 [.leads(4), .nothing, .nothing, .nothing],
@@ -39,7 +40,8 @@ struct VerdictTests {
             ),
             (
                 [.nothing, .refuses, .nothing],
-                "no agreed leader: none of the 3 peers answer: start them"
+                "no agreed leader: none of the 3 peers answer: start them "
+                    + "(connection refused: no process listens, or a firewall rejects)"
             ),
             (
                 [.nothing, .nothing],
@@ -48,7 +50,8 @@ struct VerdictTests {
             ),
             (
                 [.refuses],
-                "no agreed leader: the only peer does not answer: start it"
+                "no agreed leader: the only peer does not answer: start it "
+                    + "(connection refused: no process listens, or a firewall rejects)"
             ),
             (
                 [.nothing, .follows(1, 4), .follows(1, 4)],

@@ -78,7 +78,7 @@ struct WebEventsTests {
         #expect(
             told(
                 #"{"text":"peer 1 leads term 4; 2 of 3 peers agree; the cluster cannot lose another peer; "#
-                    + #"peer 3 does not answer (connection refused)","tone":"warning""#))
+                    + #"peer 3 does not answer","tone":"warning""#))
         look([leader(1, holdsLease: false), follower(2, of: 1), follower(3, of: 1)], at: 10)
         #expect(
             told(

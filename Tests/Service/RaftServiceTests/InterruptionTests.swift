@@ -19,7 +19,8 @@ struct InterruptionTests {
         #expect(rig.state()?.command?.sparingTimeout == nil)
         rig.leadOn(for: .milliseconds(200))
         let report = rig.server.state(at: rig.now + .seconds(3_590)).command
-        #expect(report?.interruptions == 1 && report?.sparingTimeout == .seconds(1))
+        #expect(report?.interruptions == 1)
+        #expect(report?.sparingTimeout == .seconds(1))
         rig.pass(.seconds(3_600))
         #expect(rig.state()?.command?.interruptions == nil)
         #expect(rig.metric(metric) == "1")

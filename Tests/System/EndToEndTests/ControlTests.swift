@@ -114,7 +114,7 @@ extension RealProcesses {
                 to: "other.json")
             let run = try ProgramRun(raftctl, ["leader", "--config", path, "--timeout", "200"])
             #expect(run.exit == .status(1))
-            #expect(run.error.contains(#"are they in cluster "other", as this file says?"#))
+            #expect(run.error.contains(#"check that they are in cluster "other","#))
         }
 
         @Test("a result that cannot be written is an error")

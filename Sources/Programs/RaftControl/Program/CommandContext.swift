@@ -104,7 +104,7 @@ struct CommandContext {
         guard let id = named.first else {
             let ids = client.configuration.peers.map(\.id)
             let known =
-                UInt64(word) == nil ? Machines(client.configuration).names(ids) : ids.asPeers
+                UInt64(word) == nil ? Machines(client.configuration).list(ids, "and") : ids.asPeers
             throw arguments.mistake(
                 "there is no peer \(word.printable) in \(configurationPath.printable), only \(known)"
             )

@@ -20,7 +20,10 @@ extension ClusterView {
         let table = Table(
             columns: [("ID", true), ("ADDRESS", false)] + columns.map { ($0.title, $0.isNumber) },
             rows: peers.map { $0.row(columns, verdict) })
-        let reason = sharedCause.map { ["elected because \($0)"] } ?? []
+        // Only `history` can tell a hand-over after a failure from any other.
+        let hint =
+            verdict.first(of: [.failedBefore]) == nil ? "" : "; raftctl history has the failures"
+        let reason = sharedCause.map { ["elected because \($0)\(hint)"] } ?? []
         return table.lines(paint) + [""] + reason + verdict.lines(paint)
     }
 

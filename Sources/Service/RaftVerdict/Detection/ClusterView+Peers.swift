@@ -15,7 +15,7 @@ extension ClusterView {
             find(.filesRewritten) { $0.diskFault == .rewritten },
             find(.diskHung, where: \.isDiskHung), find(.diskFull, where: \.isDiskFull),
             find(.replyShortened, where: \.isShortened),
-            find(.tooFar) { distantPeers.contains($0.id) },
+            find(.tooFar) { distantPeers.contains($0.id) }.map { $0.asFault(if: spare == 0) },
             find(.drained, where: \.isDrained), find(.catchingUp, by: \.catchUp?.rest),
             find(.noVote) { peer -> String? in
                 guard peer.mayVote == false, members.contains(peer.id) else { return nil }
@@ -64,7 +64,6 @@ extension ClusterView {
     /// A failed start does not count: it stays in the report until the peer leads again.
     package func obstacleToReadiness(of peer: PeerView) -> String? {
         if let obstacle = obstacleToVoting(of: peer) { return obstacle }
-        if distantPeers.contains(peer.id) { return "it is too far from the leader" }
         if let cut = cutPath(afterLossOf: ids(where: \.isLeader)), cut.peers.contains(peer.id) {
             return "its path to another follower is cut"
         }
@@ -86,6 +85,7 @@ extension ClusterView {
         guard !own.unheard.contains(leader.id), !leader.unheard.contains(own.id) else {
             return "its path to the leader is cut"
         }
+        if distantPeers.contains(own.id), spare == 0 { return "it is too far from the leader" }
         // A follower learns of a commit later than it gets the entry. If its last entry is from
         // this leader, the entries before it are the leader's too (§5.3).
         let matching = own.lastLog.term == leader.term ? own.lastLog.index : own.commitIndex

@@ -16,7 +16,9 @@ extension ClusterView {
             },
             // Only a warning, because a follower cannot know whether the cause is gone.
             find(.failedBefore) { $0.id != leader && $0.command?.hasFailed == true },
-            find(.interrupted, by: { $0.command?.interruptions.map { counted($0, "time") } }),
+            find(
+                .interrupted,
+                by: { $0.command?.interruptions.map { $0 == 1 ? "once" : "\($0) times" } }),
             // Only advice, because the service may never use its right to become another user.
             find(.mayEscape) { $0.command?.mayEscape == true },
             reports.contains { $0.command?.standby != nil }
