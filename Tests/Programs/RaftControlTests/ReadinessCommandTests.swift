@@ -6,6 +6,7 @@ import RaftWire
 import Testing
 
 @testable import RaftControl
+@testable import RaftVerdict
 
 @Suite("The commands that a rollout relies on")
 struct ReadinessCommandTests {
@@ -52,6 +53,32 @@ struct ReadinessCommandTests {
                     == "nothing was drained, because no standby is ready to take over: wait")
             #expect(!peers.asked(of: 1).contains(.drain))
         }
+    }
+
+    @Test("drain --all fails, and says how to get the service back, if it fails elsewhere")
+    func drainToBroken() throws {
+        try with { peers in
+            let failed = CommandReport(state: .backingOff, since: .zero, exits: 1, lastStatus: 1)
+            peers.change { ($0.command, $0.drained) = (failed, [3]) }
+            let context = try peers.context("drain 1 --timeout 20s", on: Paper())
+            let error = #expect(throws: CommandError.self) {
+                try context.drain([NodeID(1)], context.connect())
+            }
+            let text = error.map { "\($0)" } ?? ""
+            #expect(text.hasPrefix("peer 1 is drained, but the service on peer 2 exited with"))
+            #expect(text.hasSuffix(" transfer --to 1"))
+        }
+    }
+
+    @Test(
+        "a machine may go when the service has run elsewhere for 2 s, and has passed its check",
+        arguments: [(1, false, false), (2, true, false), (2, false, true)])
+    func served(seconds: Int, isUnchecked: Bool, mayGo: Bool) throws {
+        let view = try servingView {
+            $0[0].command?.since = .seconds(seconds)
+            $0[0].command?.isUnchecked = isUnchecked
+        }
+        #expect((view.obstacleToService(without: [NodeID(2)]) == nil) == mayGo)
     }
 
     @Test("wait --ready tells people on standard error what is ready")

@@ -127,7 +127,27 @@ extension CommandContext {
             throw CommandError(
                 "\(drained), but \(view.obstacle(toLosing: ids) ?? view.verdict.summary)")
         }
-        return "\(drained); \(view.machines.describe(found))"
+        let served = try awaitService(without: ids, client)
+        if let reason = served.obstacleToService(without: ids) {
+            let raftctl = "raftctl --config \(configurationPath.inShell)"
+            throw CommandError(
+                "\(drained), but \(reason); to run the service here, type: "
+                    + "\(raftctl) undrain \(ids[0]) && sleep 1 && \(raftctl) transfer --to \(ids[0])"
+            )
+        }
+        return "\(drained); \(view.machines.describe(served.agreement.leadership ?? found))"
+    }
+
+    /// Waits until the service works on another machine, or has failed on all of them.
+    private func awaitService(without ids: [NodeID], _ client: ClusterClient) throws -> ClusterView
+    {
+        let limit = Instant.now + waitingByDefault(.seconds(30)).timeout + CommandReport.trial
+        while true {
+            let view = try client.view(until: .now + .milliseconds(500)) { $0.isComplete }
+            guard view.obstacleToService(without: ids) != nil, !view.failsEverywhere, .now < limit
+            else { return view }
+            Poll.pause(for: .milliseconds(100))
+        }
     }
 
     /// Waits until the other peers hear each other, and one could take the service over at once.

@@ -21,6 +21,7 @@ extension Command {
                 With --all, it exits with 0 only if this machine then leads nothing, and each cluster
                 keeps its majority without it. Before it stops a service, it waits for a standby that
                 is ready (default --timeout 30s), and drains nothing in that cluster if there is none.
+                Then it waits until the service has run elsewhere for 2 s, and has passed its check.
                 """,
             flags: [.all], operands: [.init("ID", isOptional: true)],
             examples: [

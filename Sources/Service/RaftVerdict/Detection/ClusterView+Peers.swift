@@ -1,4 +1,4 @@
-package import Raft
+internal import Raft
 package import RaftClient
 internal import RaftStore
 package import RaftWire
@@ -74,7 +74,7 @@ extension ClusterView {
     }
 
     /// Why a peer does not count in a majority that commits entries; `nil` if it does.
-    private func obstacleToVoting(of peer: PeerView) -> String? {
+    func obstacleToVoting(of peer: PeerView) -> String? {
         guard let own = peer.report else { return "it does not answer" }
         guard !outdatedPeers.contains(own.id) else { return "it runs an earlier version" }
         guard own.takesWrites else { return "its disk takes no writes" }
@@ -90,18 +90,6 @@ extension ClusterView {
         // this leader, the entries before it are the leader's too (§5.3).
         let matching = own.lastLog.term == leader.term ? own.lastLog.index : own.commitIndex
         return matching >= leader.commitIndex ? nil : "it lacks entries of the log"
-    }
-
-    /// Why the cluster cannot do without these peers; `nil` if it can.
-    package func obstacle(toLosing ids: [NodeID]) -> String? {
-        guard let leader = agreement.leadership?.leader else { return "there is \(verdict)" }
-        guard !ids.contains(leader) else { return "this machine still leads; see raftctl state" }
-        let others = peers.filter { !ids.contains($0.id) }.map { peer in
-            obstacleToVoting(of: peer).map { " (\(machines.names([peer.id])): \($0))" }
-        }
-        guard others.count(where: { $0 == nil }) < quorum else { return nil }
-        return "the cluster has no majority without this machine"
-            + others.compactMap(\.self).joined()
     }
 }
 
