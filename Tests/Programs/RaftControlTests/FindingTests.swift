@@ -110,6 +110,7 @@ struct FindingTests {
                 state: .backingOff, since: .seconds(seconds), exits: 1, lastStatus: status)
             return try servingView { for index in indices { $0[index].command = failed } }
         }
+        #expect(try view(1, ago: 3_600).codes + view(1, 2, ago: 3_600).codes == [.failedBefore])
         #expect(try gates(view(1, 2, ago: 9)) == [false, false])
         #expect(try gates(view(1, 2, ago: 10)) == [true, true])
         #expect(

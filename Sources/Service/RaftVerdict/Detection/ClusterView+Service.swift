@@ -14,8 +14,7 @@ extension ClusterView {
                 guard peer.id != leader, !peer.isUnfit else { return nil }
                 return peer.command?.obstacleToStart
             },
-            // Only a warning, because a follower cannot know whether the cause is gone.
-            find(.failedBefore) { $0.id != leader && $0.command?.hasFailed == true },
+            failedFollowers,
             find(
                 .interrupted,
                 by: { $0.command?.interruptions.map { $0 == 1 ? "once" : "\($0) times" } }),
@@ -43,6 +42,15 @@ extension ClusterView {
 
     /// Whether a peer is a member, and no witness.
     func mayLead(_ peer: StateReport) -> Bool { peer.priority != 0 && members.contains(peer.id) }
+
+    /// A follower cannot know whether the cause is gone, so beside another successor the warning ends.
+    private var failedFollowers: [Finding] {
+        let hasOther = successors.contains { $0.command?.hasFailed != true }
+        return find(.failedBefore) { peer in
+            guard peer.id != leaderReport?.id, let command = peer.command else { return false }
+            return command.hasFailed && (!hasOther || command.since < .seconds(3_600))
+        }
+    }
 
     private var onLeader: [Finding] {
         guard let leader = leaderReport, let command = leader.command else { return [] }
