@@ -2,7 +2,7 @@ package import Raft
 
 /// One thing that is wrong with a cluster, or worth knowing.
 package struct Finding: Hashable, Sendable {
-    /// What was found. Programs rely on the names; of two that are equally severe, the first is worse.
+    /// The stable name of a finding; of two that are equally severe, the first is worse.
     package enum Code: String, CaseIterable, Sendable {
         case twoHistories, secondCluster, twoLeaders, termsExhausted, nothingToJoin, disksMissing
         case noEligiblePeer, noMajority, noLeader, gateLost, leaderLacksCommand, serviceFails

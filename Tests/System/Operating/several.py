@@ -130,7 +130,7 @@ def refuses_a_reboot_that_costs_a_majority(site, services):
     status, text = site.type(1, DRAIN)
     problems = [line for line in text.splitlines() if line.startswith("raftctl: ")]
     check(status == 1 and "rebooting" not in text and len(problems) == 1, text)
-    check(problems[0].startswith("raftctl: billing: peer 1 is drained, but the cluster has no majority"), text)
+    check(problems[0].startswith("raftctl: billing: db1 is drained, but the cluster has no majority"), text)
 
 
 def inside(*programs):

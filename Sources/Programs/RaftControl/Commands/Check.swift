@@ -32,7 +32,7 @@ extension Command {
 }
 
 extension CommandContext {
-    /// Checks one cluster. The list has what is in order, then the findings, then the summary.
+    /// Checks one cluster; the list has what is in order, then the findings, then the summary.
     func check(_ client: ClusterClient) throws -> (verdict: Verdict, checklist: Checklist) {
         let file = client.configuration
         try client.resolveNames(until: deadline)
