@@ -46,6 +46,10 @@ extension Flag {
         "--check-command", .required("COMMAND"),
         "run in a shell to check whether the command works. If the status is not 0, the check has "
             + "failed, and the log shows its output", mayBeEmpty: true)
+    package static let checkOn = Flag(
+        "--check-on", .choice(CheckScope.allCases.map(\.rawValue)),
+        "which peers run the check. Use all for a server that runs on every machine: the check "
+            + "tests its own machine, and the address goes to a peer that passes (default leader)")
     package static let checkInterval = Flag(
         "--check-interval", .required("TIME"), "how often to run the check (default 1s)")
     package static let checkTimeout = Flag(

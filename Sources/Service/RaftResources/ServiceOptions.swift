@@ -16,6 +16,7 @@ package struct ServiceOptions: Hashable, Sendable {
     /// Shell commands: after each end of the service, for its health, and on each change of leader.
     package let cleanup: String?, check: String?, onChange: String?
     package let checkPlan: CheckPlan
+    package let checkScope: CheckScope
     package let grace: Duration
     package let stopSignal: StopSignal
     package let stopsMainFirst: Bool
@@ -23,7 +24,8 @@ package struct ServiceOptions: Hashable, Sendable {
     /// The flags about the service, in the order of the help.
     package static let flags: [Flag] = [
         .unit, .floatingAddress, .onChange, .standby, .onExit, .grace, .stopSignal, .stopMainFirst,
-        .cleanup, .checkCommand, .checkInterval, .checkTimeout, .checkFailures, .checkGrace,
+        .cleanup, .checkCommand, .checkOn, .checkInterval, .checkTimeout, .checkFailures,
+        .checkGrace,
     ]
 
     /// The flags of which every value counts.
@@ -51,6 +53,7 @@ package struct ServiceOptions: Hashable, Sendable {
             failures: arguments.number(.checkFailures, in: 1...1_000).map { UInt32($0) }
                 ?? defaults.check.failures,
             grace: arguments.time(.checkGrace) ?? defaults.check.grace)
+        checkScope = try arguments.choice(.checkOn) ?? .leader
         grace = try arguments.time(.grace) ?? defaults.plan.grace
         stopSignal = try arguments.stopSignal() ?? defaults.plan.stopSignal
         stopsMainFirst = arguments.has(.stopMainFirst)
@@ -68,6 +71,12 @@ package struct ServiceOptions: Hashable, Sendable {
         }
         guard !isStandby || !command.isEmpty else {
             return "--standby needs a command: raftd --standby -- COMMAND"
+        }
+        if checkScope == .all {
+            guard command.isEmpty, units.isEmpty else {
+                return "--check-on all excludes a command and --unit, which run on the leader only"
+            }
+            guard check != nil else { return "--check-on all needs --check-command" }
         }
         for floating in addresses {
             guard addresses.count(where: { $0.host == floating.host }) == 1 else {

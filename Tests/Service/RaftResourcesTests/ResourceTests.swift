@@ -28,9 +28,17 @@ import Testing
         "--floating-ip 10.0.1.99%eth0/24", "--floating-ip fe80::9",
         "--floating-ip 10.0.1.99 --floating-ip 10.0.1.99/24", "--unit a.socket", "--unit a@",
         "--unit a/b", "--unit a -- sleep", "--unit a --standby", "--unit a --stop-signal QUIT",
+        "--check-on all", "--check-command true --check-on some",
+        "--check-command true --check-on all --unit a",
+        "--check-command true --check-on all -- sleep",
     ])
     func aMistakeIsAUsageError(words: String) {
         #expect(throws: UsageError.self) { try options(words) }
+    }
+
+    @Test func onlyTheLeaderRunsTheCheckByDefault() throws {
+        #expect(try options("--check-command true")?.checkScope == .leader)
+        #expect(try options("--check-command true --check-on all")?.checkScope == .all)
     }
 
     @Test func aUnitGetsItsSuffixAndResignsByDefault() throws {
