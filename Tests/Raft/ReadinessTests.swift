@@ -3,16 +3,16 @@ import Testing
 
 @Suite("The readiness of standbys steers elections and hand-overs")
 struct ReadinessTests {
-    private func answer(_ leader: inout Scenario, _ readiness: [RaftNode.Readiness]) {
+    private func answer(_ leader: inout Scenario, _ readiness: [Fitness.Readiness]) {
         for (peer, readiness) in zip(leader.node.others, readiness) {
             var reply = AppendEntries.Reply(
                 term: leader.node.durable.term, isSuccess: true, match: .zero)
-            reply.readiness = readiness
+            reply.fitness.readiness = readiness
             leader.receive(.appendEntriesReply(reply), from: peer)
         }
     }
 
-    private func lead(_ leader: inout Scenario, rounds: Int, _ readiness: [RaftNode.Readiness]) {
+    private func lead(_ leader: inout Scenario, rounds: Int, _ readiness: [Fitness.Readiness]) {
         for _ in 0..<rounds {
             leader.wait(.milliseconds(100))
             answer(&leader, readiness)
@@ -21,12 +21,12 @@ struct ReadinessTests {
 
     private func preVote(of candidate: NodeID, isReady: Bool) -> Message {
         var request = RequestVote(term: 6, candidate: candidate, lastLog: .zero, isPreVote: true)
-        request.isReady = isReady
+        request.fitness = Fitness(isReady ? .ready : .cold)
         return .requestVote(request)
     }
 
     /// A follower of peer 2 that has just learned that the leader no longer leads.
-    private func orphan(_ id: NodeID, _ readiness: RaftNode.Readiness) -> Scenario {
+    private func orphan(_ id: NodeID, _ readiness: Fitness.Readiness) -> Scenario {
         var peer = Scenario.following(2, id, timing: Timing())
         peer.become(readiness)
         peer.receive(.told(5), from: 2)
@@ -38,6 +38,29 @@ struct ReadinessTests {
         var leader = Scenario.leading(peers: [0, 1, 2, 3], priorities: [1: 3, 2: 2])
         answer(&leader, [.warming, .cold, .ready])
         #expect(leader.node.successors(at: leader.now) == [3, 2, 1])
+    }
+
+    @Test("failing successors come after warming ones, the oldest failure first")
+    func failingOrder() {
+        var leader = Scenario.leading(peers: [0, 1, 2, 3, 4], priorities: [1: 4, 2: 3, 3: 2])
+        let all: [Fitness] = [
+            .unable(.check, since: 1), Fitness(failure: .init(.run, in: 4)),
+            Fitness(failure: .init(.run, in: 3)), Fitness(.warming),
+        ]
+        for (peer, fitness) in zip(leader.node.others, all) {
+            var reply = AppendEntries.Reply(term: 5, isSuccess: true, match: .zero)
+            reply.fitness = fitness
+            leader.receive(.appendEntriesReply(reply), from: peer)
+        }
+        #expect(leader.node.successors(at: leader.now) == [4, 3, 2, 1])
+    }
+
+    @Test("a cold peer takes its turn instead of answering a failing one")
+    func coldGoesFirst() {
+        var (failing, cold) = (orphan(0, .cold), orphan(1, .cold))
+        failing.fail(.init(.start))
+        let request = failing.waitForDeadline().messages(to: 1)[0]
+        #expect(cold.receive(request, from: 0).messages(to: 0) == [preVote(of: 1, isReady: false)])
     }
 
     @Test("a leader hands over for readiness only if it is warming and a follower is ready")

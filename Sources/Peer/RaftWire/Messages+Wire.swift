@@ -12,7 +12,7 @@ extension RequestVote: WireObject {
             isPreVote: try fields.flagIfPresent("preVote"),
             isLeadershipTransfer: try fields.flagIfPresent("handOver"),
             lease: try fields.microsecondsIfPresent("leaseMicroseconds"))
-        isReady = try fields.flagIfPresent("ready")
+        fitness = try Fitness(fields)
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -20,7 +20,7 @@ extension RequestVote: WireObject {
         try fields.write(candidate, "candidateId")
         try fields.write(lastLog, "lastLogTerm", "lastLogIndex")
         fields.writeIfSet(isPreVote, "preVote")
-        fields.writeIfSet(isReady, "ready")
+        try fitness.write(to: &fields)
         fields.writeIfSet(isLeadershipTransfer, "handOver")
         try fields.writeMicrosecondsIfPresent(lease, "leaseMicroseconds")
     }
@@ -99,8 +99,7 @@ extension AppendEntries.Reply: WireObject {
             match: try fields.numberIfPresent("matchIndex"),
             received: (try fields.numberIfPresent("received") as UInt64?).map { Int($0) },
             isAhead: try fields.flagIfPresent("ahead"))
-        hasFailedLately = try fields.flagIfPresent("failedLately")
-        if fields.contains("ready") { readiness = try fields.flag("ready") ? .ready : .warming }
+        fitness = try Fitness(fields)
         held = min(try fields.microsecondsIfPresent("heldMicroseconds") ?? .zero, Limits.roundTrip)
     }
 
@@ -109,12 +108,29 @@ extension AppendEntries.Reply: WireObject {
         fields.write(isSuccess, "success")
         try fields.writeIfPresent(conflict, "conflictIndex")
         fields.writeIfSet(!isWilling, "unwilling")
-        fields.writeIfSet(hasFailedLately, "failedLately")
-        if readiness != .cold { fields.write(readiness == .ready, "ready") }
+        try fitness.write(to: &fields)
         try fields.writeIfPresent(match, "matchIndex")
         try fields.writeIfPresent(received.map { UInt64($0) }, "received")
         fields.writeIfSet(isAhead, "ahead")
         try fields.writeMicrosecondsIfPresent(held > .zero ? held : nil, "heldMicroseconds")
+    }
+}
+
+extension Fitness: WireObject {
+    init(_ fields: FieldReader) throws(WireError) {
+        self.init()
+        hasFailedLately = try fields.flagIfPresent("failedLately")
+        if fields.contains("ready") { readiness = try fields.flag("ready") ? .ready : .warming }
+        guard let name = try fields.textIfPresent("failing") else { return }
+        // A later version may know more reasons.
+        failure = Failure(Reason(rawValue: name) ?? .run, in: try fields.number("failedTerm"))
+    }
+
+    func write(to fields: inout FieldWriter) throws(WireError) {
+        fields.writeIfSet(hasFailedLately, "failedLately")
+        if readiness != .cold { fields.write(readiness == .ready, "ready") }
+        fields.writeIfPresent(reason?.rawValue, "failing")
+        try fields.writeIfPresent(failure?.term, "failedTerm")
     }
 }
 

@@ -85,6 +85,8 @@ let logEvents: [ProgramSyntax.Section] = [
           The peer stands for election. Fields: term, reason.
         evenNumber (warning)
           The number of peers is even, which survives no more failures than one peer fewer.
+        failingHandOver (warning)
+          The service fails on the leader, which hands over to a fitter peer. Fields: other, detail.
         fatal (error)
           The peer exits because of an error.
         filesRewritten (error)

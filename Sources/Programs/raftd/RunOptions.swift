@@ -49,6 +49,7 @@ struct RunOptions {
         options.guarding = GuardOptions(service)
         options.isStandby = service.isStandby
         options.exitPolicy = service.exitPolicy
+        options.checkScope = service.checkScope
         options.onChange = service.onChange
         options.logLevel = try arguments.choice(.logLevel)
         options.logFormat = try arguments.choice(.logFormat) ?? options.logFormat

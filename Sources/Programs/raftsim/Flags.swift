@@ -44,6 +44,8 @@ extension Flag {
         "--verdict", .none, "test what raftctl check says, by killing each peer in a copy")
     static let hiccups = Flag(
         "--hiccups", .none, "inject only pauses and other hiccups, which must not end the service")
+    static let defects = Flag(
+        "--defects", .none, "break the service on all machines except one, where it must end up")
     static let electionTimeout = Flag(
         "--election-timeout", .required("TIME"),
         "give every run the timing that raftctl init writes for TIME, such as 3s")
@@ -84,7 +86,8 @@ let syntax = ProgramSyntax(
     flags: [],
     withoutCommand: [
         .seed, .seeds, .shrink, .stories, .speed, .peers, .seconds, .pace, .clients, .burst, .jobs,
-        .standby, .resources, .changes, .fixed, .verdict, .hiccups, .electionTimeout, .with,
+        .standby, .resources, .changes, .fixed, .verdict, .hiccups, .defects, .electionTimeout,
+        .with,
         .without, .trace, .details, .page, .picture, .worker, .noBytes, .members,
     ],
     commands: [Explore.syntax, Distance.syntax],

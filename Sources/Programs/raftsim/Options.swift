@@ -23,7 +23,7 @@ struct Options {
     /// The shortest election timeout; `nil` if each seed draws a timing.
     let timeout: Duration?
 
-    let hasStandbys, hasResources, isFixed, checksVerdict, hasHiccups: Bool
+    let hasStandbys, hasResources, isFixed, checksVerdict, hasHiccups, hasDefects: Bool
     let showsTrace: Bool
     let showsDetails: Bool
     let page, picture: String?
@@ -41,6 +41,7 @@ struct Options {
         isFixed = arguments.has(.fixed)
         checksVerdict = arguments.has(.verdict)
         hasHiccups = arguments.has(.hiccups)
+        hasDefects = arguments.has(.defects)
         timeout = try arguments.duration(
             .electionTimeout, in: .milliseconds(200)...Timing.longestPromise, unit: .seconds)
         changes = try arguments.count(.changes, in: 1...100)
@@ -53,6 +54,7 @@ struct Options {
         let ordinary: [Flag] = [.verdict, .resources, .with, .burst, .pace, .seconds]
         let unfit: KeyValuePairs<Flag, [Flag]> = [
             .changes: [.fixed, .page, .picture], .hiccups: [.changes, .standby],
+            .defects: [.changes, .standby, .hiccups],
         ]
         for (mode, flags) in unfit where arguments.has(mode) {
             guard let flag = (ordinary + flags).first(where: arguments.has) else { continue }
@@ -130,6 +132,7 @@ extension Options {
 
     private func drawn(peers: Int, seed: UInt64) -> Simulation {
         if hasHiccups { return Simulation(hiccupsAmong: peers, seed: seed) }
+        if hasDefects { return Simulation(defectsAmong: peers, seed: seed) }
         return changes.map { Simulation(peers: peers, seed: seed, changes: $0) }
             ?? Simulation(peers: peers, seed: seed, seconds: seconds)
     }
@@ -152,14 +155,15 @@ extension Options {
             kinds.isEmpty ? nil : kinds.map(\.rawValue).joined(separator: ",")
         }
         let values: KeyValuePairs<Flag, String?> = [
-            .peers: peers, .seconds: changes == nil && !hasHiccups ? "\(seconds)" : nil,
+            .peers: peers,
+            .seconds: changes == nil && !hasHiccups && !hasDefects ? "\(seconds)" : nil,
             .changes: changes?.description, .pace: pace == 1 ? nil : "\(pace)",
             .clients: clients?.description, .burst: burst?.description, .with: list(with),
             .without: list(without), .electionTimeout: timeout.map { "\($0.milliseconds)ms" },
         ]
         let switches: KeyValuePairs<Flag, Bool> = [
             .standby: hasStandbys, .fixed: isFixed, .verdict: checksVerdict,
-            .resources: hasResources, .hiccups: hasHiccups,
+            .resources: hasResources, .hiccups: hasHiccups, .defects: hasDefects,
         ]
         return values.flatMap { flag, value in value.map { [flag.name, $0] } ?? [] }
             + switches.filter(\.value).map(\.key.name)

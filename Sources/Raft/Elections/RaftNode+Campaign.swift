@@ -18,15 +18,19 @@ extension RaftNode {
         askForPreVotes(&step)
     }
 
-    /// Whether this peer accepts the leadership: it is no witness, not drained and not unfit.
-    var wantsToLead: Bool { !isDrained && !isUnfit && membership.priority(of: id) > 0 }
+    /// Whether this peer accepts the leadership.
+    var wantsToLead: Bool { !isDrained && isEligible }
+
+    /// Whether this peer could serve: it is no witness, and has its network.
+    var isEligible: Bool { fitness.reason != .network && membership.priority(of: id) > 0 }
 
     /// Whether this peer may stand for election, within its voting rights and the last term.
     ///
     /// It must want to lead, unless no other peer may be able to.
     package var mayVoteForItself: Bool {
         guard abstention == nil else { return false }
-        guard let votingRights, wantsToLead || role.follower?.isNeeded == true else { return false }
+        guard let votingRights, wantsToLead || isLastResort || role.follower?.isNeeded == true
+        else { return false }
         return durable.term >= max(votingRights.floor, recordTerm)
             && log.last >= votingRights.log && durable.term < .last
     }
@@ -42,7 +46,7 @@ extension RaftNode {
             at: step.now, longestPause: timing.heartbeatInterval)
         var request = RequestVote(
             term: durable.term.next, candidate: id, lastLog: log.last, isPreVote: true)
-        request.isReady = claimsReadiness
+        request.fitness = claim
         for peer in others where isOpen || !campaign.granted.contains(peer) {
             step.send(.requestVote(request), to: peer)
         }
@@ -61,7 +65,7 @@ extension RaftNode {
     /// Lets a candidate go first if this peer is about to stand for election, too.
     ///
     /// If two requests for pre-votes cross, the peer with the older log withdraws its own, or
-    /// else the one that is not ready, or else the one that is later in the order.
+    /// else the one that is less fit, or else the one that is later in the order.
     ///
     /// It tries again if there is no new leader after two
     /// round trips, or after an election timeout. It then yields to nobody until there is a new
@@ -76,9 +80,8 @@ extension RaftNode {
             request.lastLog == log.last
             && membership.rank(of: id, after: lost)
                 < membership.rank(of: request.candidate, after: lost)
-        let isReady = claimsReadiness
-        let staysFirst =
-            isReady == request.isReady ? isFirst : isReady && request.lastLog == log.last
+        let (own, other) = (claim.rank, request.fitness.rank)
+        let staysFirst = own == other ? isFirst : own < other && request.lastLog == log.last
         guard follower.preVote == nil || !staysFirst else { return }
         role.follower?.timer.yieldedUntil = until
         role.follower?.timer.turn = max(until, follower.timer.turn ?? until)

@@ -70,11 +70,11 @@ extension Invariants {
         else { return }
         // The follower stood for election and lost, all within this step.
         var hasStood = !isSameTerm && new.durable.vote == new.id
-        // A ready peer answers one that is not ready by asking for pre-votes itself.
+        // A peer answers one that is less fit by asking for pre-votes itself.
         if case .received(.requestVote(let request), _, _) = event, request.isPreVote,
-            !request.isReady
+            new.claim.rank < request.fitness.rank
         {
-            hasStood = hasStood || new.readiness == .ready && after.preVote != nil
+            hasStood = hasStood || after.preVote != nil
         }
         expect(
             hasStood || event.mayResetTimer(of: new),

@@ -31,8 +31,8 @@ extension RaftNode {
     ///
     /// They answered one of the last three rounds, and want to lead. First come those whose
     /// disks keep up with the log, and then the others, by what is on their disks. Among equals,
-    /// those come first that answered one of the last two rounds. Then the readiness of their
-    /// standbys decides, and then the priority.
+    /// those come first that answered one of the last two rounds. Then the fitness of their
+    /// services decides, and then the priority.
     public func successors(at now: Instant) -> [NodeID] {
         guard let leader = role.leader, leader.transfer == nil else { return [] }
         return successors(of: leader, now)
@@ -67,7 +67,7 @@ extension RaftNode {
         let present = leader.present(at: now)
         // A follower that did not answer one of the last two rounds may have died.
         let recent = present - timing.lastTwoRounds
-        var ranks: [(UInt64, Int, Int, Readiness, Int, peer: NodeID)] = []
+        var ranks: [(UInt64, Int, Int, Fitness.Rank, Int, peer: NodeID)] = []
         ranks.reserveCapacity(leader.followers.count)
         for follower in leader.followers
         where follower.isWilling && follower.isResponsive(at: present, timing) {
@@ -78,7 +78,7 @@ extension RaftNode {
             ranks.append(
                 (
                     keepsUp ? 0 : log.last.index.number - follower.match.number,
-                    follower.isUpToDate(with: log) ? 0 : 1, isRecent ? 0 : 1, follower.readiness,
+                    follower.isUpToDate(with: log) ? 0 : 1, isRecent ? 0 : 1, follower.fitness.rank,
                     -priority, follower.peer
                 ))
         }
@@ -176,18 +176,14 @@ extension RaftNode {
         guard role.leader?.transfer?.target == peer else { return }
         abandonTransfer(to: peer, &step)
         // The followers were drained since their last replies. Had this peer known, it would still lead.
-        guard isDrained, !isUnfit, !leader.isCaretaker, membership.priority(of: id) > 0,
-            !isCoolingDown(at: step.now), durable.term < .last
-        else { return }
-        role.follower?.isNeeded = true
-        reclaimedTerm = durable.term.next
+        if isLastResort { stand(after: id, &step) }
     }
 
     /// Steps down after a failed transfer, and stands for election itself: an order that is still
-    /// under way must not meet a new lease.
+    /// under way must not meet a new lease. A drained peer leaves the others an election timeout.
     private mutating func abandonTransfer(to target: NodeID, _ step: inout Step) {
         stepDown(.transferFailed(to: target), &step)
-        stand(after: id, &step)
+        if !isLastResort { stand(after: id, &step) }
     }
 
     /// Stands for election at once, because the leader of exactly this term ordered it.

@@ -7,6 +7,26 @@ extension RaftNode {
         mayVoteForItself && (now >= cooldownUntil || role.follower?.isNeeded ?? false)
     }
 
+    /// Whether this drained peer may be elected again, because it has led the present term.
+    ///
+    /// If it wins the very next term, no other peer has led in between, so the drain has never
+    /// succeeded. In a later term it could not know that.
+    var isLastResort: Bool { reclaimedTerm.map { durable.term < $0 && isEligible } ?? false }
+
+    package var hasReservedTerm: Bool { reclaimedTerm != nil }
+
+    /// Drains this peer, or ends that; a drain is final if the peer does not lead.
+    mutating func setDrained(_ isDrained: Bool, _ step: inout Step) {
+        self.isDrained = isDrained
+        reserveNextTerm()
+        if isDrained { abandonCampaign(&step) }
+    }
+
+    mutating func reserveNextTerm() {
+        let serves = isDrained && role.leader?.isCaretaker == false && durable.term < .last
+        reclaimedTerm = serves ? durable.term.next : nil
+    }
+
     /// The peer that should lead instead of this leader, and why; `nil` if this peer should lead on
     /// or does not lead.
     ///
@@ -28,7 +48,9 @@ extension RaftNode {
 
     private func isSteady(_ peer: NodeID, of leader: Leader, at now: Instant) -> Bool {
         guard let follower = leader[peer], let since = follower.steadySince else { return false }
-        guard readiness == .cold || follower.readiness == .ready else { return false }
+        guard fitness.readiness == .cold || follower.fitness.readiness == .ready else {
+            return false
+        }
         return follower.keepsUp(at: now, timing) && now >= since + Self.preemptionDelay
     }
 

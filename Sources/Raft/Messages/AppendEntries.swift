@@ -61,10 +61,13 @@ public struct AppendEntries: Hashable, Sendable {
         public let isWilling: Bool
 
         /// Whether the follower's service failed recently, so that it should not be preferred.
-        public var hasFailedLately = false
+        public var hasFailedLately: Bool {
+            get { fitness.hasFailedLately }
+            set { fitness.hasFailedLately = newValue }
+        }
 
-        /// How soon the follower's service would work if it led.
-        package var readiness = RaftNode.Readiness.cold
+        /// How well the follower's service would work if it led.
+        package var fitness = Fitness()
 
         /// The last entry up to which the follower's disk matches the request; `nil` if its log
         /// does not match, or if the follower does not say.

@@ -12,8 +12,8 @@ public struct RequestVote: Hashable, Sendable {
     /// Whether this request only asks if the candidate could win an election (dissertation §9.6).
     public let isPreVote: Bool
 
-    /// Whether the candidate's standby is ready; only a request for a pre-vote says so.
-    package var isReady = false
+    /// The fitness that the candidate claims; only a request for a pre-vote has one.
+    package var fitness = Fitness()
 
     /// Whether the leader ordered this election, so that no voter protects the leader (dissertation
     /// §4.2.3: "permission to disrupt the leader").

@@ -18,8 +18,8 @@ public enum Event: Hashable, Sendable {
     /// Whether the peer wants to lead, until the next such event; if not, it is drained.
     ///
     /// A drained peer votes, but it does not take over from a leader. It stands for election only
-    /// if a candidate lacks entries that it has. A drained leader leads on until it is asked to
-    /// hand over (see ``RaftNode/preferredSuccession(at:isPreempting:)``).
+    /// if a candidate lacks entries that it has, or if it has led the present term. A drained leader
+    /// leads on until it is asked to hand over (see ``RaftNode/preferredSuccession(at:isPreempting:)``).
     case willingness(Bool)
 
     /// The operator vouches that this peer has forgotten no promise, so it may vote at once.

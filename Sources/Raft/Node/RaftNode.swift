@@ -38,7 +38,7 @@ public struct RaftNode: Hashable, Sendable {
     /// Under one record, an id has one disk.
     var isVoteRepeatable = true
 
-    /// The term in which this peer leads on although it is drained, because no follower took over.
+    /// The term in which this peer may serve although it is drained: the next after its own.
     var reclaimedTerm: Term?
 
     /// "Persistent state on all servers" (Figure 2): the term and the vote.
@@ -100,13 +100,8 @@ public struct RaftNode: Hashable, Sendable {
     /// How long a client or a service may still rely on a lease of this peer, whatever it does.
     package var leaseUse = LeaseUse.until(.zero)
 
-    /// How soon this peer's service would work if it led; the owner keeps it current.
-    package var readiness = Readiness.cold
-
-    /// Whether this peer's machine cannot run the service, so that the peer acts as a drained one.
-    ///
-    /// The owner keeps this current.
-    package var isUnfit = false
+    /// How well this peer's service would work if it led; the owner keeps it current.
+    package var fitness = Fitness()
 
     /// The last entry that this peer acknowledges for now, because its state machine is far behind.
     ///
@@ -220,9 +215,7 @@ public struct RaftNode: Hashable, Sendable {
         case .electionCooldown(let span):
             cooldownUntil = max(cooldownUntil, now + span)
             if now < cooldownUntil { abandonCampaign(&step) }
-        case .willingness(let isWilling):
-            isDrained = !isWilling
-            if isDrained { abandonCampaign(&step) }
+        case .willingness(let isWilling): setDrained(!isWilling, &step)
         case .firstRunVouched: takeVotingRights(&step)
         case .promisesForgotten:
             forgetPromises(&step)

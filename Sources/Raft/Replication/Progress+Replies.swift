@@ -20,9 +20,9 @@ extension Progress {
         window.note(roundTrip: now - sent - reply.held, queueOfOthers: isQuiet ? linkQueue : nil)
         noteRoundTrip(now - sent, sentAt: sent)
         noteContact(sent, reply.isWilling, within: timing.electionTimeout.lowerBound)
-        if answered == sent { readiness = reply.readiness }
+        if answered == sent { fitness = reply.fitness }
         if reply.hasFailedLately { steadySince = nil }
-        if readiness == .warming { steadySince = nil }
+        if fitness.readiness == .warming { steadySince = nil }
         isAhead = reply.isAhead
         let (before, awaited) = (match, inFlight)
         defer {

@@ -22,8 +22,8 @@ struct Progress: Hashable, Sendable {
     /// Whether the follower would lead, as its newest reply says.
     var isWilling = true
 
-    /// How soon the follower's service would work, as its newest reply says.
-    var readiness = RaftNode.Readiness.cold
+    /// How well the follower's service would work, as its newest reply says.
+    var fitness = Fitness()
 
     /// Since when the follower has been heard, and willing to lead, without a break.
     var steadySince: Instant?

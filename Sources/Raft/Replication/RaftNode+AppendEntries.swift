@@ -75,7 +75,7 @@ extension RaftNode {
         var reply = AppendEntries.Reply(
             term: durable.term, isSuccess: isSuccess, conflict: conflict,
             isWilling: isWilling(at: step.now), match: match, received: received, isAhead: isAhead)
-        reply.readiness = readiness
+        reply.fitness = fitness
         if step.held >= .milliseconds(1) { reply.held = step.held }
         step.answer(.appendEntriesReply(reply), to: peer)
     }

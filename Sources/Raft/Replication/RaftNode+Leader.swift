@@ -8,8 +8,9 @@ extension RaftNode {
                 since: step.now, cause: candidate.campaign.cause,
                 leaseFreeFrom: leaseFreeFrom(of: candidate, at: step.now),
                 followers: (others + learners).map(newProgress),
-                isCaretaker: !wantsToLead && !(isDrained && reclaimedTerm == durable.term),
+                isCaretaker: !wantsToLead && !(isEligible && reclaimedTerm == durable.term),
                 failureDetector: trust(from: step.now)))
+        reserveNextTerm()
         step.observe(
             .leadershipWon(
                 durable.term, votes: candidate.campaign.granted.count,

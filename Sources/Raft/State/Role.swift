@@ -54,7 +54,7 @@ public struct Follower: Hashable, Sendable {
     /// The question of a peer that has restarted, until it hears a leader.
     var inquiry: RestartInquiry?
 
-    /// Whether this peer has to stand: a candidate lacks its entries, or its successors refused.
+    /// Whether this peer has to stand, because a candidate lacks its entries.
     var isNeeded = false
 
     init(electionDeadline: Instant) { timer = ElectionTimer(deadline: electionDeadline) }

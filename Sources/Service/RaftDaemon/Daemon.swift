@@ -141,7 +141,7 @@ extension DaemonOptions {
             name: guarding.command.first?.printable ?? names.joined(separator: " + "),
             exitPolicy: exitPolicy, plan: guarding.plan, isStandby: isStandby)
         command.mayEscape = !guarding.command.isEmpty && ThisProcess.mayStartUnkillable
-        command.addresses = addresses
+        (command.addresses, command.checkScope) = (addresses, checkScope)
         return command
     }
 

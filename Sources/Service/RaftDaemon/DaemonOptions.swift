@@ -28,6 +28,8 @@ package struct DaemonOptions: Sendable {
     /// How to react when the command ends by itself.
     package var exitPolicy = ExitPolicy.restart
 
+    package var checkScope = CheckScope.leader
+
     /// A shell command to run on every change of leader.
     package var onChange: String?
 

@@ -16,6 +16,8 @@ struct CheckSchedule: Hashable, Sendable {
     private let plan: CheckPlan
     private let graceUntil: Instant
     private var phase: Phase
+    /// When the next check of a machine is due; `nil` if the interval begins at the end of a check.
+    private var nextStart: Instant?
     private var failures: UInt32 = 0
     private var isPassing = false
 
@@ -47,6 +49,17 @@ struct CheckSchedule: Hashable, Sendable {
         phase = .waiting(until: now + plan.interval)
     }
 
+    /// The checks of a machine begin at once, have no grace, and keep their rate even if they are slow.
+    init(ofMachine plan: CheckPlan, from now: Instant) {
+        self.plan = plan
+        (graceUntil, nextStart, phase) = (now, now, .waiting(until: now))
+    }
+
+    /// Ignores the result of a running check, because the guard kills it for another reason.
+    mutating func discard(at now: Instant) {
+        if isRunning { phase = .killed(next: now + plan.interval) }
+    }
+
     /// When there is something to do, if no event comes before.
     var deadline: Instant? {
         switch phase {
@@ -69,6 +82,7 @@ struct CheckSchedule: Hashable, Sendable {
         case .waiting(let until) where now >= until:
             phase = .running(limit: now + plan.timeout, nextLook: now + lookInterval)
             wasPaused = false
+            if nextStart != nil { nextStart = now + plan.interval }
             return .start
         case .running(let limit, _) where now >= limit, .killed(next: let limit) where now >= limit:
             phase = .killed(next: now + plan.interval)
@@ -87,7 +101,7 @@ struct CheckSchedule: Hashable, Sendable {
     ///
     /// - Returns: the result, if it is news.
     mutating func finish(_ failure: TaskFailure?, at now: Instant) -> CheckResult? {
-        defer { phase = .waiting(until: now + plan.interval) }
+        defer { phase = .waiting(until: nextStart ?? now + plan.interval) }
         if case .killed = phase { return nil }
         guard let failure else { return pass() }
         lookForPause(at: now)

@@ -10,7 +10,7 @@ extension Guard {
         let isActivating = plan.service == .units
         actions.append(
             .report(isActivating ? .activating(run.term) : .started(run.term, process: process)))
-        let check = run.isStandby ? nil : plan.check
+        let check = run.isStandby || machineChecks != nil ? nil : plan.check
         phase = .running(run, check.map { CheckSchedule($0, from: now) })
         change { ($0.nextLook, $0.process) = (now + GuardPlan.lookInterval, process) }
         if let stopBy = run.stopBy { stop(by: stopBy, at: now, &actions) }

@@ -18,6 +18,8 @@ package struct Guard: Hashable, Sendable {
     var besideStandby: Repeat?
     /// The floating addresses, while this machine may have them.
     var address: HeldAddress?
+    /// The checks that run whether or not this peer leads, in place of those of a run.
+    var machineChecks: CheckSchedule?
     var units = UnitKeeper()
     /// Until when to open the will once more if the command ends; later, its lease is over anyway.
     private var laterWillUntil: Instant?
@@ -94,8 +96,11 @@ package struct Guard: Hashable, Sendable {
 
     /// When the guard next needs ``GuardInput/clockAdvanced``; `nil` if nothing is under way.
     package var deadline: Instant? {
-        [phaseDeadline, daemonDeadline, besideStandby?.limit, addressDeadline, units.deadline]
-            .compactMap { $0 }.min()
+        [
+            phaseDeadline, daemonDeadline, besideStandby?.limit, addressDeadline, units.deadline,
+            machineCheckDeadline,
+        ]
+        .compactMap { $0 }.min()
     }
 
     /// Takes one step: handles an event, and returns the actions that follow, in order.
@@ -112,6 +117,10 @@ package struct Guard: Hashable, Sendable {
             endRepeat(.couldNotStart(errno: errno), &actions)
         case .taskEnded(.cleanup, let end, _) where besideStandby != nil:
             endRepeat(TaskFailure(end), &actions)
+        case .spawnFailed(.check, let errno) where machineChecks != nil:
+            endMachineCheck(.couldNotStart(errno: errno), at: now, &actions)
+        case .taskEnded(.check, let end, _) where machineChecks != nil:
+            endMachineCheck(TaskFailure(end), at: now, &actions)
         case .spawnFailed(let task, let errno): note(task, failedWith: errno, at: now, &actions)
         case .taskEnded(let task, let end, let leavingOthers):
             if leavingOthers { change { $0.hasLeftOthers = true } }
@@ -127,6 +136,7 @@ package struct Guard: Hashable, Sendable {
         advance(at: now, &actions)
         keepUnits(at: now, &actions)
         keepAddress(at: now, &actions)
+        advanceMachineChecks(at: now, &actions)
         limitRepeat(at: now, &actions)
         reportReadiness(&actions)
         makeLastAttempt(at: now, &actions)
@@ -164,6 +174,7 @@ package struct Guard: Hashable, Sendable {
         case .cleanUp(let term) where isStandingBy:
             repeatBesideStandby(after: term, at: now, &actions)
         case .cleanUp(let term): cleanUp(after: term, isRepeat: true, at: now, &actions)
+        case .checkMachine(let isOn): checkMachine(isOn, at: now, &actions)
         case .will(let will): self.will = will
         case .quit:
             daemon = .gone(since: now)

@@ -38,6 +38,9 @@ package enum GuardOrder: Hashable, Sendable {
     /// ``GuardReport/repeated(hasSucceeded:)``.
     case cleanUp(after: Term)
 
+    /// Begin or end to run the check whether or not this peer leads; its failures then end nothing.
+    case checkMachine(Bool)
+
     /// Send this when the daemon is dead, in place of the previous will; an empty will revokes that
     /// one.
     case will(Will)
@@ -58,6 +61,7 @@ extension GuardOrder: GuardLine {
         case .stop(let limit): "stop \(limit.microseconds)"
         case .cleanUp(let term): "clean-up \(term)"
         case .will(let will): (["will"] + will.words).joined(separator: " ")
+        case .checkMachine(let isOn): isOn ? "check-on" : "check-off"
         case .quit: "quit"
         }
     }
@@ -82,6 +86,8 @@ extension GuardOrder: GuardLine {
         case "stop": return words.instant().map { .stop(by: $0) }
         case "clean-up": return words.number().map { .cleanUp(after: Term($0)) }
         case "will": return Will(&words).map { .will($0) }
+        case "check-on": return .checkMachine(true)
+        case "check-off": return .checkMachine(false)
         case "quit": return .quit
         case _: return nil
         }

@@ -93,7 +93,7 @@ struct LeaseWatchdog: Hashable, Sendable {
             let limit = now + GuardPlan.longestCleanup + Self.patience
             phase = .cleaning(leaseUntil: limit + Self.margin, limit: limit)
         case (.start, _), (.extend, _), (.stop, _), (.cleanUp, _), (.will, _), (.quit, _),
-            (.standBy, _), (.lead, _):
+            (.standBy, _), (.lead, _), (.checkMachine, _):
             break
         }
     }

@@ -30,6 +30,9 @@ struct Rig {
     /// Whether the others say that they would lead.
     var isWillingToLead = true
 
+    /// The fitness that the others report, by their ids.
+    var fitness: [UInt64: Fitness] = [:]
+
     static let codec = DatagramCodec(cluster: "demo")
     static let client = SocketAddress(.ipv4(0x7F00_0001), port: 40_000)
 
@@ -236,9 +239,10 @@ extension Rig {
                     configuration: server.peer.settings.digest)
                 oblige(peers)
             case .appendEntries(let request):
-                let reply = AppendEntries.Reply(
+                var reply = AppendEntries.Reply(
                     term: term, isSuccess: true, isWilling: isWillingToLead,
                     match: request.entries.last?.index ?? request.previous.index)
+                reply.fitness = fitness[sent.to] ?? Fitness()
                 hear(
                     .appendEntriesReply(reply), from: sent.to, sequence: sent.sequence,
                     configuration: server.peer.settings.digest)

@@ -94,7 +94,9 @@ struct Scenario {
     }
 
     /// Sets what the peer's owner knows about its standby.
-    mutating func become(_ readiness: RaftNode.Readiness) { node.readiness = readiness }
+    mutating func become(_ readiness: Fitness.Readiness) { node.fitness.readiness = readiness }
+
+    mutating func fail(_ failure: Fitness.Failure) { node.fitness.failure = failure }
 
     mutating func noteFlush(isSlow: Bool) { node.isFlushSlow = isSlow }
 

@@ -157,6 +157,7 @@ struct CommandEndTests {
     @Test("a failure to start is logged once and shown with its reason")
     func cannotStart() {
         var rig = Rig.commanding()
+        rig.isWillingToLead = false
         rig.lead()
         for _ in 1...3 {
             rig.take(.guardReport(.cannotStart(Term(5), errno: 2)))
@@ -216,7 +217,7 @@ struct CommandEndTests {
         #expect(rig.actions.exitStatus == 1)
     }
 
-    @Test("resign: the peer hands over and does not campaign for ten seconds")
+    @Test("resign: the peer hands over, but leads again if its successor dies")
     func resign() {
         var rig = Rig.running(.resign)
         rig.take(.commandEnded(1, .itself))
@@ -226,8 +227,6 @@ struct CommandEndTests {
         }
         rig.heartbeat(from: 2, term: 6)
         rig.take(.refused(by: Rig.endpoint(2)))
-        rig.run(for: .seconds(9)) { $0.oblige() }
-        #expect(!rig.server.node.isLeader)
         rig.run(for: .seconds(3)) { $0.oblige() }
         #expect(rig.server.node.isLeader)
     }

@@ -48,6 +48,6 @@ struct NetworkTests {
     mutating func released() {
         rig.take(loss)
         rig.take(.guardReport(.address(isHeld: false)))
-        #expect(rig.server.peer.isUnfit)
+        #expect(rig.server.peer.fitness.reason == .network)
     }
 }

@@ -91,11 +91,11 @@ struct StandbyTests {
     @Test("a follower tells its leader whether it is ready")
     func tells() {
         var rig = warming()
-        for readiness in [RaftNode.Readiness.warming, .ready] {
+        for readiness in [Fitness.Readiness.warming, .ready] {
             rig.heartbeat(from: 2)
             let told = rig.sent.compactMap { sent in
                 if case .appendEntriesReply(let reply) = sent.message {
-                    reply.readiness
+                    reply.fitness.readiness
                 } else {
                     nil
                 }

@@ -222,8 +222,7 @@ extension RealProcesses {
             let leadership = try cluster.waitForLeader()
             #expect(leadership.leader == NodeID(3))
             #expect(runs == "\(leadership.term)\n")
-            // Each of the others tried at most once: a peer that has just resigned is not asked
-            // again.
+            // Each of the others tried at most once: a peer that has resigned comes last.
             let tries = cluster.directory.read("tries").split(separator: "\n").map(String.init)
             #expect(Set(tries).count == tries.count, "\(tries)")
             try cluster.expectUnchanged(leadership, for: .seconds(2))

@@ -1,4 +1,4 @@
-package import Raft
+internal import Raft
 
 // The peers' memory of each other, and its consequences.
 extension RaftServer {
@@ -26,7 +26,4 @@ extension RaftServer {
 
     /// Whether this peer has learned that its disk went back to an earlier state.
     package var isRolledBack: Bool { memory.isDisproved }
-
-    /// How long no leader should hand over to this peer for its priority alone.
-    package func unpreferred(at now: Instant) -> Duration { max(.zero, unpreferredUntil - now) }
 }

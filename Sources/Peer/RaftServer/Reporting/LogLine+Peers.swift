@@ -143,6 +143,12 @@ extension LogLine {
                 + "it the same command, or priority 0")
     }
 
+    static func failingHandOver(to successor: NodeID, because reason: String) -> LogLine {
+        LogLine(
+            .warning, "failingHandOver", [.other(successor), .detail(reason)],
+            "hands over to peer \(successor): \(reason) on this machine")
+    }
+
     static func warmingHandOver(to successor: NodeID) -> LogLine {
         LogLine(
             .info, "warmingHandOver", [.other(successor)],

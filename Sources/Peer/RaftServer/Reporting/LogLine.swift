@@ -187,13 +187,14 @@ extension LogLine {
         LogLine(.info, "undrained", [], "is no longer drained: it may lead again")
     }
 
-    static func givesWay(_ succession: Succession, at node: RaftNode, isUnfit: Bool) -> LogLine {
+    static func givesWay(_ succession: Succession, at node: RaftNode) -> LogLine {
         let reason =
             switch succession.reason {
             case .drained: "this peer is drained"
             case .deaf: "no peer answers this one any longer"
             case .priority where node.isLeaving: "this peer leaves the cluster"
-            case .priority where isUnfit: "this machine cannot run the service"
+            case .priority where node.fitness.reason == .network:
+                "this machine cannot run the service"
             case .priority: "that peer has a higher priority"
             }
         return LogLine(

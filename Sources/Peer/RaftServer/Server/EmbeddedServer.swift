@@ -58,7 +58,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         var (turn, actions) = (peer.beginTurn(at: now, using: &generator), Actions())
         for input in inputs {
             take(input, &turn)
-            peer.work = work.state
+            reportWork()
             turn.input += 1
         }
         peer.plan(&turn)
@@ -68,11 +68,16 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
             actions.orders.append(order)
             if case .start(let term, _) = order { peer.noteWorkStarted(in: term, at: now) }
         }
-        peer.work = work.state
+        reportWork()
         peer.finish(&turn, using: &generator)
         (actions.jobs, actions.answers) = (turn.machineJobs, turn.answers)
         actions.hasStopped = peer.hasLeft
         return turn.end(adding: actions)
+    }
+
+    private mutating func reportWork() {
+        peer.work = work.state
+        peer.fitness = work.state == .stuck ? .unable(.stuck) : Fitness()
     }
 
     private mutating func take(_ input: Input, _ turn: inout Turn) {

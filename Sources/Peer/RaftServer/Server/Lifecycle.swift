@@ -18,7 +18,7 @@ enum Lifecycle: Hashable, Sendable {
     case transferring(to: NodeID?)
     /// The peer hands over to a better leader, which by then may be another one or none.
     case givingWay(to: NodeID)
-    /// The peer hands over as soon as its work has ended, and then does not lead for a while.
+    /// The peer hands over to a fitter one, if there is any, as soon as its work has ended.
     case resigning
     case stopping(Stage)
 
@@ -29,9 +29,6 @@ enum Lifecycle: Hashable, Sendable {
         case successor
         case nothing
     }
-
-    /// How long a peer does not stand for election after a resignation.
-    static let resignation = Duration.seconds(10)
 
     /// How long a stopping peer does not stand for election: it stops long before that.
     static let longestShutdown = Duration.seconds(86_400)
@@ -79,24 +76,16 @@ extension RaftServer {
         step(.electionCooldown(for: Lifecycle.longestShutdown), &turn)
     }
 
-    /// Plans to hand over; until `end`, no leader hands over to this peer for its priority alone.
-    package mutating func resign(unpreferredUntil end: Instant) {
-        (lifecycle, unpreferredUntil) = (.resigning, end)
-    }
+    /// Plans to hand over, because the work has failed; ``fitness`` must say so.
+    package mutating func resign() { lifecycle = .resigning }
 
     /// Plans to hand over to a better leader, if there is one, as soon as the work has ended.
-    ///
-    /// If nothing can end the work, this leader hands over to any peer that wants to lead.
     mutating func planHandOver(_ turn: inout Turn) {
         guard lifecycle == .running else { return }
-        guard work != .stuck else {
-            if canHandOver(at: turn.now) { resign(&turn) }
-            return
-        }
         guard let succession = preferredSuccession(at: turn.now) else {
-            return handOverWhileWarming(&turn)
+            return handOverToFitter(&turn)
         }
-        turn.note(.givesWay(succession, at: node, isUnfit: isUnfit))
+        turn.note(.givesWay(succession, at: node))
         lifecycle = .givingWay(to: succession.successor)
     }
 
@@ -120,9 +109,7 @@ extension RaftServer {
             lifecycle = .running
             guard let successor = preferredSuccession(at: turn.now)?.successor else { return }
             step(.transferRequested(to: successor), &turn)
-        case .resigning:
-            lifecycle = .running
-            resign(&turn)
+        case .resigning: resign(&turn)
         case .stopping(.work):
             lifecycle = .stopping(beginTransfer(&turn) ? .successor : .nothing)
             advanceLifecycle(&turn)
@@ -144,9 +131,13 @@ extension RaftServer {
         }
     }
 
-    /// Hands over, and does not lead for a while, unless no other peer wants to lead.
+    /// Hands over to the fittest peer; this peer's failure is the newest, so failing peers take turns.
     private mutating func resign(_ turn: inout Turn) {
-        if canHandOver(at: turn.now) { step(.electionCooldown(for: Lifecycle.resignation), &turn) }
-        step(.transferRequested(to: nil), &turn)
+        let successor = node.fittestSuccessor(at: turn.now) { $1.rank < fitness.rank }
+        guard successor != nil || !node.awaitsFirstReplies(at: turn.now) else { return }
+        lifecycle = .running
+        // If no follower could take over, the node logs why.
+        guard successor != nil || !canHandOver(at: turn.now) else { return }
+        step(.transferRequested(to: successor), &turn)
     }
 }

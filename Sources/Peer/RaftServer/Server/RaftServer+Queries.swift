@@ -157,6 +157,7 @@ extension RaftServer {
                 let who = target.map { "peer \($0)" } ?? "every willing follower"
                 return "\(who) lags behind the log; its disk may be full or slow"
             }
+            if let refusal = checkRefusal(to: target, at: turn.now) { return refusal }
             lifecycle = .transferring(to: target)
         case .underWay: break
         case let refusal?: return "\(refusal)"
@@ -164,9 +165,21 @@ extension RaftServer {
         return nil
     }
 
+    /// Refuses a successor whose check fails, unless it is named and this leader's check fails too.
+    private func checkRefusal(to target: NodeID?, at now: Instant) -> String? {
+        guard let successor = target ?? node.successors(at: now).first,
+            node.fitness(of: successor).reason == .check, target == nil || fitness.reason != .check
+        else { return nil }
+        return "the check fails on peer \(successor)"
+    }
+
     /// Drains this peer, or ends that; the reply leaves when the change is saved.
     private mutating func drain(_ isDrained: Bool, _ turn: inout Turn) -> String? {
-        guard isDrained != node.isDrained else { return nil }
+        guard isDrained != node.isDrained else {
+            // The client takes this reply for a success, so the peer is no last resort any longer.
+            if node.hasReservedTerm, !node.isLeader { step(.willingness(false), &turn) }
+            return nil
+        }
         guard node.storage == .writable else { return "it cannot write its files" }
         step(.willingness(!isDrained), &turn)
         turn.save(DurableChange(state: nil, log: nil, isDrained: isDrained))

@@ -72,9 +72,9 @@ extension RaftServer {
             members.complete(&reply, of: node, at: now)
             reply.hasCommand = settings.hasCommand == true
             return .probeReply(reply)
-        case .appendEntriesReply(var reply) where now < unpreferredUntil || disk.isFull:
-            // Otherwise, a leader might stop a working service for a machine on which the service
-            // fails each time, or which cannot save the service's last changes.
+        case .appendEntriesReply(var reply) where disk.isFull:
+            // Otherwise, a leader might stop a working service for a machine that cannot save the
+            // service's last changes.
             reply.hasFailedLately = true
             return .appendEntriesReply(reply)
         default: return message

@@ -41,14 +41,11 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// The time of day in seconds since 2026, as it was last told, and when that was.
     var wallClock: WallClock
 
-    /// Until when no leader should hand over to this peer for its priority alone.
-    var unpreferredUntil = Instant.zero
-
     /// The peers that have said that they run a command when they lead.
     var peersWithCommand: Set<NodeID> = []
 
-    /// When this peer may next hand over because it is warming.
-    var nextWarmingHandOver = Instant.zero
+    /// When this peer may next hand over because it is warming or failing.
+    var nextFitnessHandOver = Instant.zero
 
     /// Whether the state machine has had every committed change at some time since the start.
     package internal(set) var hasCaughtUp = false

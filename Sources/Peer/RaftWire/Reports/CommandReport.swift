@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 
 /// The state of a peer's guarded command, which is part of the peer's state report.
 package struct CommandReport: Hashable, Sendable {
@@ -87,6 +87,9 @@ package struct CommandReport: Hashable, Sendable {
     /// Whether the peer does not lead, because its machine could not serve at the floating addresses.
     package var isUnfit = false
 
+    /// Why the peer comes late in the order of leaders; `nil` if it is not failing, or does not say.
+    package var failing: Fitness.Reason?
+
     /// A short text that is equal for two peers if they have the same addresses, in any order.
     package static func summary(ofAddresses addresses: [String]) -> String {
         let sorted = addresses.sorted()
@@ -130,6 +133,7 @@ extension CommandReport: WireObject {
         addresses = try fields.textIfPresent("ips")
         holdsAddresses = try fields.flagIfPresent("hasIPs")
         isUnfit = try fields.flagIfPresent("unfit")
+        failing = try fields.textIfPresent("failing").flatMap(Fitness.Reason.init)
         standby = try fields.textIfPresent("standby").flatMap(Standby.init)
     }
 
@@ -152,6 +156,7 @@ extension CommandReport: WireObject {
         fields.writeIfPresent(addresses, "ips")
         fields.writeIfSet(holdsAddresses, "hasIPs")
         fields.writeIfSet(isUnfit, "unfit")
+        fields.writeIfPresent(failing?.rawValue, "failing")
         fields.writeIfPresent(standby?.rawValue, "standby")
     }
 }

@@ -18,7 +18,7 @@ struct PriorityChecker: Sendable {
     /// Whether each peer is drained: read from its disk at start, then updated by each request.
     var isDrained: [Bool]
 
-    /// The term in which each peer may lead on, because its successor has refused.
+    /// The term in which each peer may serve although it is drained: the next after its own.
     var reclaimedTerms: [Int: Term] = [:]
 
     /// The minimum time that a leader observes a peer before yielding to it.
@@ -41,9 +41,10 @@ struct PriorityChecker: Sendable {
 
     /// Notes who leads.
     mutating func note(_ node: RaftNode, _ index: Int, at now: Instant) -> [String] {
+        let term = node.durable.term
         let isReluctant =
-            isDrained[index]
-            ? reclaimedTerms[index] != node.durable.term : priority(of: node.id, at: index) == 0
+            isDrained[index] && reclaimedTerms[index] != term
+            || priority(of: node.id, at: index) == 0
         if case .candidate = node.role, isReluctant, node.log.last == .zero {
             return ["it stands for election although it is drained or a witness"]
         }
@@ -54,6 +55,7 @@ struct PriorityChecker: Sendable {
         if leaderships[index]?.term != node.durable.term {
             leaderships[index] = (node.durable.term, now, isReluctant)
         }
+        if leaderships[index]?.isReluctant == false { reclaimedTerms[index] = term.next }
         guard leaderships[index]?.isReluctant == true, isReluctant, node.lease(at: now) != nil
         else { return [] }
         return ["it has a lease although it was elected as a witness or a drained peer"]

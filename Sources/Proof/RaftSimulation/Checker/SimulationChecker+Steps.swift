@@ -28,11 +28,7 @@ extension SimulationChecker {
         }
         if case .willingness(let isWilling) = step.event {
             priorities.isDrained[index] = !isWilling
-        }
-        if case .received(.timeoutNowReply, _, _) = step.event, step.old.isLeader, !node.isLeader,
-            node.durable.term == step.old.durable.term
-        {
-            priorities.reclaimedTerms[index] = node.durable.term.next
+            priorities.reclaimedTerms[index] = nil
         }
         // A leader that begins to hand over gives its lease up.
         if case .transferRequested = step.event, node.isLeader, node.lease(at: instant) == nil {
@@ -59,9 +55,8 @@ extension SimulationChecker {
         let node = peers[index].node
         var broken: [String] = []
         let isRepaired = output.log.contains { $0.level == .warning && $0.event == "logReplaced" }
-        // The server keeps the readiness and the fitness current without a step.
-        nodes[index]?.readiness = node.readiness
-        nodes[index]?.isUnfit = node.isUnfit
+        // The server keeps the fitness current without a step.
+        nodes[index]?.fitness = node.fitness
         if let old = nodes.updateValue(node, forKey: index), output.steps.isEmpty, old != node,
             !isRepaired
         {

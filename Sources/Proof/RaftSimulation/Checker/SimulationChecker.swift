@@ -49,7 +49,8 @@ struct SimulationChecker: Sendable {
         beliefs.note(peer.id, peer.file.keys, of: machines.count)
         machines.append(Acquaintance())
         leases.add()
-        health.append(HealthChecker(settings.command?.plan.check))
+        // The check of a machine ends no command; `provePlacement` times its hand-over.
+        health.append(HealthChecker(settings.checksMachines ? nil : settings.command?.plan.check))
         hooks.append(HookChecker(isOn: settings.mix[.hook] > 0))
         if priorities.isDrained.count < machines.count { priorities.isDrained.append(false) }
     }

@@ -13,6 +13,7 @@ extension SimulatedCluster {
 
     private mutating func startCommand(in term: Term, at index: Int) -> GuardInput {
         if isFaulty, chance.processes.oneIn(16) { return .spawnFailed(.command, errno: 2) }
+        if peers[index].defect == .lacksProgram { return .spawnFailed(.command, errno: 2) }
         children += 1
         statistics[.commands] += 1
         record(
@@ -24,6 +25,7 @@ extension SimulatedCluster {
             report("its command starts without the floating address", by: index)
         }
         peers[index].command = newCommand(of: index)
+        if case .exits(let span) = peers[index].defect { planCommandEnd(of: index, after: span) }
         if suffers(.commandEnd), chance.processes.oneIn(4) {
             planCommandEnd(
                 of: index, after: chance.processes.longTailed(from: 1_000, doublings: 11))
@@ -52,7 +54,7 @@ extension SimulatedCluster {
         return command
     }
 
-    private mutating func planCommandEnd(of index: Int, after span: Int64, isKilled: Bool = false) {
+    mutating func planCommandEnd(of index: Int, after span: Int64, isKilled: Bool = false) {
         guard let run = peers[index].command?.run else { return }
         plan(after: span) { $0.endCommand(index, run, isKilled: isKilled) }
     }
@@ -95,9 +97,10 @@ extension SimulatedCluster {
 
     /// Ends a command, including its descendants if it was killed.
     ///
-    /// Once the cluster is healed, no command exits by itself.
+    /// Once the cluster is healed, a command exits by itself only on a machine with a defect.
     mutating func endCommand(_ index: Int, _ run: Int, isKilled: Bool) {
-        guard let command = peers[index].command, command.run == run, isKilled || isFaulty
+        guard let command = peers[index].command, command.run == run,
+            isKilled || isFaulty || peers[index].defect != nil
         else { return }
         if !isKilled { statistics.faults[.commandEnd] += 1 }
         if isKilled { peers[index].command?.rest = nil }

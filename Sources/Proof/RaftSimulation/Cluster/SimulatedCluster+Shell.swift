@@ -6,7 +6,13 @@ extension SimulatedCluster {
 
     mutating func startCheck(at index: Int) -> GuardInput {
         let share = isFaulty ? peers[index].command?.failingChecks ?? 0 : 0
-        let fault = randomFault(if: share > 0 && chance.processes.below(8) < share)
+        let fault: ShellFault? =
+            switch peers[index].defect {
+            case .failsCheck: .failure
+            case .hangsCheck: .hanging
+            case nil, .lacksProgram, .exits:
+                randomFault(if: share > 0 && chance.processes.below(8) < share)
+            }
         if fault != nil { statistics.faults[.check] += 1 }
         let span = chance.processes.longTailed(from: 200, doublings: fault == .slowness ? 14 : 4)
         return start(.check, fault, at: index, taking: span)

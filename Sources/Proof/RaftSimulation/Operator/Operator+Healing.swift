@@ -24,7 +24,7 @@ extension Operator {
     /// 5 s, whichever is longer.
     ///
     /// Some settings add time. With host names, a peer that moved is found only by the next lookup.
-    /// With the `resign` policy, every peer might have just resigned. With the `exit` policy, a
+    /// With the `resign` policy, every peer might pause after a failure. With the `exit` policy, a
     /// peer that is needed might be exiting and waiting for a hook that hangs. After a change of
     /// the timing, peers first keep their earlier promises.
     var bound: Int64 {

@@ -42,7 +42,7 @@ extension Operator {
     /// How long a leader may take to yield, including the hold-off after a peer's command failed.
     private var patience: Int64 {
         let spans = peers.indices.map {
-            peers[$0].server.peer.unpreferred(at: cluster.clock($0)).microseconds
+            peers[$0].server.unpreferred(at: cluster.clock($0)).microseconds
         }
         return Self.patience + (spans.max() ?? 0)
     }

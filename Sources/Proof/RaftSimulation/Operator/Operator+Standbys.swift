@@ -6,7 +6,7 @@ internal import RaftWire
 
 extension Operator {
     /// How long a healed standby may take to get ready, in microseconds: the longest pause before
-    /// its restart, a resignation, and its warm-up.
+    /// its restart, and its warm-up.
     private static let warming: Int64 = 25_000_000
 
     /// Checks that one ready peer means a working service, even if the leader is warming.
@@ -33,7 +33,7 @@ extension Operator {
 
     private mutating func awaitReadiness(of indices: [Int]) {
         let isReady = cluster.run(within: Self.warming) { cluster in
-            indices.allSatisfy { cluster.peers[$0].node.readiness == .ready }
+            indices.allSatisfy { cluster.peers[$0].node.fitness.readiness == .ready }
         }
         if !isReady, isSound { cluster.report("a healed standby never gets ready") }
     }

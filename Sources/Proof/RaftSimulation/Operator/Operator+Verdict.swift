@@ -104,7 +104,6 @@ extension Operator {
         var view = examine()
         while isSound, !view.verdict.passesCheck, now < end {
             // A peer learns only as the leader that its command starts again, and the verdict says so.
-            // It refuses the transfer while its resignation lasts.
             if let leader = cluster.leader,
                 let unable = view.verdict.first(of: [.noSuccessor])?.peers.first,
                 view.report(of: unable)?.command?.state == .cannotStart

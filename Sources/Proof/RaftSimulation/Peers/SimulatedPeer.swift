@@ -93,6 +93,9 @@ struct SimulatedPeer: Sendable {
     /// The socket of a standby, and the number of its run.
     var standbySocket: (run: UInt64, service: StoreService)?
 
+    /// How the service fails on this machine, even after the healing; `nil` if it works.
+    var defect: Defect?
+
     /// Whether a healed standby stays warming.
     var holdsStandbyBack = false
 

@@ -67,6 +67,27 @@ extension Settings {
         return settings
     }
 
+    /// An installed cluster with faults, whose service resigns or is checked on every machine.
+    static func resigning(peers: Int, seed: UInt64) -> Settings {
+        var settings = installed(peers: peers, seed: seed)
+        var chance = SeededGenerator(seed: seed ^ 0x4252_4F4B_0000_0000)
+        settings.mix.draw(using: &chance)
+        settings.drawPriorities()
+        (settings.isPreempting, settings.storeClients) = (chance.oneIn(2), 0)
+        settings.proposalsPerSecond = chance.below(3)
+        if chance.oneIn(2) { settings.timing = Timing(isProbing: !chance.oneIn(4)) }
+        let service = chance.pick([GuardPlan.Service.command, .command, .units, .nothing])
+        let check = CheckPlan(grace: .seconds(chance.below(20)))
+        let plan = GuardPlan(
+            check: service == .command && chance.oneIn(2) ? nil : check, service: service,
+            holdsAddress: service == .nothing)
+        let isStandby = service == .command && plan.check != nil && chance.oneIn(2)
+        settings.command = .init(
+            name: "command", exitPolicy: .resign, plan: plan, isStandby: isStandby)
+        if service == .nothing { settings.command?.checkScope = .all }
+        return settings
+    }
+
     /// Uses the timing that `raftctl init` writes for this shortest election timeout.
     package mutating func useTimeout(_ timeout: Duration) {
         timing = Timing(shortestTimeout: timeout)

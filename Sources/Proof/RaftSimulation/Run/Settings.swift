@@ -141,6 +141,8 @@ package struct Settings: Hashable, Sendable {
 
     var isStandby: Bool { command?.isStandby == true }
 
+    var checksMachines: Bool { command?.checkScope == .all }
+
     var preempts: Bool { mix[.priority] > 0 && isPreempting }
 
     /// The file of all first machines, with the timing of one of them or with the usual one.
@@ -186,6 +188,7 @@ extension CommandSettings {
             holdsAddress: plan.holdsAddress || service != nil,
             electionTimeout: timing.electionTimeout.lowerBound)
         var command = Self(name: name, exitPolicy: exitPolicy, plan: plan, isStandby: isStandby)
+        command.checkScope = checkScope
         command.addresses = plan.holdsAddress ? ["10.0.1.99"] : []
         return command
     }

@@ -17,6 +17,15 @@ package struct Simulation: Hashable, Sendable {
     /// Whether the run has only hiccups, which the service must survive.
     private var hasHiccups = false
 
+    /// Whether the service then fails on all machines except one, in place of the trials.
+    private var hasDefects = false
+
+    /// A run with faults for 5 s, and then with machines on which the service fails.
+    package init(defectsAmong peers: Int, seed: UInt64) {
+        (settings, faultyMilliseconds) = (.resigning(peers: peers, seed: seed), 5_000)
+        hasDefects = true
+    }
+
     /// A run with each kind of hiccup, and no other faults.
     package init(hiccupsAmong peers: Int, seed: UInt64) {
         (settings, faultyMilliseconds) = (.installed(peers: peers, seed: seed), 0)
@@ -55,6 +64,10 @@ package struct Simulation: Hashable, Sendable {
         run.proveLiveness()
         run.healEverybody()
         run.proveStandbys()
+        guard !hasDefects else {
+            for _ in 0..<2 { run.provePlacement() }
+            return run.cluster
+        }
         run.provePriorities()
         run.proveTrial()
         run.proveMemory()
@@ -114,7 +127,7 @@ package struct Simulation: Hashable, Sendable {
     /// They differ only in what the flags of `raftsim` can express, so a command reproduces each.
     private var simpler: [Simulation] {
         var candidates: [Simulation] = []
-        for share in [Int64(2), 4, 8] where faultyMilliseconds >= share {
+        for share in [Int64(2), 4, 8] where faultyMilliseconds >= share && !hasDefects {
             var shorter = self
             shorter.faultyMilliseconds -= faultyMilliseconds / share
             candidates.append(shorter)

@@ -28,6 +28,12 @@ struct CommandAttempts: Hashable, Sendable {
 
     private(set) var pauseEnd = Instant.zero
 
+    /// The last failure, until the service has worked on this machine.
+    private(set) var failure: Fitness.Failure?
+
+    /// Until when no leader should hand over to this peer for its priority alone.
+    private(set) var unpreferredUntil = Instant.zero
+
     /// Each pause is twice as long as the last, until a run was long enough to be healthy.
     private var nextPause = CommandAttempts.pauses.lowerBound
 
@@ -40,7 +46,7 @@ struct CommandAttempts: Hashable, Sendable {
     /// The pauses before the command restarts, or its clean-up is repeated: the first and the longest.
     static let pauses = Duration.milliseconds(100)...Duration.seconds(10)
 
-    /// How long no leader hands over to this peer after a resignation, as a multiple of the pause
+    /// How long this peer does not preempt after a resignation, as a multiple of the pause
     /// before a restart: from 10 s to 1,000 s.
     private static let resignation = 100
 
@@ -54,8 +60,7 @@ struct CommandAttempts: Hashable, Sendable {
     /// The peer's reaction if its command has ended by itself, or cannot be started.
     enum Consequence: Hashable, Sendable {
         case restart(after: Duration)
-        /// Hand over. During this span, no leader hands over to this peer for its priority alone.
-        case resign(for: Duration)
+        case resign
         case exit(status: Int32)
     }
 
@@ -70,7 +75,10 @@ struct CommandAttempts: Hashable, Sendable {
         _ turn: inout ServiceTurn
     ) -> Consequence? {
         let length = turn.now - run.ordered
-        if length >= Self.healthyAfter { (nextPause, failures) = (Self.pauses.lowerBound, 0) }
+        let isChecked = settings.plan.check == nil || run.hasPassedCheck || run.isStandby
+        if length >= Self.healthyAfter, isChecked {
+            (nextPause, failures) = (Self.pauses.lowerBound, 0)
+        }
         let exitsBefore = exits
         let next = run.isStopping ? nil : consequence(of: end, in: run.term, policy, at: turn.now)
         count(runOf: length, hasFailed: exits > exitsBefore)
@@ -109,9 +117,10 @@ struct CommandAttempts: Hashable, Sendable {
         switch end.reason {
         case .itself, .check:
             exits += 1
-            return pause(policy, status: end.statusOfDaemon, at: now)
+            return pause(policy, after: .init(.run, in: term), status: end.statusOfDaemon, at: now)
         // The machine is to blame, so a restart on it would not help.
-        case .address, .shutdown: return pause(.resign, status: 0, at: now)
+        case .address, .shutdown:
+            return pause(.resign, after: .init(.run, in: term), status: 0, at: now)
         case .lease where lateTerm == term:
             // The network is to blame and not the command, so the pause does not grow.
             pauseEnd = now + Self.pauses.lowerBound
@@ -122,26 +131,43 @@ struct CommandAttempts: Hashable, Sendable {
 
     /// Notes that the command cannot be started, which counts as an end.
     mutating func fail(
-        _ failure: StartFailure, wasStopping: Bool, _ turn: inout ServiceTurn
+        _ failure: StartFailure, in term: Term, wasStopping: Bool, _ turn: inout ServiceTurn
     ) -> Consequence? {
         if failure != loggedFailure { turn.note(.commandCannotStart(settings.name, failure)) }
         loggedFailure = wasStopping ? nil : failure
         let policy = settings.isStandby ? .restart : settings.exitPolicy
-        let next = pause(policy, status: 127, at: turn.now)
+        let next = pause(policy, after: .init(.start, in: term), status: 127, at: turn.now)
         return wasStopping ? nil : next
     }
 
     private mutating func pause(
-        _ policy: CommandSettings.ExitPolicy, status: UInt32, at now: Instant
+        _ policy: CommandSettings.ExitPolicy, after failure: Fitness.Failure, status: UInt32,
+        at now: Instant
     ) -> Consequence {
         let pause = nextPause
         pauseEnd = now + pause
         nextPause = min(pause * 2, Self.pauses.upperBound)
+        // A standby that fails without a lease is only warming.
+        if failure.term != .zero {
+            let handsOver = policy == .resign || failure.reason == .start
+            note(failure, unpreferredUntil: handsOver ? now + pause * Self.resignation : .zero)
+        }
         return switch policy {
         case .restart: .restart(after: pause)
-        case .resign: .resign(for: pause * Self.resignation)
+        case .resign: .resign
         case .exit: .exit(status: Int32(clamping: status))
         }
+    }
+
+    mutating func note(_ failure: Fitness.Failure, unpreferredUntil end: Instant = .zero) {
+        (self.failure, unpreferredUntil) = (failure, max(unpreferredUntil, end))
+    }
+
+    /// Forgets the last failure if this run, which has lasted this long, shows that the service works.
+    mutating func note(_ run: CommandRun, runningFor span: Duration) {
+        let works =
+            settings.plan.check == nil ? span >= Self.probations.lowerBound : run.hasPassedCheck
+        if works || failure?.reason == .start { failure = nil }
     }
 
     mutating func endPause() { (pauseEnd, nextPause) = (.zero, Self.pauses.lowerBound) }

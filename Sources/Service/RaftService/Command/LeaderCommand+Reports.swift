@@ -21,7 +21,7 @@ extension LeaderCommand {
         case .address(let isHeld): noteAddress(isHeld: isHeld, &turn)
         case .started(run?.term, let process): noteStart(process, &turn)
         case .cannotStart(run?.term, let number, let reason):
-            return fail(.refused(errno: number, because: reason), &turn)
+            return fail(.refused(errno: number, because: reason), in: run?.term ?? .zero, &turn)
         case .cleaning(run?.term): run?.cleanUp()
         case .ended(run?.term, let end): return finish(end, settings.exitPolicy, &turn)
         case .lingers(run?.term, let reason): giveUp(because: reason, &turn)
@@ -32,6 +32,7 @@ extension LeaderCommand {
             let reason = number == 1 ? "it has other rights than raftd" : "system error \(number)"
             survivor = "process \(process) cannot be ended: \(reason)"
             turn.note(.commandCannotEnd(settings.name, process, reason))
+        case .checked(let result) where settings.checkScope == .all: noteMachine(result, &turn)
         case .checked(let result): check(result, &turn)
         case .cleanupFailed(let failure): failCleanup(LogLine.text(failure), &turn)
         case .repeated(let hasSucceeded): endRepeat(hasSucceeded: hasSucceeded, &turn)
@@ -43,7 +44,7 @@ extension LeaderCommand {
     ///
     /// If there is a clean-up, the command has ended when the next guard is ready.
     mutating func loseGuard(_ turn: inout ServiceTurn) -> CommandAttempts.Consequence? {
-        guarding = .awaited
+        (guarding, machineCheck) = (.awaited, nil)
         failedCleanup?.end(at: turn.now)
         turn.note(.guardLost(running: run == nil ? nil : settings.name))
         noteAddress(isHeld: false, &turn)
@@ -66,6 +67,7 @@ extension LeaderCommand {
     /// Notes why the program cannot be started; clients see that until a start is tried.
     mutating func noteMissing(_ problem: String, _ turn: inout ServiceTurn) {
         turn.note(.commandMissing(settings.name, problem))
+        if !settings.isStandby { attempts.note(.init(.start)) }
         if phase == .idle {
             enter(.cannotStart(.refused(errno: 0, because: problem)), at: turn.now)
         }
@@ -88,6 +90,7 @@ extension LeaderCommand {
         case .starting:
             enter(.running(isFailingCheck: false), at: turn.now)
             survivor = nil
+            if let result = machineCheck?.result { apply(result, at: turn.now) }
         case .running:
             // A unit may replace its main process, as nginx does in an upgrade.
             self.run?.process = process == 0 ? nil : process
@@ -111,23 +114,30 @@ extension LeaderCommand {
     }
 
     private mutating func check(_ result: CheckResult, _ turn: inout ServiceTurn) {
-        guard case .running(let wasFailing) = run?.stage else { return }
-        let isFailing = result != .passing
-        if isFailing != wasFailing { enter(.running(isFailingCheck: isFailing), at: turn.now) }
-        run?.checkFailure = result.failure
-        if !isFailing { run?.hasPassedCheck = true }
+        guard case .running = run?.stage else { return }
+        apply(result, at: turn.now)
         if case .failing(let count, _, _) = result, count == settings.plan.check?.failures {
             run?.hasFailedCheck = true
         }
         turn.note(.commandChecked(settings.name, result))
     }
 
-    mutating func fail(_ failure: StartFailure, _ turn: inout ServiceTurn) -> CommandAttempts
+    /// Makes the result of a check the state of the command, if that runs.
+    mutating func apply(_ result: CheckResult, at now: Instant) {
+        guard case .running(let wasFailing) = run?.stage else { return }
+        let isFailing = result != .passing
+        if isFailing != wasFailing { enter(.running(isFailingCheck: isFailing), at: now) }
+        run?.checkFailure = result.failure
+        if !isFailing { run?.hasPassedCheck = true }
+    }
+
+    mutating func fail(_ failure: StartFailure, in term: Term, _ turn: inout ServiceTurn)
+        -> CommandAttempts
         .Consequence?
     {
         let wasStopping = run?.isStopping == true
         enter(wasStopping ? .idle : .cannotStart(failure), at: turn.now)
-        return attempts.fail(failure, wasStopping: wasStopping, &turn)
+        return attempts.fail(failure, in: term, wasStopping: wasStopping, &turn)
     }
 
     private mutating func finish(

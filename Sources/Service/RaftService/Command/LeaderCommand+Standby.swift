@@ -41,7 +41,7 @@ extension LeaderCommand {
         guard turn.now >= attempts.pauseEnd, failedCleanup?.isUnderWay != true else { return }
         switch guarding {
         case .awaited: break
-        case .impossible(let failure): _ = fail(failure, &turn)
+        case .impossible(let failure): _ = fail(failure, in: .zero, &turn)
         case .ready:
             let run = CommandRun(in: .zero, at: turn.now, leaseUntil: .zero)
             enter(.ordered(run), at: turn.now)
@@ -102,7 +102,10 @@ extension LeaderCommand {
     }
 
     /// How soon the command would work if this peer led.
-    func readiness<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> RaftNode.Readiness {
+    func readiness<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> Fitness.Readiness {
+        guard settings.checkScope == .leader else {
+            return machineCheck?.result == .passing ? .ready : .warming
+        }
         guard settings.isStandby else { return .cold }
         guard let run, !peer.shunsLeadership(at: now) else { return .warming }
         return (run.isStandby ? run.isWaiting : run.state != .stopping) ? .ready : .warming
@@ -119,7 +122,7 @@ extension LeaderCommand {
             report.standby = .answered
             return report
         }
-        report.standby = readiness(on: peer, at: now) == .ready ? .ready : .warming
+        report.standby = fitness(on: peer, at: now).readiness == .ready ? .ready : .warming
         if run == nil, phase != .idle { report.nextTry = max(.zero, attempts.pauseEnd - now) }
         switch phase {
         case .backingOff where !attempts.wasStandby: return report

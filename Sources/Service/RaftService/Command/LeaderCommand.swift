@@ -30,6 +30,8 @@ struct LeaderCommand: Hashable, Sendable {
     var networkDoubt: NetworkDoubt?
     /// Whether this machine has the floating addresses, as the guard has reported.
     var holdsAddress = false
+    /// The check of `--check-on all`; `nil` unless the guard has the order to run it.
+    var machineCheck: MachineCheck?
     /// Whether a unit could start without the lease.
     var lacksGate = false
     /// When this peer may next hand over because it has no socket.
@@ -131,6 +133,7 @@ extension LeaderCommand {
             repeatCleanup(before: isWanted && node.isLeader ? node.durable.term : nil, &turn)
             return consequence
         }
+        if run.state == .running { attempts.note(run, runningFor: turn.now - since) }
         if !node.isLeader || node.durable.term != run.term {
             if !run.isStopping { stop(by: run.leaseUntil, &turn) }
         } else if let lease = node.lease(at: turn.now), !run.isStuck,
@@ -152,7 +155,7 @@ extension LeaderCommand {
         else { return nil }
         switch guarding {
         case .awaited: return nil
-        case .impossible(let failure): return fail(failure, &turn)
+        case .impossible(let failure): return fail(failure, in: node.durable.term, &turn)
         case .ready:
             guard failedCleanup?.hasTried(on: .leading(node.durable.term)) != false else {
                 return nil
@@ -178,15 +181,16 @@ extension LeaderCommand {
         turn.actions.guardOrders.append(.stop(by: limit))
     }
 
-    /// Stops the command if it has no socket, and returns how long this peer resigns for that.
+    /// Stops the command if it has no socket, and resigns for that.
     mutating func resignWithoutSocket(_ turn: inout ServiceTurn) -> CommandAttempts.Consequence? {
-        guard socketProblem != nil, run?.isStandby == false, turn.now >= nextSocketResignation
+        guard socketProblem != nil, let run, !run.isStandby, turn.now >= nextSocketResignation
         else {
             return nil
         }
         nextSocketResignation = turn.now + Self.socketResignation
         stop(&turn)
-        return .resign(for: Self.socketResignation)
+        attempts.note(.init(.run, in: run.term), unpreferredUntil: nextSocketResignation)
+        return .resign
     }
 
     mutating func giveUpWaiting(_ turn: inout ServiceTurn) {
@@ -230,6 +234,8 @@ extension LeaderCommand {
         case .cannotStart(let failure):
             (report.state, report.nextTry, report.reason) = (.cannotStart, nextTry, "\(failure)")
         }
+        report.failing = node.fitness.reason
+        addMachineCheck(to: &report)
         addAddresses(to: &report)
         return report
     }
@@ -276,6 +282,8 @@ package struct CommandSettings: Hashable, Sendable {
 
     /// Whether the command may start processes as another user, which this peer may not kill.
     package var mayEscape = false
+
+    package var checkScope = CheckScope.leader
 
     /// The floating addresses, without prefixes and interfaces.
     package var addresses: [String] = []

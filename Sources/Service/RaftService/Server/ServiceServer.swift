@@ -34,7 +34,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             settings, restoring: durable, log: log, snapshot: snapshot, machine: machine,
             reaching: family, at: now, using: &generator)
         self.command = command.map { LeaderCommand($0, at: now) }
-        if command?.isStandby == true { peer.readiness = .warming }
+        peer.fitness = fitness(at: now)
         notifier = hasHook ? ChangeNotifier() : nil
     }
 
@@ -79,6 +79,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         }
         peer.plan(&turn.peer)
         align(&turn)
+        command?.checkMachine(of: peer, &turn)
         if command?.standBy(on: peer, &turn) != true {
             accept(command?.follow(peer.node, isWanted: peer.wantsWork, &turn), &turn)
         }
@@ -131,9 +132,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             accept(command?.failGuard(reason, &turn), &turn)
         case .socketFailed(let reason): command?.noteSocket(problem: reason, &turn)
         case .socketRestored: command?.noteSocket(problem: nil, &turn)
-        case .networkChanged(let problem):
-            command?.noteNetwork(problem: problem, &turn)
-            peer.isUnfit = command?.networkProblem != nil
+        case .networkChanged(let problem): command?.noteNetwork(problem: problem, &turn)
         case .gateChanged(let isLost): command?.lacksGate = isLost
         case .hookEnded: notifier?.end()
         case .hookFailed(let reason):
@@ -148,12 +147,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             command?.stop(&turn)
         }
         peer.work = command?.work ?? .ended
-        if command?.settings.isStandby == true {
-            let readiness = command?.readiness(on: peer, at: turn.now)
-            peer.readiness = readiness ?? .cold
-        } else if case .none = command {
-            peer.readiness = peer.lacksCommand ? .warming : .cold
-        }
+        peer.fitness = fitness(at: turn.now)
         guard !turn.peer.changes.isEmpty else { return }
         for change in turn.peer.changes {
             turn.actions.notifications.append(.status(change.status(of: peer.node.id)))
@@ -162,11 +156,15 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         turn.peer.changes = []
     }
 
+    private func fitness(at now: Instant) -> Fitness {
+        command?.fitness(on: peer, at: now) ?? (peer.lacksCommand ? .unable(.noService) : Fitness())
+    }
+
     private mutating func accept(_ next: CommandAttempts.Consequence?, _ turn: inout ServiceTurn) {
         guard peer.wantsWork else { return }
         switch next {
         case nil, .restart: break
-        case .resign(let span): peer.resign(unpreferredUntil: turn.now + span)
+        case .resign: peer.resign()
         case .exit(let status): leave(status: status, &turn)
         }
     }

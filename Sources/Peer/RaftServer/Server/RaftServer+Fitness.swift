@@ -1,18 +1,12 @@
 package import Raft
 internal import RaftWire
 
-// What a peer offers to a standby: its readiness steers elections, and it may read the peer's copy.
+// What a peer offers to its work: its fitness steers elections, and a standby may read the peer's copy.
 extension RaftServer {
-    /// How soon the work would start if this peer led; the owner keeps it current.
-    package var readiness: RaftNode.Readiness {
-        get { node.readiness }
-        set { node.readiness = newValue }
-    }
-
-    /// Whether this machine cannot run the work, so that the peer votes but does not lead.
-    package var isUnfit: Bool {
-        get { node.isUnfit }
-        set { node.isUnfit = newValue }
+    /// How well the work would do if this peer led; the owner keeps it current.
+    package var fitness: Fitness {
+        get { node.fitness }
+        set { node.fitness = newValue }
     }
 
     /// Whether this peer's file gives it priority 0, or omits it and it has left.
@@ -41,28 +35,39 @@ extension RaftServer {
         if hasCommand { peersWithCommand.insert(peer) } else { peersWithCommand.remove(peer) }
     }
 
-    /// Whether this peer is drained, stops or has resigned, so that it is never ready.
+    /// Whether this peer is drained, stops or resigns, so that it is never ready.
     package func shunsLeadership(at now: Instant) -> Bool {
         node.isDrained || isStopping || !node.isMember || lifecycle == .resigning
-            || node.isCoolingDown(at: now) || isUnfit
+            || node.isCoolingDown(at: now)
     }
 
-    /// Hands over to a ready peer if this leader is warming, or to one with the command that it lacks.
-    ///
-    /// No work has to end for that.
-    mutating func handOverWhileWarming(_ turn: inout Turn) {
-        guard work == .ended, turn.now >= nextWarmingHandOver,
-            let successor = lacksCommand
-                ? successorWithCommand(at: turn.now) : node.warmSuccessor(at: turn.now)
+    /// Plans to hand over if this leader cannot serve, and a follower may be able to.
+    mutating func handOverToFitter(_ turn: inout Turn) {
+        guard turn.now >= nextFitnessHandOver, let (successor, line) = fitterPeer(at: turn.now)
         else { return }
-        nextWarmingHandOver = turn.now + RaftNode.warmingPause
-        turn.note(lacksCommand ? .commandLacking(to: successor) : .warmingHandOver(to: successor))
+        nextFitnessHandOver = turn.now + RaftNode.warmingPause
+        turn.note(line)
         lifecycle = .transferring(to: successor)
     }
 
-    private func successorWithCommand(at now: Instant) -> NodeID? {
-        node.successors(at: now).first {
-            peersWithCommand.contains($0) && node.hasReadySuccessor($0, at: now)
+    private func fitterPeer(at now: Instant) -> (NodeID, LogLine)? {
+        func fittest(_ why: String, _ isSuitable: (Fitness) -> Bool) -> (NodeID, LogLine)? {
+            node.fittestSuccessor(at: now) { $1.rank < fitness.rank && isSuitable($1) }
+                .map { ($0, .failingHandOver(to: $0, because: why)) }
+        }
+        switch fitness.reason {
+        case .check:
+            // A cold peer checks only while it leads, so it gets a try after each of its pauses.
+            return fittest("the check fails") { $0.readiness == .ready || $0 == Fitness() }
+        case .stuck: return fittest("the last run does not end") { _ in true }
+        case .start where work == .ended && fitness.failure?.term == node.durable.term:
+            return fittest("the service cannot start") { $0.reason != .start }
+        case .noService:
+            return node.fittestSuccessor(at: now) { peer, _ in peersWithCommand.contains(peer) }
+                .map { ($0, .commandLacking(to: $0)) }
+        case nil, .run, .start, .network, .drained:
+            guard work == .ended else { return nil }
+            return node.warmSuccessor(at: now).map { ($0, .warmingHandOver(to: $0)) }
         }
     }
 

@@ -1,17 +1,5 @@
 extension RaftNode {
-    /// How soon a peer's service would work if the peer led; the soonest comes first.
-    ///
-    /// It is a preference in elections and hand-overs, and never keeps a peer from leading.
-    package enum Readiness: Hashable, Sendable, Comparable {
-        /// The peer's standby waits for the lease, or works under it.
-        case ready
-        /// The peer has no standby, or does not say.
-        case cold
-        /// The peer's standby cannot take over yet.
-        case warming
-    }
-
-    /// The least time between two hand-overs of leaders that are warming.
+    /// The least time between two hand-overs of leaders that are warming or failing.
     package static let warmingPause = Duration.seconds(1)
 
     /// Whether this peer has asked not to stand for election for a while.
@@ -22,30 +10,55 @@ extension RaftNode {
     /// After a hand-over, the new leader waits first, so that the leadership does not go round
     /// while the service fails everywhere.
     package func warmSuccessor(at now: Instant) -> NodeID? {
-        guard readiness == .warming, let leader = role.leader,
+        guard fitness.readiness == .warming, let leader = role.leader,
             leader.cause != .leadershipTransfer || now >= leader.since + Self.warmingPause
         else { return nil }
-        return successors(at: now).first {
-            leader[$0]?.readiness == .ready && hasReadySuccessor($0, at: now)
-        }
+        return fittestSuccessor(at: now) { $1.readiness == .ready }
     }
 
-    /// How much later than usual it is this peer's turn to stand: a warming peer comes last.
+    /// The fittest of the suitable successors that can be expected to get the whole log.
+    ///
+    /// A quicker reply only breaks a tie. Otherwise, two failing neighbours would pass the service
+    /// between them, and never to a distant peer.
+    package func fittestSuccessor(at now: Instant, where isSuitable: (NodeID, Fitness) -> Bool)
+        -> NodeID?
+    {
+        successors(at: now)
+            .filter { isSuitable($0, fitness(of: $0)) && hasReadySuccessor($0, at: now) }
+            .filter { fitness(of: $0).failure == nil || !awaitsFirstReplies(at: now) }
+            .min { fitness(of: $0).rank < fitness(of: $1).rank }
+    }
+
+    /// Whether this leader is so new that a fitter follower may still answer for the first time.
+    package func awaitsFirstReplies(at now: Instant) -> Bool {
+        guard let leader = role.leader else { return false }
+        return now < leader.since + timing.heartbeatInterval * 3
+            && leader.followers.contains { $0.answered == nil }
+    }
+
+    /// The fitness that a follower has reported to this leader.
+    package func fitness(of peer: NodeID) -> Fitness { role.leader?[peer]?.fitness ?? Fitness() }
+
+    /// How much later than usual it is this peer's turn to stand, because it is warming or failing.
     var turnDelay: Duration {
-        readiness == .warming ? Timing.stagger * membership.members.count : .zero
+        fitness.rank > .sound(.cold) ? Timing.stagger * membership.members.count : .zero
     }
 
-    /// Whether this peer goes before candidates that are not ready.
+    /// The fitness by which this peer goes before other candidates, or after them.
     ///
     /// An earlier version does not yield to that claim. So after a lost election only the order
     /// counts, or the two would split the votes again.
-    var claimsReadiness: Bool { readiness == .ready && failedElections == 0 }
+    var claim: Fitness {
+        guard failedElections == 0 else { return Fitness() }
+        guard !isLastResort else { return Fitness(failure: .init(.drained)) }
+        return Fitness(fitness.rank == .sound(.ready) ? .ready : .cold, failure: fitness.failure)
+    }
 
-    /// Whether this peer takes its turn at once, instead of answering a candidate that is not ready.
+    /// Whether this peer takes its turn at once, instead of answering a candidate that is less fit.
     ///
     /// That uses up the turn, so the candidate's next request gets an answer.
     func goesFirst(before request: RequestVote, at now: Instant) -> Bool {
-        guard claimsReadiness, !request.isReady, let follower = role.follower else { return false }
+        guard claim.rank < request.fitness.rank, let follower = role.follower else { return false }
         let hasTurn = follower.timer.turn != nil || !timing.isProbing && follower.preVote == nil
         return hasTurn && follower.timer.yieldedUntil == nil && request.lastLog == log.last
             && isWilling(at: now)

@@ -1,0 +1,22 @@
+import RaftGuard
+import RaftService
+import Testing
+
+@testable import RaftSimulation
+
+@Suite("A service that fails slowly on two of three machines")
+struct DefectTests {
+    @Test("ends up on the third only if the peers report their failures", arguments: [0, 3])
+    func third(oldPeers: Int) {
+        var settings = Settings(peers: 3, seed: 1)
+        (settings.hasGuards, settings.oldPeers) = (true, oldPeers)
+        settings.command = CommandSettings(name: "command", exitPolicy: .resign)
+        var run = Operator(settings)
+        for index in 0..<2 {
+            run.cluster.peers[index].defect = .exits(afterMicroseconds: 12_000_000)
+        }
+        run.startInPeace()
+        run.proveService(staysAt: 2)
+        #expect(run.isSound == (oldPeers == 0))
+    }
+}
