@@ -15,8 +15,8 @@ package struct Finding: Hashable, Sendable {
         case standbysWarming, replyShortened
 
         case tooFar, pathCut, clusterExists, memberHeard, waitsToJoin, membersChanging, needsRestart
-        case otherLayout, noVote, catchingUp, networkUnfit, cannotStart, failedBefore, unchecked
-        case interrupted, successorsDrained, drained, noSpare, storeFilling, sharedHost
+        case otherLayout, noVote, catchingUp, networkUnfit, checkFails, cannotStart, failedBefore
+        case unchecked, interrupted, successorsDrained, drained, noSpare, storeFilling, sharedHost
 
         case notReady, pathsUntried, lastUpgrade, mixedBootstrap, mixedStandbys, mayEscape
         case unsignedWithoutKeys, evenNumber, singlePeer
@@ -74,7 +74,7 @@ extension Finding.Code {
         case .filesRewritten, .storeFull, .commandMissing, .addressesDiffer: (.fault, false)
         case .membersChanging, .unchecked, .successorsDrained, .noSpare: (.warning, true)
         case .tooFar, .pathCut, .clusterExists, .memberHeard, .waitsToJoin, .needsRestart,
-            .otherLayout,
+            .otherLayout, .checkFails,
             .noVote, .catchingUp, .networkUnfit, .cannotStart, .failedBefore, .interrupted,
             .drained, .storeFilling, .sharedHost:
             (.warning, false)

@@ -30,6 +30,7 @@ extension Finding.Code {
         .otherLayout: [.reloadRefused, .needsRestart],
         .needsRestart: [.otherTiming],
         .noVote: [.diskReadOnly, .diskUnwritable, .nothingToJoin, .clusterExists, .waitsToJoin],
+        .noSuccessor: [.checkFails],
         .failedBefore: [.noSuccessor],
         .cannotStart: [.noSuccessor, .standbysFail],
         .drained: [.noEligiblePeer, .successorsDrained],

@@ -164,6 +164,7 @@ extension Verdict {
         case .catchingUp: ("\(names) \(are) catching up, with \(detail) to go", "wait")
         case .networkUnfit:
             ("\(names) cannot lead, because \(detail)", "check its network, and its --floating-ip")
+        case .checkFails: ("the health check fails on \(names)", log)
         case .cannotStart: ("\(names) could not start the service (\(detail))", retry)
         case .failedBefore: ("\(names) \(have) not run the service since it failed there", retry)
         case .unchecked: ("the service has not passed its health check yet", "wait")

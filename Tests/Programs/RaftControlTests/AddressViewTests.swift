@@ -51,6 +51,20 @@ struct AddressViewTests {
         #expect(try !view(same, unfit: 2).verdict.passesCheck)
     }
 
+    @Test(
+        "a spare that fails its check is named, and is a fault if no successor passes",
+        arguments: [1, 2])
+    func deadSpares(count: Int) throws {
+        let view = try view(same).changingReports {
+            guard $0.id.number > 3 - count else { return }
+            $0.command?.failing = .check
+            $0.command?.reason = "its check exited with status 7"
+        }
+        #expect(view.codes == [.checkFails])
+        #expect(view.verdict.passesCheck == (count == 1))
+        #expect((view.obstacle(toDraining: [NodeID(1)]) == nil) == (count == 1))
+    }
+
     @Test("a long list of addresses has a short summary that ignores their order")
     func summary() {
         let many = (1...40).map { "10.0.1.\($0)" }

@@ -125,6 +125,7 @@ extension CommandReport {
             json.write(addresses, "floatingIPs")
             json.write(holdsAddresses, "holdsFloatingIPs")
         }
+        if let failing { json.write(failing.rawValue, "failing") }
         if isUnfit { json.write(true, "unfit") }
     }
 }

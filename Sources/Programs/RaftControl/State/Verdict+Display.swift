@@ -80,6 +80,7 @@ extension Verdict {
 
     private static let failures: [Finding.Code: String] = [
         .serviceFails: "failing", .cleanupFailed: "clean-up failed", .failedBefore: "failed",
+        .checkFails: "failing",
         .cannotStart: "cannot start", .networkUnfit: "cannot start",
     ]
 

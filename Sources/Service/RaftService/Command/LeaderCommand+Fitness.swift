@@ -52,7 +52,7 @@ extension LeaderCommand {
     func addMachineCheck(to report: inout CommandReport) {
         guard let machineCheck, run == nil else { return }
         report.isUnchecked = machineCheck.result == nil
-        report.reason = machineCheck.result?.failure ?? report.reason
+        report.reason = machineCheck.result?.failure.map { "its check \($0)" } ?? report.reason
     }
 }
 

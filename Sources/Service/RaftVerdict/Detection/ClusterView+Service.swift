@@ -10,8 +10,9 @@ extension ClusterView {
             onLeader, withoutCommand, withoutSuccessor.filter { $0.code != .commandMissing },
             find(.gateLost) { $0.command?.lacksGate == true },
             find(.cleanupFailed, by: \.command?.cleanup),
+            find(.checkFails) { $0.id != leader && $0.failsCheck },
             find(.cannotStart) { peer -> String? in
-                guard peer.id != leader, !peer.isUnfit else { return nil }
+                guard peer.id != leader, !peer.isUnfit, !peer.failsCheck else { return nil }
                 return peer.command?.obstacleToStart
             },
             failedFollowers,
@@ -104,11 +105,13 @@ extension StateReport {
     /// Version 0.3.0 marks no reply as shortened, but sheds its version before its command.
     fileprivate var lacksCommand: Bool { !isShortened && command == nil && version != nil }
 
+    fileprivate var failsCheck: Bool { command?.failing == .check }
+
     var isUnfit: Bool { command?.isUnfit == true }
 }
 
 extension CommandReport {
-    /// How long a follower whose command has failed counts as no successor: its shortest resignation.
+    /// How long a follower whose command has failed counts as no successor.
     package static let distrust = Duration.seconds(10)
 
     /// `warming` or `ready`; `nil` after the answer, and without `--standby`.
@@ -124,6 +127,7 @@ extension CommandReport {
     }
 
     fileprivate var isUnable: Bool {
-        waiting == .warming || state == .cannotStart || hasFailed && since < Self.distrust
+        waiting == .warming || state == .cannotStart || failing == .check
+            || hasFailed && since < Self.distrust
     }
 }
