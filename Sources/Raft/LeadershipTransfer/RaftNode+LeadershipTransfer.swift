@@ -180,7 +180,9 @@ extension RaftNode {
     }
 
     /// Steps down after a failed transfer, and stands for election itself: an order that is still
-    /// under way must not meet a new lease. A drained peer leaves the others an election timeout.
+    /// under way must not meet a new lease.
+    ///
+    /// A drained peer leaves the others an election timeout.
     private mutating func abandonTransfer(to target: NodeID, _ step: inout Step) {
         stepDown(.transferFailed(to: target), &step)
         if !isLastResort { stand(after: id, &step) }

@@ -73,6 +73,8 @@ extension Raftctl {
             floatingIPs, holdsFloatingIPs, unfit
               in command, with --floating-ip: the addresses as text; whether this machine has them;
               true if it does not lead because it lacks their interface, network or carrier
+            failing
+              in command: why the peer comes late as a leader: run, start, check, stuck or network
             lacksGate, mayEscape
               in command: true if a unit has lost its drop-in; if raftd has CAP_SETUID without
               CAP_KILL
