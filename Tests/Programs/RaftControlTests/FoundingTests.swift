@@ -82,9 +82,28 @@ struct FoundingTests {
         arguments: [
             ("-- app --port 1", "--on-exit resign -- app --port 1"),
             ("--on-exit restart -- app", "--on-exit restart -- app"), ("", ""),
+            ("--floating-ip 10.0.1.99", "--floating-ip 10.0.1.99 --on-exit resign"),
         ])
     func exitPolicy(_ flags: String, _ words: String) throws {
         #expect(try founding("web db1 \(flags)").service.words.joined(separator: " ") == words)
+    }
+
+    @Test(
+        "every machine checks an address alone, unless the check names that address",
+        arguments: [
+            ("localhost", "all"), ("10.0.1.99", "all"), ("110.0.1.9", "all"), ("[fd00::99]", "all"),
+            ("http://10.0.1.9:80/", "leader"), ("http://[FD00:0::9]:80/", "leader"),
+            ("localhost --check-on leader", "leader"), ("10.0.1.9 --check-on all", "all"),
+            ("localhost --unit app", nil), ("localhost -- app", nil),
+        ] as [(String, String?)])
+    func checkScope(_ check: String, _ choice: String?) throws {
+        let addresses = "--floating-ip 10.0.1.9/24 --floating-ip fd00::9"
+        let service = try founding("web db1 \(addresses) --check-command \(check)").service
+        let words = try Service(service.words).words.joined(separator: " ")
+        #expect(words.contains("--on-exit resign"))
+        #expect(words.contains("--check-on all") == (choice == "all"))
+        let said = service.checkInWords?.split { "()".contains($0) }[1]
+        #expect(said == choice.map { "--check-on \($0)" })
     }
 
     @Test(

@@ -27,7 +27,8 @@ extension Command {
             explanation: """
                 Type this once, as root, on one of the machines. A MACHINE is a name or an address; their
                 ids are 1, 2, 3 in this order. The other flags are those of raftd about the service, but
-                --on-exit is resign unless you give it.
+                --on-exit is resign unless you give it. For an address alone with a health check,
+                --check-on is all, unless the check names that address.
 
                 With the default --election-timeout, the service survives a pause of 2 s, of a machine
                 or of the network, and moves 3 s after a power cut. With 300ms it moves sooner, but even
@@ -82,7 +83,8 @@ extension Command {
             context.console.note(
                 "\(gate) blocks a unit that is not part of the service; remove the file")
         }
-        try context.console.write(lines: [founding.timingInWords])
+        try context.console.write(
+            lines: [founding.timingInWords, founding.service.checkInWords].compactMap(\.self))
         let subject = founding.service.words.isEmpty ? "leads" : "runs the service of"
         try context.console.write(
             lines: ["This machine \(subject) \(founding.name), as peer \(id). Next, type:", ""]

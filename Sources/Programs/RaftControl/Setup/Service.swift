@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftCommandLine
+internal import RaftGuard
 internal import RaftResources
 
 /// What the leader runs and holds: the flags of `raftd` about the service, and the command.
@@ -15,10 +16,18 @@ struct Service: Equatable {
 
     /// The service that `raftctl init` is asked for; if it exits, it moves to another machine.
     init(founding arguments: ParsedArguments) throws(UsageError) {
-        let needsPolicy = !arguments.has(.onExit) && (arguments.rest != nil || arguments.has(.unit))
+        let given = try ServiceOptions(arguments)
+        var defaults: [String] = []
+        if !arguments.has(.onExit), given.runsProgram || !given.addresses.isEmpty {
+            defaults += [Flag.onExit.name, ExitPolicy.resign.rawValue]
+        }
+        if !arguments.has(.checkOn), let check = given.checkOfAddresses,
+            !given.addresses.contains(where: { $0.isNamed(in: check) })
+        {
+            defaults += [Flag.checkOn.name, CheckScope.all.rawValue]
+        }
         do {
-            try self.init(
-                (needsPolicy ? [Flag.onExit.name, "resign"] : []) + arguments.serviceWords)
+            try self.init(defaults + arguments.serviceWords)
         } catch {
             throw arguments.mistake(error.description)
         }
@@ -50,6 +59,18 @@ struct Service: Equatable {
         priority == 0 ? try Service([]) : self
     }
 
+    /// Which machines run the health check; `nil` if there is no choice.
+    var checkInWords: String? {
+        guard let check = options.checkOfAddresses else { return nil }
+        guard options.checkScope == .leader else {
+            return
+                "Every machine runs the health check (--check-on all), so it must test its own machine."
+        }
+        let named = options.addresses.first { $0.isNamed(in: check) }
+        return "Only the leader runs the health check (--check-on leader)"
+            + (named.map { ", because it names \($0.host)." } ?? ".")
+    }
+
     /// Only root may start and kill a unit.
     var needsRoot: Bool { !options.units.isEmpty }
 
@@ -77,6 +98,13 @@ struct Service: Equatable {
         return ["TimeoutStopSec=\(seconds)"]
             + (needsRoot ? ["TimeoutStartSec=\(seconds + 30)"] : [])
     }
+}
+
+extension ServiceOptions {
+    fileprivate var runsProgram: Bool { !command.isEmpty || !units.isEmpty }
+
+    /// The health check, if the service consists of addresses alone.
+    fileprivate var checkOfAddresses: String? { runsProgram || addresses.isEmpty ? nil : check }
 }
 
 extension ParsedArguments {

@@ -52,6 +52,13 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
 
     private var bits: Int { address.family == .ipv4 ? 32 : 128 }
 
+    /// Whether a shell command contains the address, in any spelling.
+    package func isNamed(in command: String) -> Bool {
+        let alphabet = address.family == .ipv4 ? "0123456789." : "0123456789abcdefABCDEF:"
+        return command.split { !alphabet.contains($0) }
+            .contains { SocketAddress(host: String($0), port: 0) == address }
+    }
+
     /// Finds the interface for the address.
     ///
     /// - Throws: ``ResourceProblem``, if this machine lacks the interface or the network.
