@@ -5,6 +5,7 @@ internal import Raft
 extension Guard {
     /// Floating addresses that this machine has, or is about to have.
     struct HeldAddress: Hashable {
+        var lastRenewal: Instant
         var nextRenewal: Instant
         /// The announcements that are left, in order.
         var announcements: [Instant] = []
@@ -25,7 +26,7 @@ extension Guard {
     }
 
     mutating func takeAddress(at now: Instant, _ actions: inout [GuardAction]) {
-        address = HeldAddress(nextRenewal: now + GuardPlan.renewalInterval)
+        address = HeldAddress(lastRenewal: now, nextRenewal: now + GuardPlan.renewalInterval)
         actions.append(.holdAddress)
     }
 
@@ -52,6 +53,10 @@ extension Guard {
         case (.running, true): actions.append(.report(.started(run.term, process: run.process)))
         case (.running, false), (.idle, _), (.terminating, _), (.killing, _), (.cleaning, _): break
         }
+    }
+
+    mutating func hastenRenewal() {
+        if let held = address { address?.nextRenewal = held.lastRenewal + GuardPlan.renewalRetry }
     }
 
     /// Ends a command that cannot have its address, or does not start it.
@@ -90,10 +95,13 @@ extension Guard {
         guard now < addressLimit else { return releaseAddress(&actions) }
         if held.announcements.contains(where: { $0 <= now }) {
             held.announcements.removeAll { $0 <= now }
+            if held.announcements.isEmpty {
+                held.announcements = [now + GuardPlan.announcementInterval]
+            }
             actions.append(.announceAddress)
         }
         if now >= held.nextRenewal {
-            held.nextRenewal = now + GuardPlan.renewalInterval
+            (held.lastRenewal, held.nextRenewal) = (now, now + GuardPlan.renewalInterval)
             actions.append(.holdAddress)
         }
         address = held

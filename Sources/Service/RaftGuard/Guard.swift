@@ -131,6 +131,7 @@ package struct Guard: Hashable, Sendable {
         case .looked(let stopped): note(stopped: stopped, &actions)
         case .addressHeld(let isNew): noteAddress(isNew: isNew, at: now, &actions)
         case .addressRefused(let reason): loseAddress(because: reason, at: now, &actions)
+        case .addressDisturbed: hastenRenewal()
         case .unit(let event): note(event, at: now, &actions)
         }
         advance(at: now, &actions)

@@ -48,6 +48,9 @@ package enum GuardInput: Hashable, Sendable {
     /// The result of ``GuardAction/holdAddress``: the address cannot be added, for this reason.
     case addressRefused(String)
 
+    /// An address is gone, or its interface or network has changed since the last renewal.
+    case addressDisturbed
+
     case unit(UnitEvent)
 }
 

@@ -103,6 +103,8 @@ extension GuardPlan {
     static let renewalInterval = Duration.seconds(1)
 
     /// How soon the guard tries again if the kernel refuses a renewal.
+    ///
+    /// No renewal follows another one sooner, even if a program keeps removing the address.
     static let renewalRetry = Duration.milliseconds(50)
 
     /// How long a running service may lack the network of its addresses.
@@ -121,6 +123,9 @@ extension GuardPlan {
     ///
     /// An announcement may get lost, and a frozen machine may answer for the address for 3 s.
     static let announcements = [0, 50, 250, 1_000, 2_000, 3_000, 4_000, 4_900]
+
+    /// How often the guard announces after that, because a router may trust its cache for hours.
+    static let announcementInterval = Duration.seconds(10)
 
     /// How long before the end of its lease a command is killed.
     var killBeforeEnd: Duration { Self.margin + (hasCleanup ? Self.cleanupTime : .zero) }

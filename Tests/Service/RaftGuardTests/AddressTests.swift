@@ -30,6 +30,23 @@ import Testing
         #expect(story.happens(.addressHeld(isNew: true)).first == .announceAddress)
     }
 
+    @Test func theAddressIsAnnouncedEveryTenSecondsWhileItIsHeld() {
+        var story = holder(until: 40_000)
+        story.passes(to: 60_000)
+        #expect(
+            story.deeds.filter { $0.action == .announceAddress && $0.at > 5_000 }.map(\.at)
+                == [14_900, 24_900, 34_900])
+    }
+
+    @Test func aDisturbedAddressIsRenewedAtOnceButNotInALoopNorAfterTheLease() {
+        var story = holder(until: 300)
+        story.passes(to: 100)
+        for _ in 1...3 { story.happens(.addressDisturbed) }
+        story.passes(to: 295)
+        story.happens(.addressDisturbed)
+        #expect(story.deeds.filter { $0.action == .holdAddress }.map(\.at) == [0, 100, 150])
+    }
+
     @Test func theAddressGoesAfterTheCommandAndBeforeTheReportOfItsEnd() {
         var story = holder(until: 300)
         #expect(story.ordered(.stop(by: instant(100))) == [.terminateAll])

@@ -232,6 +232,29 @@ def needs_a_carrier(watch, cluster):
          "raftctl check names the carrier")
 
 
+def keeps_its_network(cluster):
+    """The addresses keep a route when the addresses that brought their networks leave, and take nothing along."""
+    def has_routes():
+        return "10.88.0.0/23" in ip(2, "route") and "fd88::/64" in ip(2, "-6 route")
+
+    def lenders(verb):
+        for address in "10.88.1.1/23", "fd88::1/64":
+            ip(2, f"address {verb} {address} dev eth1")
+
+    cluster.close()
+    lenders("add")
+    for id in IDS:
+        cluster.start_peer(id, "--floating-ip", "10.88.1.9/23%eth1", "--floating-ip", "fd88::9/64%eth1")
+    wait(lambda: "fd88::9/128" in ip(2, "address"), "host 2 leads")
+    lenders("delete")
+    wait(has_routes, "both networks have a route")
+    lenders("add")
+    check("src 10.88.1.1" in ip(2, "route get 10.88.0.5"), "the host's own address is the source again")
+    cluster.close()
+    wait(lambda: "10.88.1.9" not in ip(2, "address") + ip(2, "route"), "the route goes with the address")
+    check(has_routes(), "the host keeps its own networks")
+
+
 def inside(raftd, raftctl):
     network = Network()
     for host in [*IDS, CLIENT]:
@@ -268,7 +291,7 @@ def inside(raftd, raftctl):
                       f"a command starts with the addresses, and without their rights: {line}")
             cluster.flags = flags[:2]
             needs_a_carrier(watch, cluster)
-            cluster.close()
+            keeps_its_network(cluster)
             wait(lambda: not watch.holders, "the address is on no host")
         except AssertionError as error:
             print(f"address: {error}; it is on {watch.holders}")

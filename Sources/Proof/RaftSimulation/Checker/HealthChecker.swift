@@ -53,7 +53,8 @@ struct HealthChecker: Sendable {
             if end == .status(0) { run?.failures = 0 } else { fail(at: now, plan) }
             return lateness(at: now, plan)
         case .begun, .clockAdvanced, .order, .daemonDied, .spawned, .spawnFailed, .taskEnded,
-            .descendantsGone, .killRefused, .looked, .addressHeld, .addressRefused, .unit:
+            .descendantsGone, .killRefused, .looked, .addressHeld, .addressRefused,
+            .addressDisturbed, .unit:
             break
         }
         return []

@@ -130,6 +130,7 @@ package struct GuardProcess: ~Copyable {
         if !hasDaemonDied, let daemon { descriptors.append(daemon.descriptor) }
         if let output = tasks.checkOutput?.descriptor { descriptors.append(output) }
         if let systemd = resources.units?.descriptor { descriptors.append(systemd) }
+        if let network = resources.addresses?.descriptor { descriptors.append(network) }
         return descriptors
     }
 
@@ -147,6 +148,7 @@ package struct GuardProcess: ~Copyable {
         for event in resources.units?.receive() ?? [] where perform(.unit(event)) { return true }
         tasks.checkOutput?.read()
         if try reap() || perform(.clockAdvanced) { return true }
+        if resources.addresses?.isDisturbed() == true, perform(.addressDisturbed) { return true }
         // If there was no child to kill, no signal says that all are gone.
         return hasKilled ? try reap() : false
     }

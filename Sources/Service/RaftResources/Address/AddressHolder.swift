@@ -9,9 +9,12 @@ package final class AddressHolder {
     private let addresses: [FloatingAddress]
     private let routing: RoutingSocket
     private let frames: FrameSocket?
+    private let changes: InterfaceWatch?
 
-    /// The addresses as they were added last, and the interface of each.
-    private var held: [(InterfaceAddress, NetworkInterface)] = []
+    /// The addresses as they were added last, and the place of each.
+    private var held: [Held] = []
+
+    private typealias Held = (address: InterfaceAddress, place: FloatingAddress.Placement)
 
     /// Opens the sockets.
     ///
@@ -30,11 +33,26 @@ package final class AddressHolder {
                     + "CapabilityBoundingSet=\(rights)")
         }
         self.frames = announces ? frames : nil
+        changes =
+            announces ? try ResourceProblem.calling(for: "--floating-ip", InterfaceWatch.init) : nil
+    }
+
+    /// The descriptor to wait on before ``isDisturbed()``; `nil` while no address is held.
+    package var descriptor: CInt? { held.isEmpty ? nil : changes?.descriptor }
+
+    /// Whether the kernel has reported a change that calls for a renewal.
+    package func isDisturbed() -> Bool {
+        guard !held.isEmpty, changes?.reset() == true else { return false }
+        return zip(addresses, held).contains { floating, held in
+            let present = (try? floating.present(routing)) ?? []
+            return !present.contains(held.address)
+                || (try? floating.place(among: present, routing)) != held.place
+        }
     }
 
     /// Adds the addresses, or renews them; returns the outcome for the guard.
     package func hold() -> GuardInput {
-        var (isNew, added) = (false, [(InterfaceAddress, NetworkInterface)]())
+        var (isNew, added) = (false, [Held]())
         do throws(ResourceProblem) {
             for floating in addresses {
                 let present = try floating.present(routing)
@@ -44,13 +62,20 @@ package final class AddressHolder {
                 let known = present.first {
                     $0.address == floating.address && $0.interface == index
                 }
+                // A network that has gone may return, so the address must not become its primary one.
+                let last = held.first { $0.address.address == floating.address }
+                let prefix = known?.prefix ?? max(place.prefix, last?.address.prefix ?? 0)
                 let address = InterfaceAddress(
-                    floating.address, prefix: known?.prefix ?? place.prefix, on: index,
-                    isPermanent: false)
+                    floating.address, prefix: prefix, on: index, isPermanent: false)
                 try add(address, to: place.interface)
-                added.append((address, place.interface))
+                if place.prefix < prefix {
+                    // This fails while the interface is down, which the daemon reports.
+                    try? routing.addRoute(
+                        from: address, prefix: place.prefix, forSeconds: GuardPlan.addressLifetime)
+                }
+                added.append((address, place))
                 // The neighbours have heard nothing if the interface had no carrier.
-                isNew = isNew || known == nil || !held.contains { $0.1 == place.interface }
+                isNew = isNew || known == nil || last?.place.interface != place.interface
             }
         } catch {
             return .addressRefused("\(error)")
@@ -73,7 +98,8 @@ package final class AddressHolder {
 
     /// Announces the addresses; a failure counts as a lost frame.
     package func announce() {
-        for (held, interface) in held {
+        for (held, place) in held {
+            let interface = place.interface
             guard let own = interface.hardwareAddress else { continue }
             let frame = NeighbourFrames(about: held.address, from: own)
                 .announcement(isRouter: held.address.family == .ipv6 && interface.forwardsIPv6)

@@ -8,6 +8,9 @@ package struct NetworkInterface: Hashable, Sendable {
     package let isUp: Bool
     package let hasCarrier: Bool
 
+    /// How often the carrier has come or gone, which reveals a loss between two looks.
+    let carrierChanges: UInt32
+
     /// Its Ethernet address; `nil` if its link has no neighbours to tell, as with a tunnel.
     package let hardwareAddress: [UInt8]?
 }

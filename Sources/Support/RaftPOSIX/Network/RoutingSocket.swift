@@ -11,16 +11,18 @@ package final class RoutingSocket {
     /// The kinds of messages: `NLMSG_ERROR`, `NLMSG_DONE`, and those that begin with `RTM_`.
     private enum Kind: UInt16 {
         case outcome = 2, done = 3
-        case getLink = 18, newAddress = 20, deleteAddress = 21, getAddress = 22
+        case getLink = 18, newAddress = 20, deleteAddress = 21, getAddress = 22, newRoute = 24
     }
 
     /// `NLM_F_REQUEST` with `NLM_F_ACK`, with `NLM_F_DUMP`, or with `NLM_F_CREATE | NLM_F_REPLACE`.
     private enum Mode: UInt16 { case single = 0x005, all = 0x301, upsert = 0x505 }
 
-    /// The attributes of an address (`IFA_`) and of a link (`IFLA_`).
+    /// The attributes of an address (`IFA_`), of a link (`IFLA_`) and of a route (`RTA_`).
     private enum Attribute {
         static let address: UInt16 = 1, local: UInt16 = 2, lifetimes: UInt16 = 6
-        static let hardwareAddress: UInt16 = 1, name: UInt16 = 3
+        static let hardwareAddress: UInt16 = 1, name: UInt16 = 3, carrierChanges: UInt16 = 35
+        static let destination: UInt16 = 1, interface: UInt16 = 4, metric: UInt16 = 6
+        static let source: UInt16 = 7, expiry: UInt16 = 23
     }
 
     /// The flags `IFA_F_NODAD` and `IFA_F_PERMANENT` of an address.
@@ -71,6 +73,7 @@ package final class RoutingSocket {
             index: body.number(at: 4),
             name: String(systemBytes: attributes.attribute(Attribute.name)?.dropLast() ?? []),
             isUp: flags & up != 0, hasCarrier: flags & lowerUp != 0,
+            carrierChanges: attributes.attribute(Attribute.carrierChanges)?.number(at: 0) ?? 0,
             hardwareAddress: isEthernet
                 ? attributes.attribute(Attribute.hardwareAddress).map(Array.init) : nil)
     }
@@ -83,6 +86,28 @@ package final class RoutingSocket {
         let lifetimes = [isIPv6 ? 0 : lifetime, lifetime, 0, 0].flatMap(\.hostOrder)
         let body = Self.body(of: address, flags: isIPv6 ? Self.withoutDetection : 0)
         _ = try request(.newAddress, .upsert, body + Self.attribute(Attribute.lifetimes, lifetimes))
+    }
+
+    /// Adds a route to the network around an address, or renews it; other routes there go first.
+    ///
+    /// The kernel removes an IPv4 route with the address, and an IPv6 route after this many seconds.
+    package func addRoute(
+        from address: InterfaceAddress, prefix: Int, forSeconds lifetime: UInt32
+    ) throws(SystemError) {
+        let (family, bytes) = (address.address.family, address.address.hostBytes)
+        let network = bytes.enumerated().map { $1 & ~(UInt8.max >> max(0, prefix - $0 * 8)) }
+        // With a metric of its own, the route does not replace that of another address.
+        let metric = bytes.suffix(3).reduce(0x7F as UInt32) { $0 << 8 | UInt32($1) }
+        // `RT_TABLE_MAIN`, `RTPROT_STATIC`, `RT_SCOPE_LINK` and `RTN_UNICAST`.
+        let header: [UInt8] = [
+            UInt8(family.number), UInt8(prefix), 0, 0, 254, 4, 253, 1, 0, 0, 0, 0,
+        ]
+        let attributes = [
+            (Attribute.destination, network), (Attribute.interface, address.interface.hostOrder),
+            (Attribute.metric, metric.hostOrder),
+            family == .ipv4 ? (Attribute.source, bytes) : (Attribute.expiry, lifetime.hostOrder),
+        ]
+        _ = try request(.newRoute, .upsert, header + attributes.flatMap(Self.attribute))
     }
 
     /// Removes an address, unless it is gone already.
@@ -153,8 +178,10 @@ package final class InterfaceWatch {
     }
 
     /// Forgets the changes so far, or a few dozen of them; an overflow is one more change.
-    package func reset() {
-        for _ in 0..<64 where (try? owner.read(maximumBytes: 16)) == .wouldBlock { return }
+    ///
+    /// - Returns: Whether there was a change.
+    @discardableResult package func reset() -> Bool {
+        (0..<64).first { _ in (try? owner.read(maximumBytes: 16)) == .wouldBlock } != 0
     }
 }
 
