@@ -23,6 +23,12 @@ extension Preflight {
                 checklist.add(
                     .bad, "\(name): \(error); correct it, or write ADDRESS/PREFIX%INTERFACE")
             }
+            guard floating.isHere, !floating.isLeasedHere else { continue }
+            checklist.add(
+                .doubtful,
+                "this machine has \(floating.host) already, and raftd takes it over; on every "
+                    + "machine, stop keepalived or whatever adds it, and remove it from the "
+                    + "network's configuration")
         }
     }
 

@@ -1,5 +1,6 @@
 import Raft
 import RaftGuard
+import RaftWire
 import Testing
 
 @testable import RaftServer
@@ -42,6 +43,24 @@ struct NetworkTests {
         #expect(rig.server.deadline <= rig.now + .milliseconds(1))
         rig.pass(.milliseconds(1))
         #expect(isStopping)
+    }
+
+    @Test("an address is stray when the kernel has had it for a second without the guard")
+    mutating func stray() {
+        rig.take(.addressChanged(isPresent: true))
+        rig.leadOn(for: .seconds(2))
+        #expect(rig.state()?.command?.hasStrayAddress == false)
+        rig.take(.guardReport(.address(isHeld: false)))
+        #expect(rig.state()?.command?.hasStrayAddress == false)
+        rig.leadOn(for: .seconds(1))
+        #expect(rig.state()?.command?.hasStrayAddress == true)
+        #expect(rig.state()?.command?.holdsAddresses == true)
+        #expect(rig.metric("raft_floating_ip_held") == "1")
+        rig.take(.addressChanged(isPresent: false))
+        #expect(rig.state()?.command?.holdsAddresses == false)
+        // In a hand-over, the kernel can report before the guard does.
+        rig.take(.addressChanged(isPresent: true))
+        #expect(rig.state()?.command?.hasStrayAddress == false)
     }
 
     @Test("a problem counts at once when the machine no longer has the address")

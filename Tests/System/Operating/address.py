@@ -176,6 +176,20 @@ def is_reported(watch, cluster):
     wait(lambda: f"{ADDRESS}/32" in ip(only_holder(watch), "address"), "it is added as /32")
 
 
+def reports_strays(watch, cluster):
+    def strays():
+        return [id for id, state in states(cluster).items() if state.get("strayFloatingIP")]
+
+    follower = only_holder(watch) % len(IDS) + 1
+    ip(follower, f"address add {ADDRESS6}/128 dev lo")
+    wait(lambda: strays() == [follower], "a follower reports an address from another program")
+    said = subprocess.run([*cluster.prefix(follower), cluster.raftd, "--check", "--id", str(follower), *cluster.flags],
+                          cwd=cluster.directory, stdout=subprocess.PIPE, text=True, check=False).stdout
+    check(f"has {ADDRESS6} already, and raftd takes it over" in said, said)
+    ip(follower, f"address delete {ADDRESS6}/128 dev lo")
+    wait(lambda: not strays(), "the report ends with the address")
+
+
 def announces_ipv6(watch, cluster):
     """A neighbour that does not ask learns the new host of the IPv6 address."""
     old = only_holder(watch)
@@ -275,6 +289,7 @@ def inside(raftd, raftctl):
             cluster.launch()
             settles(cluster)
             is_reported(watch, cluster)
+            reports_strays(watch, cluster)
             cluster.start_peer(fails_over(watch, service, cluster.kill, "kill -9"))
             settles(cluster)
             network.mend(fails_over(watch, service, network.cut, "the cable is pulled"))

@@ -84,6 +84,9 @@ package struct CommandReport: Hashable, Sendable {
     /// Whether the peer's machine has the floating addresses.
     package var holdsAddresses = false
 
+    /// Whether the machine has a floating address that its guard does not hold.
+    package var hasStrayAddress = false
+
     /// Whether the peer does not lead, because its machine could not serve at the floating addresses.
     package var isUnfit = false
 
@@ -132,6 +135,7 @@ extension CommandReport: WireObject {
         lacksGate = try fields.flagIfPresent("lacksGate")
         addresses = try fields.textIfPresent("ips")
         holdsAddresses = try fields.flagIfPresent("hasIPs")
+        hasStrayAddress = try fields.flagIfPresent("strayIP")
         isUnfit = try fields.flagIfPresent("unfit")
         failing = try fields.textIfPresent("failing").flatMap(Fitness.Reason.init)
         standby = try fields.textIfPresent("standby").flatMap(Standby.init)
@@ -155,6 +159,7 @@ extension CommandReport: WireObject {
         fields.writeIfSet(lacksGate, "lacksGate")
         fields.writeIfPresent(addresses, "ips")
         fields.writeIfSet(holdsAddresses, "hasIPs")
+        fields.writeIfSet(hasStrayAddress, "strayIP")
         fields.writeIfSet(isUnfit, "unfit")
         fields.writeIfPresent(failing?.rawValue, "failing")
         fields.writeIfPresent(standby?.rawValue, "standby")

@@ -75,6 +75,8 @@ extension Raftctl {
               true if it does not lead because it lacks their interface, network or carrier
             failing
               in command: why the peer comes late as a leader: run, start, check, stuck or network
+            strayFloatingIP
+              in command: true if another program has given this machine a floating address
             lacksGate, mayEscape
               in command: true if a unit has lost its drop-in; if raftd has CAP_SETUID without
               CAP_KILL

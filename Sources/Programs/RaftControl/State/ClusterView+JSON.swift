@@ -126,6 +126,7 @@ extension CommandReport {
             json.write(holdsAddresses, "holdsFloatingIPs")
         }
         if let failing { json.write(failing.rawValue, "failing") }
+        if hasStrayAddress { json.write(true, "strayFloatingIP") }
         if isUnfit { json.write(true, "unfit") }
     }
 }

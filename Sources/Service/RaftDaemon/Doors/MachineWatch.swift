@@ -3,11 +3,12 @@ internal import Raft
 internal import RaftResources
 internal import RaftService
 
-/// Tells the server whether this machine could serve at the floating addresses.
+/// Tells the server whether this machine could serve at the floating addresses, and has one of them.
 struct NetworkWatch {
     private let addresses: [FloatingAddress]
     private let changes: InterfaceWatch?
     private var problem: String?
+    private var isPresent = false
 
     /// Watches nothing.
     init() { (addresses, changes) = ([], nil) }
@@ -23,10 +24,11 @@ struct NetworkWatch {
     /// Looks at the interfaces, and returns the news.
     mutating func look() -> [ServiceInput] {
         changes?.reset()
-        let found = addresses.compactMap(\.problem).first
-        guard found != problem else { return [] }
-        problem = found
-        return [.networkChanged(problem: found)]
+        let before = self
+        problem = addresses.compactMap(\.problem).first
+        isPresent = addresses.contains(where: \.isHere)
+        return (problem == before.problem ? [] : [.networkChanged(problem: problem)])
+            + (isPresent == before.isPresent ? [] : [.addressChanged(isPresent: isPresent)])
     }
 }
 

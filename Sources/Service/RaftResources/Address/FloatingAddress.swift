@@ -72,6 +72,9 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
         do { return try place().problem } catch { return "\(error)" }
     }
 
+    /// Whether this machine has the address, on any interface and from any program.
+    package var isHere: Bool { present.contains { $0.address == address } }
+
     /// Whether this machine has the address with a lifetime, as from another `raftd` or from DHCP.
     package var isLeasedHere: Bool { present.contains { $0.address == address && !$0.isPermanent } }
 

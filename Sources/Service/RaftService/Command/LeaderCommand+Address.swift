@@ -10,6 +10,9 @@ extension LeaderCommand {
         let until: Instant
     }
 
+    /// How long the kernel and the guard can disagree in a hand-over, because they report separately.
+    private static let strayPatience = Duration.seconds(1)
+
     /// Notes whether the interfaces allow this machine to serve at the addresses.
     ///
     /// While this machine has the addresses, a problem counts only if it lasts: a carrier may blink.
@@ -27,14 +30,16 @@ extension LeaderCommand {
     mutating func noteAddress(isHeld: Bool, _ turn: inout ServiceTurn) {
         guard isHeld != holdsAddress else { return }
         holdsAddress = isHeld
+        if addressSeen != nil { addressSeen = turn.now }
         let addresses = settings.addresses.joined(separator: ", ")
         turn.note(isHeld ? .addressAdded(addresses) : .addressRemoved(addresses))
     }
 
-    func addAddresses(to report: inout CommandReport) {
+    func addAddresses(to report: inout CommandReport, at now: Instant) {
         guard settings.plan.holdsAddress else { return }
         report.addresses = CommandReport.summary(ofAddresses: settings.addresses)
-        report.holdsAddresses = holdsAddress
+        report.hasStrayAddress = !holdsAddress && now >= (addressSeen ?? now) + Self.strayPatience
+        report.holdsAddresses = holdsAddress || report.hasStrayAddress
         guard let networkProblem else { return }
         (report.isUnfit, report.reason) = (true, networkProblem)
         if run == nil { report.state = .cannotStart }
@@ -44,7 +49,7 @@ extension LeaderCommand {
         guard settings.plan.holdsAddress else { return }
         text.gauge(
             "raft_floating_ip_held", "Whether this machine has the floating addresses.",
-            holdsAddress ? "1" : "0")
+            holdsAddress || addressSeen != nil ? "1" : "0")
         text.gauge(
             "raft_floating_ip_usable",
             "Whether this machine has the interface, the network and the carrier for them.",

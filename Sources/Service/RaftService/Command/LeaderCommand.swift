@@ -32,6 +32,8 @@ struct LeaderCommand: Hashable, Sendable {
     var holdsAddress = false
     /// The check of `--check-on all`; `nil` unless the guard has the order to run it.
     var machineCheck: MachineCheck?
+    /// When the kernel got one of the addresses, or the guard last let go; `nil` if it has none.
+    var addressSeen: Instant?
     /// Whether a unit could start without the lease.
     var lacksGate = false
     /// When this peer may next hand over because it has no socket.
@@ -236,7 +238,7 @@ extension LeaderCommand {
         }
         report.failing = node.fitness.reason
         addMachineCheck(to: &report)
-        addAddresses(to: &report)
+        addAddresses(to: &report, at: now)
         return report
     }
 

@@ -46,6 +46,9 @@ package enum ServiceInput: Hashable, Sendable {
     /// Why this machine could not serve at the floating addresses; `nil` if it can again.
     case networkChanged(problem: String?)
 
+    /// Whether the kernel has any of the floating addresses, whichever program has added it.
+    case addressChanged(isPresent: Bool)
+
     /// A unit has lost the drop-in that keeps it from starting without the lease, or has it again.
     case gateChanged(isLost: Bool)
 

@@ -133,6 +133,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         case .socketFailed(let reason): command?.noteSocket(problem: reason, &turn)
         case .socketRestored: command?.noteSocket(problem: nil, &turn)
         case .networkChanged(let problem): command?.noteNetwork(problem: problem, &turn)
+        case .addressChanged(let isPresent): command?.addressSeen = isPresent ? turn.now : nil
         case .gateChanged(let isLost): command?.lacksGate = isLost
         case .hookEnded: notifier?.end()
         case .hookFailed(let reason):
