@@ -39,7 +39,7 @@ class Walk:
 
     def __init__(self, place, package):
         # several.py types its own section, and no Kubernetes runs here.
-        self.manual = Manual(lambda page, title: page != "Start.md" and title not in (
+        self.manual = Manual(lambda page, title: page not in ("Start.md", "ComingFrom.md") and title not in (
             "Run a job once a night", "Run several services", "Kubernetes"))
         self.place, self.package = place, package
         self.file = json.loads(self.manual.block("Start the cluster", "json"))
