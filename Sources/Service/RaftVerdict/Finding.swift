@@ -6,7 +6,7 @@ package struct Finding: Hashable, Sendable {
     package enum Code: String, CaseIterable, Sendable {
         case twoHistories, secondCluster, twoLeaders, termsExhausted, nothingToJoin, disksMissing
         case noEligiblePeer, noMajority, noLeader, gateLost, leaderLacksCommand, serviceFails
-        case leaderWarming, serviceNotRunning
+        case leaderWarming, serviceNotRunning, strayAddress
 
         case badFile, reloadRefused, otherTiming, awaitsReload, otherMembers, unreachable
         case otherAddress, outdated, logDamaged, diskReadOnly, diskUnwritable, diskHung, diskFull
@@ -63,7 +63,7 @@ extension Finding.Code {
         switch self {
         case .twoHistories, .secondCluster, .twoLeaders, .termsExhausted, .nothingToJoin,
             .disksMissing, .noEligiblePeer, .noMajority, .noLeader, .gateLost, .leaderLacksCommand,
-            .serviceFails, .leaderWarming, .serviceNotRunning:
+            .serviceFails, .leaderWarming, .serviceNotRunning, .strayAddress:
             (.outage, true)
         case .badFile, .reloadRefused, .otherTiming, .awaitsReload, .otherMembers, .unreachable,
             .otherAddress, .outdated, .logDamaged, .diskReadOnly, .diskUnwritable, .diskHung,

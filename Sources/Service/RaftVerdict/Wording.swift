@@ -56,6 +56,11 @@ extension Verdict {
         case .noEligiblePeer: view.whyNoPeerWouldLead
         case .noMajority: (view.howFewAnswer, view.howToGetMajority(from: ids))
         case .noLeader: view.disagreement
+        case .strayAddress:
+            (
+                "another program has put a floating address (\(detail)) on \(names)",
+                "stop keepalived or whatever adds it there, and remove it with ip address delete"
+            )
         case .gateLost:
             (
                 "\(names) \(have) lost the gate of a unit, which may run twice",

@@ -10,12 +10,15 @@ import Testing
 @Suite("What raftctl says of a floating address")
 struct AddressViewTests {
     /// Three peers with these addresses; the first leads, and the last `unfit` have no carrier.
-    private func view(_ addresses: [String?], unfit: Int = 0) throws -> ClusterView {
+    private func view(_ addresses: [String?], unfit: Int = 0, stray: Int? = nil) throws
+        -> ClusterView
+    {
         try changedView { reports in
             reports[0].holdsLease = true
             for (index, address) in addresses.enumerated() {
                 var command = CommandReport(state: index == 0 ? .running : .idle, since: .zero)
                 (command.addresses, command.holdsAddresses) = (address, index == 0)
+                command.hasStrayAddress = index + 1 == stray
                 if index >= addresses.count - unfit {
                     (command.state, command.isUnfit) = (.cannotStart, true)
                     command.reason = "eth0 has no carrier"
@@ -41,6 +44,13 @@ struct AddressViewTests {
         #expect(
             view.verdict.description.contains("differ (10.0.1.99 on peers 1 and 3; none on peer 2)")
         )
+    }
+
+    @Test("an address that another program has added fails the check")
+    func stray() throws {
+        let verdict = try view(same, stray: 3).verdict
+        #expect(!verdict.passesCheck)
+        #expect(verdict.description.contains("has put a floating address (10.0.1.99) on peer 3"))
     }
 
     @Test("a follower without a carrier is a warning, and a fault if no other peer could lead")

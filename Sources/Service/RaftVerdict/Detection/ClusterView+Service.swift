@@ -39,6 +39,9 @@ extension ClusterView {
         let differ = Finding(
             .addressesDiffer, groups.flatMap(\.peers), detail: all.joined(separator: "; "))
         return unfit.map { $0.asFault(if: successors.isEmpty) } + (groups.count > 1 ? [differ] : [])
+            + find(
+                .strayAddress,
+                by: { $0.command.flatMap { $0.hasStrayAddress ? $0.addresses : nil } })
     }
 
     /// Whether a peer is a member, and no witness.
