@@ -27,14 +27,14 @@ struct DistantFollowerTests {
     }
 
     @Test(
-        "a far follower is reported after two round trips, until it is near or silent",
+        "a far follower is reported at its first reply, until it is near or silent",
         arguments: [200, 900])
     func far(roundTrip: Int) throws {
         var rig = Rig()
         rig.lead([2])
         let times = lead(&rig, for: 4_000) { $0 + roundTrip }
         let first = try #require(times.first)
-        #expect(first <= 2 * (roundTrip + 110))
+        #expect(first <= roundTrip + 110)
         #expect(times == Array(stride(from: first, to: 4_000, by: 10)))
         #expect(rig.state()?.fittingTimeout == .milliseconds(3 * (100 + roundTrip)))
         var silent = rig
@@ -44,10 +44,10 @@ struct DistantFollowerTests {
         #expect(rig.state()?.distant == [])
     }
 
-    @Test("a pause does not make a follower distant, even before its first reply")
+    @Test("a pause does not make a follower distant")
     func pause() {
         var rig = Rig()
-        rig.lead([2])
+        rig.lead()
         #expect(lead(&rig, for: 3_000) { max($0, 2_000) } == [])
     }
 

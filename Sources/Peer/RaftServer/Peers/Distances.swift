@@ -7,8 +7,8 @@ internal import RaftWire
 /// counts once, however many replies it delays.
 struct Distances: Hashable, Sendable {
     private struct Distance: Hashable {
-        /// How many more late replies make the follower distant: few if it was never in time.
-        var credit = 2
+        /// How many more late replies make the follower distant: one if it was never in time.
+        var credit = 1
         var counted = Instant.zero
         var roundTrip = Duration.zero
     }

@@ -82,11 +82,16 @@ extension CommandContext {
                 "--ready is about the whole cluster, so it excludes \(other.name)")
         }
         let client = try connect()
+        func examine(until limit: Instant) throws -> ClusterView {
+            try client.examine(until: limit, patience: timeout, isGood: \.verdict.isReady).view
+        }
         var view: ClusterView
         // A good view can age in the moment between the end of an examination and its result.
         repeat {
-            (view, _) = try client.examine(
-                until: deadline, patience: timeout, isGood: \.verdict.isReady)
+            view = try examine(until: deadline)
+            guard view.verdict.isReady else { continue }
+            // The leader knows how far away a new follower is only when its first reply arrives.
+            view = try examine(until: max(deadline, .now + .milliseconds(500)))
         } while !view.verdict.isReady && Instant.now < deadline
         guard view.verdict.isReady, let leadership = view.agreement.leadership else {
             try client.addWait(to: &view, until: .now + .milliseconds(500))
