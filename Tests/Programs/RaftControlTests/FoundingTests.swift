@@ -136,6 +136,10 @@ struct FoundingTests {
             report.command = command
             return FirstStart(report)
         }
+        var failing = CommandReport(state: .failingCheck, since: .zero)
+        #expect(start(failing) == .pending)
+        failing.failing = .check
+        #expect(start(failing) == .failed("fails its check"))
         #expect(start(nil) == .pending)
         #expect(start(.init(state: .starting, since: .seconds(9))) == .pending)
         #expect(start(.init(state: .running, since: .milliseconds(499))) == .pending)

@@ -126,7 +126,9 @@ enum FirstStart: Equatable {
             self = report.holdsLease ? .done : .pending
             return
         }
-        if command.exits > 0 || command.state == .cannotStart {
+        // With `--check-on all`, a failing check ends no run.
+        let failsCheck = command.failing == .check && command.state == .failingCheck
+        if failsCheck || command.exits > 0 || command.state == .cannotStart {
             let status = command.lastStatus.map { " with status \($0)" } ?? ""
             self = .failed(command.trouble ?? "exited\(status)")
         } else {
