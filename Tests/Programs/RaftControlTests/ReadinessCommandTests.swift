@@ -81,6 +81,17 @@ struct ReadinessCommandTests {
         #expect((view.obstacleToService(without: [NodeID(2)]) == nil) == mayGo)
     }
 
+    @Test("drain --all does not rely on a peer that still counts as failing")
+    func failing() throws {
+        let view = try servingView {
+            $0[0].command?.since = .seconds(3)
+            $0[0].command?.failing = .run
+            for index in 1...2 { $0[index].command?.failing = .check }
+        }
+        #expect(view.obstacleToService(without: [NodeID(2)]) != nil)
+        #expect(view.obstacle(toDraining: [NodeID(1)])?.code == .checkFails)
+    }
+
     @Test("wait --ready tells people on standard error what is ready")
     func sentence() throws {
         try with { peers in

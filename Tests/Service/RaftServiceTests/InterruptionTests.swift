@@ -13,14 +13,14 @@ struct InterruptionTests {
     @Test("a lapse is counted, and reported for an hour with a timeout that survives it")
     func counted() {
         var rig = Rig.running()
-        rig.leadOn(for: .milliseconds(350), [])
+        rig.leadOn(for: .milliseconds(250), [])
         rig.take(.commandEnded(143, .lease))
         #expect(rig.state()?.command?.interruptions == 1)
         #expect(rig.state()?.command?.sparingTimeout == nil)
         rig.leadOn(for: .milliseconds(200))
         let report = rig.server.state(at: rig.now + .seconds(3_590)).command
         #expect(report?.interruptions == 1)
-        #expect(report?.sparingTimeout == .seconds(1))
+        #expect(report?.sparingTimeout == .milliseconds(800))
         rig.pass(.seconds(3_600))
         #expect(rig.state()?.command?.interruptions == nil)
         #expect(rig.metric(metric) == "1")

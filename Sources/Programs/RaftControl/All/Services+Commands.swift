@@ -142,8 +142,16 @@ extension CommandContext {
     private func awaitService(without ids: [NodeID], _ client: ClusterClient) throws -> ClusterView
     {
         let limit = Instant.now + waitingByDefault(.seconds(30)).timeout + CommandReport.trial
+        var firstExits: [NodeID: UInt64] = [:]
         while true {
             let view = try client.view(until: .now + .milliseconds(500)) { $0.isComplete }
+            // After two failures on one peer, all have had their turn, or the service does not move.
+            for peer in view.reports {
+                guard let exits = peer.command?.exits else { continue }
+                let first = firstExits[peer.id] ?? exits
+                firstExits[peer.id] = first
+                if exits >= first + 2, peer.isLeader { return view }
+            }
             guard view.obstacleToService(without: ids) != nil, !view.failsEverywhere, .now < limit
             else { return view }
             Poll.pause(for: .milliseconds(100))

@@ -28,7 +28,9 @@ extension ClusterView {
         if let doubt = verdict.first(of: doubts, about: leader.id) {
             return verdict.sentence(for: doubt).cause
         }
-        guard let command = leader.command, command.since < CommandReport.trial else { return nil }
+        guard let command = leader.command,
+            command.since < CommandReport.trial || command.failing != nil
+        else { return nil }
         return "the service has only just started on \(machines.names([leader.id]))"
     }
 

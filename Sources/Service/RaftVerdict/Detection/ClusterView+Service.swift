@@ -98,6 +98,10 @@ extension ClusterView {
         if let cut = cutPath(afterLossOf: ids) { return cut }
         guard let leader = leaderReport, ids.contains(leader.id) else { return nil }
         let drained = changingReports { if ids.contains($0.id) { $0.isDrained = true } }
+        let spares = drained.successors
+        if !spares.isEmpty, spares.allSatisfy(\.failsCheck) {
+            return Finding(.checkFails, spares.map(\.id))
+        }
         // The leader hands over even to a follower that is catching up, if there is no other.
         return drained.withoutSuccessor.first
             ?? drained.changingReports { $0.catchUp = nil }.withoutSuccessor.first
