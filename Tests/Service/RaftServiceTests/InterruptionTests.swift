@@ -17,10 +17,11 @@ struct InterruptionTests {
         rig.take(.commandEnded(143, .lease))
         #expect(rig.state()?.command?.interruptions == 1)
         #expect(rig.state()?.command?.sparingTimeout == nil)
-        rig.leadOn(for: .milliseconds(200))
+        // The leader tries to hand over in vain, and is elected again after about 0.6 s of silence.
+        rig.leadOn(for: .seconds(1))
         let report = rig.server.state(at: rig.now + .seconds(3_590)).command
         #expect(report?.interruptions == 1)
-        #expect(report?.sparingTimeout == .milliseconds(800))
+        #expect(report?.sparingTimeout == .milliseconds(1_300))
         rig.pass(.seconds(3_600))
         #expect(rig.state()?.command?.interruptions == nil)
         #expect(rig.metric(metric) == "1")
