@@ -38,7 +38,7 @@ extension RealProcesses {
             #expect(try run("get", "a").output == "2")
             try cluster.wait(for: "diskHung", by: leadership.leader)
             let check = try run("check")
-            #expect(check.exit == .status(1) && check.output.contains("a write to its disk hangs"))
+            #expect(check.exit == .status(1) && check.output.contains(" hangs: see dmesg there"))
             #expect(
                 try run("metrics").output.contains(
                     #"raft_disk_hung{cluster="test",peer="\#(leadership.leader)"} 1"#))
