@@ -36,7 +36,7 @@ package struct Finding: Hashable, Sendable {
     package let code: Code
     package let peers: [NodeID]
 
-    /// What a peer or a file says about it, for the sentence only.
+    /// Text that the sentence quotes, such as the reason for a refused reload.
     let detail: String
 
     /// That of its code, unless a consequence is worse.

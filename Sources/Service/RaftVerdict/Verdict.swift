@@ -55,7 +55,7 @@ package struct Verdict: Sendable {
 
 // The verdict in one line.
 extension Verdict: CustomStringConvertible {
-    /// The leader and how many more peers the cluster can lose; then the worst finding.
+    /// One line with the leader, the number of spare peers, and the worst finding.
     package var summary: String {
         // The outlook says what a missing spare would.
         let cause = worst.flatMap { $0.code == .noSpare ? nil : sentence(for: $0).cause }

@@ -5,7 +5,7 @@ internal import RaftWire
 
 // The sentences that depend on more than the peers of their finding.
 extension ClusterView {
-    /// How many more peers the cluster can lose, and why if more voters than leaders are left.
+    /// The number of spare peers in words, with the reason if too few of them would lead.
     package var outlook: String {
         let words =
             spare > 0

@@ -7,7 +7,7 @@ internal import RaftWire
 /// counts once, however many replies it delays.
 struct Distances: Hashable, Sendable {
     private struct Distance: Hashable {
-        /// How many more late replies make the follower distant: one if it was never in time.
+        /// The follower is distant at zero; a late reply subtracts one, and a timely one resets it.
         var credit = 1
         var counted = Instant.zero
         var roundTrip = Duration.zero

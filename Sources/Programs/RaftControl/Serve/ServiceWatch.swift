@@ -32,7 +32,7 @@ struct ServiceWatch {
             view.leaderReport.map { withLeader($0, verdict, at: now) }
             ?? withoutLeader(verdict, at: now)
         if isMoving(verdict, at: now) { headline.tone = .unknown }
-        // During a failover, the headline says all about the service.
+        // A normal failover is no alarm, so nothing below the headline is red either.
         func tone(_ colour: Colour) -> Tone { colour == .bad ? headline.tone : colour.tone }
         headline.findings = verdict.findings.map { finding in
             let (cause, remedy) = verdict.sentence(for: finding)
