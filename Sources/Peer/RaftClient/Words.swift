@@ -19,10 +19,3 @@ extension Duration {
 package func counted(_ count: some BinaryInteger, _ noun: String) -> String {
     "\(count) \(noun)\(count == 1 ? "" : "s")"
 }
-
-extension [NodeID] {
-    /// A sentence about these peers, with the verb for one or for several; `nil` if there are none.
-    package func sentence(_ one: String, _ several: String, _ rest: String) -> String? {
-        isEmpty ? nil : "\(asPeers) \(count == 1 ? one : several) \(rest)"
-    }
-}

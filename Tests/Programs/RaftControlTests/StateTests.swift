@@ -134,8 +134,15 @@ struct StateTests {
     func diskFault(_ fault: DiskFault) throws {
         let view = try changedView { $0[1].diskFault = fault }
         let lines = view.table(Paint(isOn: false))
-        #expect(lines[2].contains("follower, "))
-        #expect(lines.count == 7 && lines[5].hasPrefix("✗ peer 2 "))
+        let (label, cause) =
+            switch fault {
+            case .readOnly: ("disk read-only", "has a read-only disk")
+            case .unwritable: ("cannot write", "cannot write to the data directory")
+            case .rewritten: ("files rewritten", "lost data files recently and wrote them anew")
+            case .damaged: ("log damaged", "has a damaged log")
+            }
+        #expect(lines[2].contains("follower, \(label)"))
+        #expect(lines.count == 7 && lines[5].hasPrefix("✗ peer 2 \(cause): "))
         #expect(view.json.contains(#""diskFault":"\#(fault.rawValue)""#))
         #expect(view.verdict.severity == .fault)
     }

@@ -119,9 +119,8 @@ extension StartPage {
 
 extension Headline.Remark {
     fileprivate func html(about service: String) -> String {
-        let step = remedy.map { ": \($0.inHTML)" } ?? ""
-        return #"<li data-tone="\#(tone.rawValue)"><b>\#(service.inHTML): \#(cause.inHTML)</b>"#
-            + "\(step).</li>"
+        #"<li data-tone="\#(tone.rawValue)"><b>\#(service.inHTML): \#(cause.inHTML)</b>"#
+            + ": \(remedy.inHTML).</li>"
     }
 }
 

@@ -6,10 +6,10 @@ struct Headline: Equatable {
     /// A finding, and the operator's next step.
     struct Remark: Equatable {
         let cause: String
-        var remedy: String?
+        let remedy: String
         let tone: Tone
 
-        var text: String { remedy.map { "\(cause): \($0)" } ?? cause }
+        var text: String { "\(cause): \(remedy)" }
     }
 
     /// What one machine does for the service, in a word or two.
@@ -46,7 +46,7 @@ struct Headline: Equatable {
         }
         let findings = JSONWriter.lines(findings) { finding, json in
             json.write(finding.cause, "cause")
-            json.write(finding.remedy ?? "", "remedy")
+            json.write(finding.remedy, "remedy")
             json.write(finding.tone.rawValue, "tone")
         }
         let places = JSONWriter.lines(places) { place, json in
