@@ -260,7 +260,8 @@ def power_cut(start):
 
 def reboot_a_follower(start):
     host = start.follower()
-    check(host.type("systemctl is-enabled nginx").strip() == "enabled", "nginx is enabled")
+    check(host.type("systemctl is-enabled nginx", status=1).strip() == "disabled", "nginx is disabled")
+    host.type("systemctl enable nginx")
     host.shut_down()
     host.switch_on()
     host.boot()

@@ -64,7 +64,7 @@ extension Command {
         }
         let reservation = try plan.askOthers(besides: id, isForced: context.arguments.has(.force))
         if !traces.isFounding { for doubt in plan.doubts { context.console.note(doubt) } }
-        var note = SetupNote(unfinished: .founding, service: founding.service.words)
+        var note = SetupNote(unfinished: .founding, service: plan.service.words)
         try machine.write(note)
         try machine.write(
             keys: plan.files.keys ?? "", to: machine.paths.newKey, isForRoot: plan.service.needsRoot

@@ -54,8 +54,9 @@ extension Installation {
         let priority = file.peer(id)?.priority ?? traces.record?[id]?.priority ?? 0
         let plan = try plan(files, file, running: files.service.part(ofPriority: priority))
         let process = try process()
-        let running = process.flatMap(Service.init)
+        let running = process.flatMap(Service.init)?.withRealNames
         var note = SetupNote(taking: invitation)
+        (note.digest, note.service) = (plan.files.digest, plan.files.service.words)
         try write(note)
         if let keys = files.keys, let path = file.keyFile {
             let isForRoot = plan.service.needsRoot && (process == nil || running?.needsRoot == true)

@@ -127,6 +127,8 @@ final class Installation {
                 "the unit does not run in this directory; write the whole path of \(program)",
                 status: .badConfiguration)
         }
+        var (files, service) = (files, service)
+        (files.service, service) = (files.service.withRealNames, service.withRealNames)
         let line = try startLine()
         let doubts = try check(files, service, with: line.program)
         var units = try service.options.units.map { try InstalledUnit($0).name }
@@ -196,7 +198,7 @@ final class Installation {
             keys, to: path, permissions: isForRoot ? 0o600 : 0o640, group: isForRoot ? nil : "raft")
     }
 
-    /// Writes the file and the drop-ins, and enables the peer.
+    /// Writes the file and the drop-ins, and enables the peer instead of the units.
     func install(_ plan: Plan) throws {
         try write(plan.files.configuration, to: paths.configuration)
         let cluster = plan.configuration.cluster
@@ -207,7 +209,18 @@ final class Installation {
         let gates = gatedUnits(of: cluster).map { UnitGate($0, cluster: cluster) }
         try write(plan.service.dropIn(startedLike: plan.line, gates: gates), to: paths.dropIn)
         try systemctl("enable", "--no-reload", paths.unit)
+        for link in plan.units.flatMap({ bootLinks(of: "\($0)") }) { try WholeFile.remove(link) }
         try systemctl("daemon-reload")
+    }
+
+    /// The links that start a unit at a boot.
+    ///
+    /// `systemctl disable` removes more: a linked unit itself, the links of its `Also=` units, and its
+    /// aliases, which other units, drop-ins and invitations can name.
+    func bootLinks(of unit: String) -> [String] {
+        ["wants", "requires", "upholds"]
+            .flatMap { WholeFile.paths(matching: "/etc/systemd/system/*.\($0)") }
+            .map { "\($0)/\(unit)" }.filter(WholeFile.exists)
     }
 
     /// Starts the peer, or starts it again.

@@ -54,6 +54,19 @@ struct Service: Equatable {
 
     static func == (one: Service, other: Service) -> Bool { one.words == other.words }
 
+    /// The service with the real name of each unit, because `systemctl disable` removes an alias.
+    var withRealNames: Service {
+        var words = words
+        for index in stride(from: 1, to: words.count, by: 2) {
+            guard words[index - 1] == Flag.unit.name, let given = UnitName(words[index]) else {
+                break
+            }
+            guard let real = try? InstalledUnit(given).name, real != given else { continue }
+            words[index] = real.description
+        }
+        return (try? Service(words)) ?? self
+    }
+
     /// What a peer with this priority runs of it: a witness runs nothing.
     func part(ofPriority priority: Int) throws(UsageError) -> Service {
         priority == 0 ? try Service([]) : self
