@@ -54,7 +54,7 @@ package struct ClusterFile: Hashable, Sendable {
     }
 
     /// Why this file can never become the membership; `nil` if it can.
-    func mistake(after record: MembershipRecord?) -> String? {
+    package func mistake(after record: MembershipRecord?) -> String? {
         guard peers.contains(where: { $0.priority > 0 }) else {
             return "all peers of the file have priority 0, so none of them could lead"
         }

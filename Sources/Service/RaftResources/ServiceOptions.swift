@@ -31,6 +31,14 @@ package struct ServiceOptions: Hashable, Sendable {
     /// The flags of which every value counts.
     package static let repeatable: [Flag] = [.unit, .floatingAddress]
 
+    /// The file by which `raftctl` tells a run of `raftd` that its unit has another service by now.
+    package static func restartMark(of invocation: String) -> String {
+        "/run/raft/.\(invocation).restart"
+    }
+
+    /// What that peer reports after a reload, beside the keys of the file that need a restart.
+    package static let restartKey = "service"
+
     /// Reads the flags, and the command after `--`.
     ///
     /// - Throws: `UsageError`, which names the first mistake.

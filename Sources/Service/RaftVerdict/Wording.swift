@@ -20,6 +20,8 @@ extension Verdict {
         let (log, dmesg) = ("see the log of raftd there", "see dmesg there")
         let sameCommand = "give raftd the same command there, or priority 0"
         let retry = "correct what the log there names, then try it with raftctl transfer"
+        let spread =
+            "after raftctl update, invite every machine; or copy the newer file, and reload"
         let makeRoom = "make room with raftctl delete --prefix"
         let key = "\"bootstrap\": false"
         return switch finding.code {
@@ -84,7 +86,7 @@ extension Verdict {
         case .awaitsReload:
             (
                 "\(names) \(have) other ids than this machine's cluster.json",
-                "put the newer file on every machine, and reload"
+                spread
             )
         case .otherMembers:
             (
@@ -121,7 +123,7 @@ extension Verdict {
         case .tooFar:
             (
                 "\(names) \(are) too far from the leader to renew its lease in time",
-                Self.advice(view.leaderReport?.fittingTimeout) ?? Observation.advice(nil)
+                advice(view.leaderReport?.fittingTimeout) ?? Observation.advice(nil)
             )
         case .slowRoundTrip: ("the round trip to \(names) is too long for the timing", detail)
         case .noLease: ("the leader does not hold the lease", "if that lasts, check its network")
@@ -130,7 +132,7 @@ extension Verdict {
         case .addressesDiffer:
             (
                 "the floating addresses differ (\(detail))",
-                "give raftd the same --floating-ip everywhere"
+                "give raftd the same --floating-ip everywhere; after raftctl update, invite and restart all"
             )
         case .cleanupFailed: ("the clean-up on \(names) \(detail), and is being repeated", log)
         case .noSuccessor:
@@ -163,7 +165,7 @@ extension Verdict {
         case .otherLayout:
             (
                 "\(names) \(have) a different cluster.json, but the same ids and timing",
-                "put the newer file on every machine, and reload"
+                spread
             )
         case .noVote: ("\(names) may not vote yet", detail.isEmpty ? "wait" : "wait for \(detail)")
         case .catchingUp: ("\(names) \(are) catching up, with \(detail) to go", "wait")
@@ -176,7 +178,7 @@ extension Verdict {
         case .interrupted:
             (
                 "a lapsed lease has ended the service on \(names) \(detail) within an hour",
-                Self.advice(view.reports.compactMap(\.command?.sparingTimeout).max())
+                advice(view.reports.compactMap(\.command?.sparingTimeout).max())
                     ?? "find out why the network or a machine was silent"
             )
         case .successorsDrained, .drained:
@@ -215,10 +217,10 @@ extension Verdict {
         }
     }
 
-    private static func advice(_ shortestTimeout: Duration?) -> String? {
+    private func advice(_ shortestTimeout: Duration?) -> String? {
         shortestTimeout.map {
-            Observation.advice(Timing(shortestTimeout: $0).electionTimeout)
-                + " (see \"Change the timing\" in the manual)"
+            "type raftctl update \(view.cluster) --election-timeout \($0.milliseconds)ms, or "
+                + Observation.advice(Timing(shortestTimeout: $0).electionTimeout)
         }
     }
 }

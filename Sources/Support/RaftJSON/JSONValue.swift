@@ -18,9 +18,17 @@ package enum JSONValue: Hashable, Sendable {
 
     /// The first field with this name; `nil` if there is none, or if this is no object.
     package subscript(name: String) -> JSONValue? {
-        guard case .object(let members) = self else { return nil }
-        return members.first { $0.key == name }?.value
+        get { members.first { $0.key == name }?.value }
+        set {
+            var others = members.filter { $0.key != name }
+            let place = members.firstIndex { $0.key == name } ?? others.count
+            if let newValue { others.insert(Member(key: name, value: newValue), at: place) }
+            self = .object(others)
+        }
     }
+
+    /// The fields; empty if this is no object.
+    package var members: [Member] { if case .object(let members) = self { members } else { [] } }
 
     /// The text; `nil` if this is no string.
     package var text: String? { if case .string(let text) = self { text } else { nil } }

@@ -22,7 +22,7 @@ struct CommandLineTests {
     }
 
     private static let list =
-        "the commands are init, invite, join, leave, "
+        "the commands are init, invite, join, update, leave, "
         + "state, leader, wait, transfer, drain, undrain, members, recover, vouch, watch, "
         + "history, metrics, get, put, delete, keys, export, import, lead, check, serve, keygen, completions"
     private static let usage =

@@ -129,7 +129,10 @@ struct InvitationTests {
         outcome.hasReloaded = true
         #expect(
             outcome.sentences[1].hasPrefix("The change of keyFile and the service needs a restart"))
-        (outcome.restartKeys, outcome.isOverridden) = ([], true)
+        #expect(outcome.sentences[1].contains("the leader last"))
+        outcome.restartKeys = ["electionTimeoutMilliseconds"]
+        #expect(outcome.sentences[1].hasSuffix("raftctl state names the next machine."))
+        (outcome.restartKeys, outcome.isServiceOutdated, outcome.isOverridden) = ([], false, true)
         #expect(!outcome.sentences.contains { $0.contains("restart") })
     }
 }

@@ -99,8 +99,9 @@ struct PrecedenceTests {
         #expect(view.verdict.passesCheck && view.verdict.isReady)
         #expect(
             try placed(view) { "db\($0)" }.texts == [
-                "a lapsed lease has ended the service on db1 4 times within an hour: in cluster.json, "
-                    + #"set "electionTimeoutMilliseconds": [3000, 4500] (see "Change the timing" in the manual)"#
+                "a lapsed lease has ended the service on db1 4 times within an hour: type raftctl "
+                    + "update demo --election-timeout 3000ms, or in cluster.json, "
+                    + #"set "electionTimeoutMilliseconds": [3000, 4500]"#
             ])
     }
 

@@ -11,13 +11,16 @@ extension Flag {
     static let port = Flag("--port", .required("N"), "the UDP port of all peers (default 7001)")
     static let witness = Flag(
         "--witness", .required("MACHINE"), "a machine that votes, and never runs the service")
+    static let prefer = Flag(
+        "--prefer", .required("MACHINE"), "the machine that runs the service whenever it can")
     static let electionTimeout = Flag(
         "--election-timeout", .required("TIME"),
         "how long a leader can be silent before it is replaced, from 200ms to 3333ms (default 3s)")
     fileprivate static let force = Flag("--force", "go on although other machines are silent")
 
     /// The flags of `raftctl` that name a cluster in another way than NAME, or choose a format.
-    static let foreignToSetup: [Flag] = [.configuration, .cluster, .keyFile, .json]
+    static let foreignToSetup = foreignToChange + [.json]
+    static let foreignToChange: [Flag] = [.configuration, .cluster, .keyFile]
 }
 
 extension Command {
@@ -42,7 +45,7 @@ extension Command {
                 It changes nothing and exits with 1 if this machine has the cluster already, or if
                 another machine has the floating address or does not refuse the port.
                 """,
-            flags: [.port, .witness, .electionTimeout, .force] + ServiceOptions.flags,
+            flags: Layout.flags + [.force] + ServiceOptions.flags,
             operands: [.init("NAME"), .init("MACHINE", isRepeated: true)],
             rest: .init("COMMAND ARG...", "run on the leader, as the user raft"),
             excluding: Flag.foreignToSetup,
@@ -84,7 +87,8 @@ extension Command {
                 "\(gate) blocks a unit that is not part of the service; remove the file")
         }
         try context.console.write(
-            lines: [founding.timingInWords, founding.service.checkInWords].compactMap(\.self))
+            lines: [founding.timingInWords, founding.service.checkInWords, founding.move(from: id)]
+                .compactMap(\.self))
         let subject = founding.service.words.isEmpty ? "leads" : "runs the service of"
         try context.console.write(
             lines: ["This machine \(subject) \(founding.name), as peer \(id). Next, type:", ""]
@@ -98,8 +102,6 @@ extension Founding {
     fileprivate func plan(on machine: Installation, _ traces: Traces) throws
         -> (Installation.Plan, NodeID)
     {
-        let file = try ClusterConfiguration(
-            json: configuration.systemBytes, fileName: machine.paths.configuration)
         let id = try machine.ownID(in: file, owner: nil)
         guard file.peer(id)?.priority != 0 else {
             throw CommandError("this machine is a witness; type init on one that runs the service")

@@ -13,8 +13,7 @@ extension Command {
                 the service, for raftctl join. Anybody who reads the invitation has the key, so it is
                 never printed to a terminal.
 
-                To add, remove or replace a machine, edit the file on one machine, reload there, and
-                invite all others again.
+                After raftctl update on one machine, invite all others again.
                 """,
             operands: [.init("NAME")], excluding: Flag.foreignToSetup + [.timeout],
             examples: ["raftctl invite web | ssh db2 raftctl join"])
@@ -32,14 +31,19 @@ extension Command {
 }
 
 extension Installation {
-    fileprivate func invitation() throws -> Invitation {
+    /// The files and the service that this machine has at present.
+    func sharedFiles() throws -> SharedFiles {
         let traces = traces
         if let objection = traces.objectionToInvite { throw CommandError(objection) }
         let file = try ClusterConfiguration.load(paths.configuration)
         if let path = file.keyFile { _ = try KeyFile.load(path) }
-        let files = SharedFiles(
+        return SharedFiles(
             configuration: try text(of: paths.configuration), keys: try file.keyFile.map(text),
             service: try service(in: file, traces))
+    }
+
+    fileprivate func invitation() throws -> Invitation {
+        let (files, traces) = (try sharedFiles(), traces)
         var note = traces.note ?? SetupNote()
         let age = note.issue(files, at: WallClock.millisecondsSince1970)
         if note != traces.note { try write(note) }
@@ -48,7 +52,7 @@ extension Installation {
 
     /// The service of this machine's unit; a witness passes on the service of its own invitation.
     private func service(in file: ClusterConfiguration, _ traces: Traces) throws -> Service {
-        let line = try startLine()
+        let line = try checkedStartLine()
         let elsewhere = [Flag.configuration, .keyFile].first { flag in
             line.own.contains { $0.spelling.hasPrefix(flag.name) }
         }
@@ -72,6 +76,6 @@ extension Installation {
         else { return try Service(known) }
         throw CommandError(
             "this machine has left \(paths.name), or is a witness that does not know the service; "
-                + "invite from another machine")
+                + "type this on another machine")
     }
 }

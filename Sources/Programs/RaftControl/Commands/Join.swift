@@ -3,8 +3,8 @@ internal import RaftAuthentication
 internal import RaftClient
 internal import RaftCommandLine
 internal import RaftConfiguration
+internal import RaftJSON
 internal import RaftPOSIX
-internal import RaftResources
 internal import RaftVerdict
 internal import RaftWire
 
@@ -18,12 +18,14 @@ extension Command {
                 the invitation's command, so trust an invitation like a root shell.
 
                 If this machine has the cluster already, it updates the files, reloads the peer, and says
-                if a change needs a restart. It changes nothing if the invitation is cut, older than the
-                last one, or from another history of the cluster.
+                what it adds and removes, and if that needs a restart. With --json, it prints changed
+                and needsRestart. It changes nothing if the invitation is cut, older than the last one,
+                or from another history of the cluster.
 
                 At the end it says what the cluster still waits for (default --timeout 10s).
                 """,
-            excluding: Flag.foreignToSetup, examples: ["raftctl invite web | ssh db2 raftctl join"])
+            excluding: Flag.foreignToChange, examples: ["raftctl invite web | ssh db2 raftctl join"]
+        )
     ) { given in
         guard !StandardStream.isInputTerminal else {
             throw given.arguments.mistake(
@@ -31,72 +33,50 @@ extension Command {
                     + "raftctl join")
         }
         let invitation = try Invitation(given.standardInput(atMost: Invitation.greatestBytes))
-        try given.console.write(
-            lines: Installation(invitation.name, for: "join").take(invitation).map(\.printable))
-        var context = given.waitingByDefault(.seconds(10)).restarted
+        var context = given.waitingByDefault(.seconds(10))
         context.configurationPath = SetupPaths(name: invitation.name).configuration
-        let waits = try context.awaitCluster().map { "The cluster waits: \($0.printable)." }
-        try context.console.write(lines: waits.isEmpty ? ["The cluster is ready."] : waits)
-        return .done
+        let view = try? context.connect().view(until: .now + .milliseconds(300))
+        let outcome = try Installation(invitation.name, for: "join").take(invitation, view)
+        let done = outcome.sentences.map(\.printable)
+        if !context.isJSON { try context.console.write(lines: done) }
+        let waits = try context.restarted.awaitCluster().map {
+            "The cluster waits: \($0.printable)."
+        }
+        return try context.report(
+            outcome, (context.isJSON ? done : []) + (waits.isEmpty ? [outcome.readiness] : waits))
     }
 }
 
 extension Installation {
-    /// Installs an invitation, starts or reloads the peer, and returns what to tell the operator.
-    fileprivate func take(_ invitation: Invitation) throws -> [String] {
-        let (traces, files) = (traces, invitation.files)
+    /// Installs an invitation, and starts or reloads the peer.
+    fileprivate func take(_ invitation: Invitation, _ view: ClusterView?) throws -> JoinOutcome {
         if let objection = traces.objection(to: invitation) { throw CommandError(objection) }
-        let file = try ClusterConfiguration(
-            json: files.configuration.systemBytes, fileName: paths.configuration)
-        let old = try? ClusterConfiguration.load(paths.configuration)
-        let id = try ownID(in: file, owner: traces.owner)
-        // A peer that the file omits may still lead, and keeps its part until it has left.
-        let priority = file.peer(id)?.priority ?? traces.record?[id]?.priority ?? 0
-        let plan = try plan(files, file, running: files.service.part(ofPriority: priority))
-        let process = try process()
-        let running = process.flatMap(Service.init)?.withRealNames
+        let plan = try plan(invitation.files)
         var note = SetupNote(taking: invitation)
         (note.digest, note.service) = (plan.files.digest, plan.files.service.words)
-        try write(note)
-        if let keys = files.keys, let path = file.keyFile {
-            let isForRoot = plan.service.needsRoot && (process == nil || running?.needsRoot == true)
-            try write(keys: keys, to: path, isForRoot: isForRoot)
+        var outcome = try apply(plan, note, view)
+        if !outcome.hasReloaded {
+            try restart()
+            outcome.isChanged = true
         }
-        try install(plan)
-        // The peer of a witness has no unit, so it ends no copy that runs already.
-        let blocked =
-            plan.service.needsRoot || running?.needsRoot == true
-            ? [] : plan.units.map(\.description)
-        for unit in blocked { try systemctl("stop", unit) }
-        // `systemctl reload` would run as the new drop-in's user, who may not signal the old process.
-        if (try? process?.send(.hangUp)) == nil { try restart() }
         note.unfinished = nil
         try write(note)
-        var outcome = JoinOutcome(paths: paths, id: id, isListed: file.peer(id) != nil)
-        outcome.hasReloaded = process != nil
-        outcome.restartKeys = old?.keysToRestart(id, for: file) ?? []
-        outcome.isServiceOutdated = running != plan.service
-        outcome.isOverridden = (try? Service(startLine())) != plan.service
-        outcome.formerGates = formerGates(after: plan)
-        outcome.blockedUnits = blocked
-        return outcome.sentences
-    }
-}
-
-extension Service {
-    /// The service that a `raftd` was started with; `nil` if that process is gone.
-    fileprivate init?(_ process: ProcessID) {
-        guard let bytes = try? WholeFile.read("/proc/\(process)/cmdline", atMost: .max) else {
-            return nil
-        }
-        let words = bytes.split(separator: 0, omittingEmptySubsequences: false).dropLast()
-        let line = StartLine(arguments: words.map { String(systemBytes: $0) })
-        guard let service = try? line.map({ try Service($0) }) else { return nil }
-        self = service
+        return outcome
     }
 }
 
 extension CommandContext {
+    /// Prints the result of `join` or `update`.
+    func report(_ outcome: JoinOutcome, _ lines: [String]) throws -> ExitStatus {
+        let json = JSONWriter.line { json in
+            json.write(outcome.isChanged, "changed")
+            json.write(outcome.needsRestart, "needsRestart")
+            json.write(texts: lines, "lines")
+        }
+        try write(json: json, lines: lines)
+        return .done
+    }
+
     /// What the cluster still waits for, once the steps that need no operator are over.
     fileprivate func awaitCluster() throws -> [String] {
         let client = try connect()

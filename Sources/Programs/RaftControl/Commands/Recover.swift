@@ -8,15 +8,15 @@ internal import RaftWire
 
 extension Flag {
     fileprivate static let gone = Flag(
-        "--gone", .required("ID[,ID...]"), "the members that are gone for good")
+        "--gone", .required("ID[,ID...]"), "the members that are down or gone")
 }
 
 extension Command {
     static let recover = Command(
         syntax: CommandSyntax(
-            "recover", "go on with the remaining peers after a majority is gone for good",
+            "recover", "go on with the remaining peers after a majority is lost",
             explanation: """
-                First put a cluster.json with the remaining peers on their machines, and reload them.
+                First list only the remaining machines with raftctl update, or in their cluster.json.
                 Then name all other members with --gone. The remaining peers become the cluster, with
                 the best store among them. Terms and revisions go on above all that they know.
 
@@ -40,8 +40,8 @@ extension Command {
         let remaining = client.configuration.peers.map(\.id)
         if let id = gone.first(where: remaining.contains) {
             throw CommandError(
-                "peer \(id) is still in \(context.configurationPath.printable); put a file with the "
-                    + "remaining peers on their machines, and reload them")
+                "peer \(id) is still in \(context.configurationPath.printable); list only the "
+                    + "remaining machines with raftctl update, or edit their files and reload")
         }
         // The peers need an election timeout to notice that their majority is gone.
         let limit = min(

@@ -10,7 +10,7 @@ package enum Raftctl {
     ///
     /// To add one, add a file in `Commands` and its name here.
     static let commands: [Command] =
-        [.initialize, .invite, .join, .leave]
+        [.initialize, .invite, .join, .update, .leave]
         + [.state, .leader, .wait, .transfer, .drain, .undrain, .members, .recover, .vouch]
         + [.watch, .history, .metrics] + storeCommands
         + [.lead, .check, .serve, .keygen, .completions]
@@ -65,7 +65,7 @@ package enum Raftctl {
         // With --json, programs read the standard error of these commands.
         let isQuiet =
             arguments.has(.json) && storeCommands.contains { $0.syntax.name == arguments.command }
-        let repeatable = [Flag.host, .witness] + ServiceOptions.repeatable
+        let repeatable = [Flag.host, .witness, .without] + ServiceOptions.repeatable
         for conflict in arguments.conflicts(except: repeatable) where !isQuiet {
             guard !arguments.has(.all) else { throw arguments.mistake(conflict) }
             StandardStream.error.write("raftctl: warning: \(conflict); the last one counts\n")
@@ -97,7 +97,8 @@ package enum Raftctl {
                 """
                 0   yes, or done
                 1   there is no agreed leader, or no peer answers; the key is not in the
-                    store, or the condition of a change is not met; init or join refuses
+                    store, or the condition of a change is not met; init, join or update
+                    refuses
                 64  usage error
                 71  a system call failed, for example because the disk is full
                 73  the store is full

@@ -10,69 +10,39 @@ internal import RaftWire
 struct Founding {
     let name: String
 
-    /// The machines in the order of their ids, which begin at 1.
-    private(set) var machines: [PeerAddress] = []
-
-    private let witnesses: [PeerAddress]
-
     let service: Service
 
-    private let timing: Timing
+    /// The file for all machines, with which no peer founds a cluster; the ids begin at 1.
+    let configuration: String
+    let file: ClusterConfiguration
 
-    /// Reads the arguments; a witness that is not among the machines comes after them.
-    init(_ arguments: ParsedArguments) throws(UsageError) {
+    private var machines: [PeerAddress] { file.peers.map(\.address) }
+    private var timing: Timing { file.timing }
+
+    init(_ arguments: ParsedArguments) throws {
         name = try arguments.instanceName()
-        service = try Service(founding: arguments)
-        let timeouts = Timing().heartbeatInterval * 2...Timing.longestPromise
-        let timeout = try arguments.duration(.electionTimeout, in: timeouts, unit: .milliseconds)
-        timing = Timing(shortestTimeout: timeout ?? Timing.recommendedTimeout)
-        let port = try arguments.number(.port, in: 1...65_535) ?? 7001
-        func address(_ machine: String) throws(UsageError) -> PeerAddress {
-            let host = machine.contains(":") && machine.first != "[" ? "[\(machine)]" : machine
-            guard let address = try? PeerAddress("\(host):\(port)") else {
-                throw arguments.mistake(
-                    "a machine is a name or an address without a port, not \(machine.printable)")
-            }
-            return address
-        }
-        witnesses = try arguments.values(.witness).map(address)
-        for machine in try arguments.operands.dropFirst().map(address) {
-            guard !machines.contains(machine) else {
-                throw arguments.mistake("\(machine.host) is named twice")
-            }
-            machines.append(machine)
-        }
-        for witness in witnesses where !machines.contains(witness) { machines.append(witness) }
-    }
-
-    /// The file for all machines, with which no peer founds a cluster.
-    var configuration: String {
-        let peers = machines.indices.map { "    \(peer(at: $0))" }
-        let timeouts = [timing.electionTimeout.lowerBound, timing.electionTimeout.upperBound]
-        return """
-            {
-              "cluster": \(name.quoted),
-              "keyFile": "\(name).key",
-              "bootstrap": false,
-              "electionTimeoutMilliseconds": \(timeouts.map(\.milliseconds)),
-              "peers": [
-            \(peers.joined(separator: ",\n"))
-              ]
-            }
-
+        service = try Service([]).changed(by: arguments)
+        let empty = """
+            { "cluster": "\(name)", "keyFile": "\(name).key", "bootstrap": false }
             """
+        configuration = try Layout(empty).text(after: arguments) ?? empty
+        file = try ClusterConfiguration(
+            json: Array(configuration.utf8), fileName: SetupPaths(name: name).configuration)
     }
 
     /// The file with which this peer founds a cluster of one; it never reaches `/etc/raft`.
     ///
     /// It keeps the short timing, because that peer has no other peer to wait for.
     func configuration(ofFounder id: NodeID) -> String {
-        #"{ "cluster": \#(name.quoted), "peers": [\#(peer(at: Int(id.number) - 1))] }"#
+        let address = "\(machines[Int(id.number) - 1])".quoted
+        return #"{ "cluster": "\#(name)", "peers": [{ "id": \#(id), "address": \#(address) }] }"#
     }
 
-    private func peer(at index: Int) -> String {
-        let priority = witnesses.contains(machines[index]) ? #", "priority": 0"# : ""
-        return #"{ "id": \#(index + 1), "address": \#("\(machines[index])".quoted)\#(priority) }"#
+    /// When the service moves to the preferred machine; `nil` if it stays.
+    func move(from own: NodeID) -> String? {
+        file.peers.first { $0.priority > 1 && $0.id != own }.map {
+            "The service moves to \($0.address.host) about 30 s after that machine has joined."
+        }
     }
 
     /// Why another machine may have this cluster already; `nil` if all refuse the port.
@@ -100,7 +70,7 @@ struct Founding {
             timing.survivedPause > .zero
             ? "The service survives a pause of \(timing.survivedPause.inWords)"
             : "Even a short pause can restart the service"
-        let canMove = machines.count >= 3 && machines.count { !witnesses.contains($0) } >= 2
+        let canMove = machines.count >= 3 && file.peers.count { $0.priority != 0 } >= 2
         return "\(pause); \(canMove ? "it moves" : "with more machines, it would move") about "
             + "\(timing.electionTimeout.lowerBound.inWords) after a power cut."
     }

@@ -13,7 +13,7 @@ final class Installation {
     let paths: SetupPaths
 
     /// For files that are not installed yet; only root may enter it.
-    private static let drafts = "/run/raftctl"
+    static let drafts = "/run/raftctl"
 
     private let lock: LocalDirectory
 
@@ -69,9 +69,12 @@ final class Installation {
     }
 
     /// The process of the peer; `nil` if it does not run.
-    func process() throws -> ProcessID? {
-        let shown = try systemctl("show", "--value", "--property=MainPID", paths.unit)
-        return shown.split(separator: "\n").last.flatMap { CInt($0) }.flatMap(ProcessID.init)
+    func process() throws -> ProcessID? { CInt(try property("MainPID")).flatMap(ProcessID.init) }
+
+    /// A property of the peer's unit.
+    func property(_ name: String) throws -> String {
+        let shown = try systemctl("show", "--value", "--property=\(name)", paths.unit)
+        return String(shown.split(separator: "\n").last ?? "")
     }
 
     /// The units that have a gate of this cluster.
@@ -129,7 +132,7 @@ final class Installation {
         }
         var (files, service) = (files, service)
         (files.service, service) = (files.service.withRealNames, service.withRealNames)
-        let line = try startLine()
+        let line = try checkedStartLine()
         let doubts = try check(files, service, with: line.program)
         var units = try service.options.units.map { try InstalledUnit($0).name }
         // With the gates of two clusters, a unit would run only while one machine leads both.
@@ -144,6 +147,21 @@ final class Installation {
         return Plan(
             files: files, configuration: configuration, service: service, units: units, line: line,
             doubts: doubts)
+    }
+
+    /// The start line, unless it has a misspelt flag, which would pass for one of this machine's own.
+    func checkedStartLine() throws -> StartLine {
+        let line = try startLine()
+        let words = line.own.dropFirst().map { $0.text ?? $0.spelling }
+        let parsed = try SystemProgram(line.program, [Flag.version.name] + words)
+        let stray = zip([""] + words, words).first {
+            !$0.hasPrefix("-") && !$1.hasPrefix("-") && !$1.hasPrefix("$")
+        }
+        guard let mistake = parsed.hasSucceeded ? stray.map({ "\($1) is no flag" }) : parsed.summary
+        else { return line }
+        throw CommandError(
+            "ExecStart= of \(paths.unit): \(mistake); correct that, and use raftctl update for changes",
+            status: .badConfiguration)
     }
 
     /// Runs `raftd --check` on drafts of the files, and returns its warnings.
@@ -169,7 +187,10 @@ final class Installation {
                 "this machine cannot run the peer: \(problems.joined(separator: "; "))",
                 status: .badConfiguration)
         }
-        return lines(.doubtful)
+        // A running peer has its directory and its port, which is no news.
+        return lines(.doubtful).filter {
+            !$0.hasSuffix(" is running") && !$0.hasSuffix(" be running")
+        }
     }
 
     /// Another cluster that has a gate on the unit; `nil` if there is none.
@@ -259,7 +280,7 @@ final class Installation {
         WholeFile.removeIfEmpty(path.directory)
     }
 
-    private func write(
+    func write(
         _ text: String, to path: String, permissions: UInt32 = 0o644, group: String? = nil
     ) throws {
         try WholeFile.makeReadableDirectory(path.directory)

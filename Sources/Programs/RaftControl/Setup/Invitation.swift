@@ -16,6 +16,17 @@ struct SharedFiles: Equatable {
 
     var digest: String { SHA256.digest(of: Array(JSONWriter.line(write).utf8)).description }
 
+    /// The words of `init` after NAME, for a shell.
+    var phrases: [String] { Layout(configuration).phrases + service.phrases }
+
+    /// What these files remove and add, a line each.
+    func differences(from old: SharedFiles) -> [String] {
+        let parts = [old, self].map { $0.phrases + Layout($0.configuration).otherSettings }
+        return parts[0].filter { !parts[1].contains($0) }.map { "Removed: \($0)" }
+            + parts[1].filter { !parts[0].contains($0) }.map { "Added: \($0)" }
+            + (keys == old.keys ? [] : ["Replaced: the key file"])
+    }
+
     fileprivate func write(to json: inout JSONWriter) {
         json.write(configuration, "file")
         json.write(keys, "keys")

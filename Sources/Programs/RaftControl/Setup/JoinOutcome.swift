@@ -1,7 +1,7 @@
 internal import Raft
 internal import RaftCommandLine
 
-/// What `raftctl join` has done on a machine, and what it leaves to the operator.
+/// What `raftctl join` or `update` has done on a machine, and what it leaves to the operator.
 struct JoinOutcome {
     let paths: SetupPaths
     let id: NodeID
@@ -15,7 +15,7 @@ struct JoinOutcome {
     /// The changed keys of the file that a reload does not apply.
     var restartKeys: [String] = []
 
-    /// Whether the peer that ran before has other flags or another command.
+    /// Whether the peer that ran before has other flags or another command than its unit.
     var isServiceOutdated = false
 
     /// Whether the `ExecStart=` of another drop-in counts, and has another service.
@@ -27,16 +27,29 @@ struct JoinOutcome {
     /// The units of the service that this machine has installed, although it is a witness.
     var blockedUnits: [String] = []
 
+    var isChanged = false
+
+    /// What was removed and added, and the warnings of the check, a sentence each.
+    var differences: [String] = [], doubts: [String] = []
+
+    var needsRestart: Bool { hasReloaded && (isServiceOutdated || !restartKeys.isEmpty) }
+
+    /// What `join` says.
     var sentences: [String] {
-        let peer = "peer \(id) of \(paths.name)"
         let done =
-            hasReloaded ? "This machine has reloaded \(peer)." : "This machine has started \(peer)."
+            "This machine has \(hasReloaded ? "reloaded" : "started") peer \(id) of \(paths.name)."
+        return [done] + differences + [restart, leaving].compactMap(\.self) + warnings
+    }
+
+    var readiness: String { "The cluster is ready\(needsRestart ? " for that restart" : "")." }
+
+    var warnings: [String] {
         let gates = formerGates.map {
-            "\($0) blocks a unit that is no longer part of the service; after the peer's restart, "
-                + "disable that unit and remove the file."
+            "\($0) blocks a unit that is no longer part of the service, so that it cannot run twice. "
+                + "To free it after the peer's restart, disable that unit and remove the file."
         }
         let blocked = blockedUnits.map { "\($0) is stopped, and cannot start on this witness." }
-        return [done] + [overriding, restart, leaving].compactMap(\.self) + blocked + gates
+        return [overriding].compactMap(\.self) + blocked + gates + doubts.map { "Warning: \($0)." }
     }
 
     private var overriding: String? {
@@ -46,10 +59,13 @@ struct JoinOutcome {
     }
 
     private var restart: String? {
-        let changes = restartKeys + (isServiceOutdated && !isOverridden ? ["the service"] : [])
-        guard hasReloaded, !changes.isEmpty else { return nil }
-        return "The change of \(changes.listed(with: "and")) needs a restart, on one machine at a "
-            + "time: systemctl restart raftd@\(paths.name)"
+        guard needsRestart else { return nil }
+        let changes = restartKeys + (isServiceOutdated ? ["the service"] : [])
+        let order =
+            restartKeys.contains { $0.hasSuffix("Milliseconds") }
+            ? "in the order that raftctl update has printed; raftctl state names the next machine."
+            : "on one machine at a time, the leader last: systemctl restart raftd@\(paths.name)"
+        return "The change of \(changes.listed(with: "and")) needs a restart, \(order)"
     }
 
     private var leaving: String? {

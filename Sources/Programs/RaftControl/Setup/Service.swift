@@ -9,27 +9,48 @@ struct Service: Equatable {
     let words: [String]
 
     let options: ServiceOptions
+    private let arguments: ParsedArguments
 
     private static let syntax = ProgramSyntax(
         "raftd", "", explanation: "", flags: ServiceOptions.flags,
         rest: .init("COMMAND ARG...", ""), sections: [], examples: [])
 
-    /// The service that `raftctl init` is asked for; if it exits, it moves to another machine.
-    init(founding arguments: ParsedArguments) throws(UsageError) {
-        let given = try ServiceOptions(arguments)
-        var defaults: [String] = []
-        if !arguments.has(.onExit), given.runsProgram || !given.addresses.isEmpty {
-            defaults += [Flag.onExit.name, ExitPolicy.resign.rawValue]
+    /// The service after the words of `init` or `update`: what is given replaces what was there.
+    func changed(by given: ParsedArguments) throws(UsageError) -> Service {
+        let isCommandGone = given.has(.unit) || given.removals.contains("command")
+        let command =
+            (given.rest ?? (isCommandGone ? nil : arguments.rest)).map { ["--"] + $0 } ?? []
+        let open = ServiceOptions.flags.filter {
+            !given.has($0) && !given.removes($0) && (given.rest == nil || $0.name != Flag.unit.name)
         }
-        if !arguments.has(.checkOn), let check = given.checkOfAddresses,
-            !given.addresses.contains(where: { $0.isNamed(in: check) })
-        {
-            defaults += [Flag.checkOn.name, CheckScope.all.rawValue]
+        // A flag with the value that `init` chooses is chosen anew.
+        let kept = open.filter {
+            arguments.words(for: [$0]) != options.choice(of: $0)
+                && !($0.name == Flag.checkOn.name && given.removes(.checkCommand))
         }
-        do {
-            try self.init(defaults + arguments.serviceWords)
+        let words = arguments.words(for: kept) + given.words(for: ServiceOptions.flags) + command
+        do throws(UsageError) {
+            let new = try Service(words).options
+            for old in options.addresses
+            where old.isNamed(in: new.check ?? "") && !new.addresses.map(\.host).contains(old.host)
+            {
+                throw UsageError(
+                    "the health check names the former address \(old.host); change --check-command too"
+                )
+            }
+            return try Service(
+                open.filter { !kept.map(\.name).contains($0.name) }.flatMap(new.choice) + words)
         } catch {
-            throw arguments.mistake(error.description)
+            throw given.mistake(error.description)
+        }
+    }
+
+    /// Each flag with its value, and the command, for a shell.
+    var phrases: [String] {
+        let flags = words.prefix { $0 != "--" }
+        let starts = words.indices.filter { $0 <= flags.count && words[$0].hasPrefix("--") }
+        return zip(starts, starts.dropFirst() + [words.count]).map {
+            words[$0..<$1].map(\.inShell).joined(separator: " ")
         }
     }
 
@@ -39,7 +60,7 @@ struct Service: Equatable {
             throw UsageError("these arguments start no service")
         }
         options = try ServiceOptions(arguments)
-        self.words = arguments.serviceWords
+        (self.arguments, self.words) = (arguments, arguments.serviceWords)
     }
 
     /// The service in a unit's `ExecStart=`.
@@ -115,6 +136,17 @@ struct Service: Equatable {
 
 extension ServiceOptions {
     fileprivate var runsProgram: Bool { !command.isEmpty || !units.isEmpty }
+
+    /// The words that `init` adds unless this flag is given: a service that exits moves.
+    fileprivate func choice(of flag: Flag) -> [String] {
+        if flag.name == Flag.onExit.name, runsProgram || !addresses.isEmpty {
+            return [flag.name, ExitPolicy.resign.rawValue]
+        }
+        guard flag.name == Flag.checkOn.name, let check = checkOfAddresses,
+            !addresses.contains(where: { $0.isNamed(in: check) })
+        else { return [] }
+        return [flag.name, CheckScope.all.rawValue]
+    }
 
     /// The health check, if the service consists of addresses alone.
     fileprivate var checkOfAddresses: String? { runsProgram || addresses.isEmpty ? nil : check }

@@ -36,8 +36,8 @@ struct MembersStatus {
 
     var hasSilentPeer: Bool { wanted.contains { report(of: $0) == nil } }
 
-    /// Whether all peers of the file answer and have its ids, so that a change needs no operator.
-    var isUnanimous: Bool { wanted.allSatisfy { report(of: $0).map(hasSameIDs) == true } }
+    /// Whether the peers of the file answer, and none has other ids, so that a change needs no operator.
+    var isUnanimous: Bool { !hasSilentPeer && reports.allSatisfy(hasSameIDs) }
 
     private func report(of id: NodeID) -> MembersReport? { reports.first { $0.id == id } }
 
@@ -134,11 +134,11 @@ struct MembersStatus {
     private var otherFiles: [String] {
         guard reports.contains(where: hasSameIDs) else {
             return [
-                "no peer has the ids of this machine's file; copy theirs, or give them this one and reload"
+                "no peer has the ids of this machine's file; invite from the machine with the right file, or copy it and reload"
             ]
         }
         return reports.filter { !hasSameIDs($0) }.map {
-            "peer \($0.id) has other ids in its file than this machine; copy the right file, and reload"
+            "peer \($0.id) has other ids in its file than this machine; invite it, or copy the right file and reload"
         }
     }
 

@@ -2,6 +2,8 @@ internal import RaftAuthentication
 internal import Raft
 internal import RaftConfiguration
 internal import RaftHost
+internal import RaftPOSIX
+internal import RaftResources
 internal import RaftServer
 
 /// The files that SIGHUP reloads: the configuration and the keys.
@@ -55,6 +57,10 @@ struct SettingsFiles: Sendable {
             let wanted = options.logLevel(under: other)
             var change = configuration.change(to: other, for: id)
             change.logLevel = wanted == level ? nil : wanted
+            let mark = Environment.inherited["INVOCATION_ID"].map(ServiceOptions.restartMark)
+            if let mark, WholeFile.exists(mark) {
+                change.restartKeys.append(ServiceOptions.restartKey)
+            }
             return .configurationRead(change)
         }
     }

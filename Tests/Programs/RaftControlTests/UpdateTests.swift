@@ -1,0 +1,198 @@
+import Raft
+import RaftCommandLine
+import RaftConfiguration
+import RaftWire
+import Testing
+
+@testable import RaftClient
+@testable import RaftControl
+
+@Suite("What update makes of its words, and which commands it prints")
+struct UpdateTests {
+    private func arguments(_ line: String) throws -> ParsedArguments {
+        guard
+            case .run(let arguments) = try Raftctl.syntax.parse(
+                line.split(separator: " ").map(String.init))
+        else { throw UsageError("it prints something instead") }
+        try arguments.checkRemovals()
+        return arguments
+    }
+
+    /// The files after `init` on three machines with the first words, and an `update` after each `;`.
+    private func files(_ life: String) throws -> SharedFiles {
+        let lines = life.split(separator: ";", omittingEmptySubsequences: false)
+        let founding = try Founding(arguments("init web db1 db2 db3 \(lines[0])"))
+        var files = SharedFiles(configuration: founding.configuration, service: founding.service)
+        for line in lines.dropFirst() {
+            let given = try arguments("update web \(line)")
+            files.configuration =
+                try Layout(files.configuration).text(after: given) ?? files.configuration
+            files.service = try files.service.changed(by: given)
+        }
+        return files
+    }
+
+    private func file(_ text: String?) throws -> ClusterConfiguration {
+        try ClusterConfiguration(json: Array(#require(text).utf8), fileName: "web.json")
+    }
+
+    private func peers(_ text: String?) throws -> String {
+        try file(text).peers.map { "\($0.id)=\($0.address.host)" }.joined(separator: " ")
+    }
+
+    @Test(
+        "a machine that stays or returns has its id, and any other one that was never used",
+        arguments: [
+            ("; db4 DB3 db1", "4=db4 3=db3 1=db1"), ("; db1; db1 db4", "1=db1 4=db4"),
+            ("; db1; db1 db4; db1 --port 7002; db3 db5 db1", "3=db3 5=db5 1=db1"),
+            ("; --witness db4", "1=db1 2=db2 3=db3 4=db4"),
+        ])
+    func ids(_ life: String, _ expected: String) throws {
+        #expect(try peers(files(life).configuration) == expected)
+    }
+
+    @Test("a machine keeps its id under another name, and after it was removed by hand")
+    func otherSources() throws {
+        var layout = try Layout(files("").configuration)
+        layout.areOneMachine = { Set([$0.host, $1.host]) == ["db2", "10.0.1.12"] }
+        let record = MembershipRecord(
+            history: 1, version: .init(Term(1), 1),
+            members: [.init(NodeID(7), disk: 1, address: "db7:7001", priority: 1)])
+        let text = try layout.text(after: arguments("update web 10.0.1.12 db4 db7"), record)
+        #expect(try peers(text) == "2=10.0.1.12 8=db4 7=db7")
+    }
+
+    @Test(
+        "a priority changes only if --prefer or --witness names the machine, or is removed",
+        arguments: [
+            ("--witness db3; db1 db2 db3 db4", [1, 1, 0, 1], false),
+            ("--witness db3; --without witness --witness db2", [1, 0, 1], false),
+            ("--prefer db2; --prefer db3", [1, 2, 3], true),
+            ("--witness db1 --prefer db2; --prefer db3; --without prefer", [0, 1, 1], false),
+        ])
+    func priorities(_ life: String, _ expected: [Int], _ preempts: Bool) throws {
+        let file = try file(files(life).configuration)
+        #expect(file.peers.map(\.priority) == expected && file.isPreempting == preempts)
+    }
+
+    @Test("settings that were added by hand stay, and so does a missing timing")
+    func byHand() throws {
+        let text = """
+            {
+              "cluster": "web",
+              "_why": {"ticket": [1.50, "é"]},
+              "logLevel": "debug",
+              "peers": [
+                { "id": 0, "address": "db1:7005", "priority": 100, "_rack": 4 },
+                { "id": 9, "address": "db2:7006", "priority": 5 }
+              ]
+            }
+
+            """
+        let preferring = try Layout(text).text(after: arguments("update web db1 db2 --prefer db2"))
+        #expect(try file(preferring).peers.map(\.priority) == [99, 100])
+        #expect(
+            try Layout(preferring ?? "").text(after: arguments("update web --without prefer"))
+                == text)
+    }
+
+    @Test(
+        "what is given replaces what was there, and init's choices follow",
+        arguments: [
+            ("--unit a --unit b --grace 5; --unit c", "--unit c --on-exit resign --grace 5"),
+            ("--unit a; -- app --x", "--on-exit resign -- app --x"),
+            ("--on-exit restart -- app; --unit a", "--unit a --on-exit restart"),
+            ("-- app; --without command", ""), ("-- app; --without on-exit; -- b", "-- b"),
+            ("IP; --check-command a", "IP --on-exit resign --check-command a --check-on all"),
+            ("IP --check-command a; --without check-command", "IP --on-exit resign"),
+            ("IP --check-command a; --unit b", "--unit b IP --on-exit resign --check-command a"),
+            (
+                "IP --check-command a; --check-command 10.0.1.9",
+                "IP --on-exit resign --check-command 10.0.1.9"
+            ),
+            (
+                "IP --check-on leader; --check-command a",
+                "IP --on-exit resign --check-command a --check-on leader"
+            ),
+        ])
+    func service(_ life: String, _ words: String) throws {
+        let address = "--floating-ip 10.0.1.9"
+        let service = try files(life.replacing("IP", with: address)).service
+        #expect(service.phrases.joined(separator: " ") == words.replacing("IP", with: address))
+    }
+
+    @Test("the present words change nothing")
+    func presentWords() throws {
+        let life =
+            "--witness db3 --prefer db2 --port 7002 --election-timeout 1500ms --on-exit resign -- app"
+        #expect(try files(life).phrases.joined(separator: " ") == "db1 db2 db3 \(life)")
+        #expect(try files("\(life); db3 db2 db1 --force \(life)") == files(life))
+    }
+
+    @Test(
+        "a mistake is a usage error of update",
+        arguments: [
+            "; db1 DB1", "; --without chek-command", "; --without grace --grace 1",
+            "; --prefer db4",
+            "; --prefer db2 --witness db2", "; --floating_ip 10.0.1.9", "--unit a; --standby",
+            "--floating-ip 10.0.1.9 --check-command 10.0.1.9; --floating-ip 10.0.1.8",
+        ])
+    func mistakes(_ life: String) {
+        #expect(#expect(throws: UsageError.self) { try files(life) }?.command == "update")
+    }
+
+    @Test("join says what an invitation removes and adds")
+    func differences() throws {
+        #expect(
+            try files("--unit a; db1 db2 db4").differences(from: files("--unit a --grace 5"))
+                == ["Removed: db3", "Removed: --grace 5", "Added: db4"])
+    }
+
+    /// The commands on db1, in short; by default db2 leads.
+    private func commands(
+        _ words: String, outdated: [UInt64] = [],
+        _ sayings: [Saying] = [.follows(2, 1), .leads(1), .follows(2, 1)]
+    ) throws -> String {
+        let old = try file(files("").configuration)
+        let peers = zip(old.peers, sayings).map { PeerView(peer: $0, status: $1.status(of: $0.id)) }
+        let rollout = try Rollout(
+            name: "web", own: NodeID(1),
+            view: ClusterView(cluster: "web", peers: peers).changingReports {
+                $0.configuration = old.digest
+            },
+            file: file(files("; \(words)").configuration), outdated: outdated.map { NodeID($0) })
+        return ["invite web | ", "--cluster web ", "raftctl ", "ssh ", "systemctl ", " raftd@web"]
+            .reduce(rollout.commands.joined(separator: "; ")) { $0.replacing($1, with: "") }
+    }
+
+    @Test("for a new service, the leader restarts last")
+    func newService() throws {
+        #expect(
+            try commands("", outdated: [1, 2, 3]) == """
+                db2 join; db3 join; restart && wait --ready; db3 restart && wait --ready; db2 restart && wait --ready
+                """)
+    }
+
+    @Test(
+        "for a new timing, the leader's restart completes the majority, and a newcomer joins after it"
+    )
+    func newTiming() throws {
+        #expect(
+            try commands("db1 db2 db3 db4 --election-timeout 1s") == """
+                db2 join; db3 join; db4 join; drain db1; drain db3; restart; db2 restart && wait; db3 restart; \
+                undrain db1; undrain db3; members --wait; wait --ready
+                """)
+    }
+
+    @Test(
+        "a removed machine is invited and leaves; a silent one is recovered from only without a majority"
+    )
+    func removal() throws {
+        #expect(
+            try commands("db1", [.leads(1), .follows(1, 1), .nothing])
+                == "db2 join; members --wait; wait --ready; db2 leave web")
+        #expect(
+            try commands("db1", [.stands(1), .nothing, .refuses])
+                == "recover --gone db2,db3; wait --ready")
+    }
+}
