@@ -16,7 +16,9 @@ extension MembersPolicy {
     {
         guard node.storage == .writable else { return .refused("it cannot write its files") }
         if node.hasRecord, isForFile, node.mayVote {
-            return isLeaderless && !canElect(node, at: now) ? .recovers : .changesNothing
+            guard isLeaderless, !canElect(node, at: now) else { return .changesNothing }
+            return file.mayBootstrap
+                ? .recovers : .refused("bootstrap is false; see raftctl recover")
         }
         guard file.mayBootstrap || Phase(of: node) != .founding else {
             return .refused("it has heard no cluster, and may found none")

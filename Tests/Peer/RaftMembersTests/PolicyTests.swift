@@ -151,6 +151,16 @@ struct PolicyTests {
                 == expected)
     }
 
+    @Test("with bootstrap false, vouching for the file does not recover")
+    func vouchWithoutBootstrap() {
+        var bench = Bench()
+        #expect(bench.search(among: [:]) == [])
+        bench.file.mayBootstrap = false
+        #expect(
+            bench.policy.vouching(isForFile: true, bench.node, bench.file, at: bench.now)
+                == .refused("bootstrap is false; see raftctl recover"))
+    }
+
     @Test(
         "an empty peer takes only the word that it never ran, and only if it may found a cluster",
         arguments: [

@@ -29,7 +29,8 @@ extension Command {
                 all of its peers can be started, say so with --current-file.
 
                 Both are for a cluster that is still fixed (see raftctl members). In any other cluster,
-                --current-file does what raftctl recover does, if the majority is gone.
+                --current-file does what raftctl recover does, if the majority is gone, unless the file
+                has "bootstrap": false.
 
                 Never use --never-ran for a peer whose disk was replaced or emptied: two leaders may be
                 elected in one term. This needs the key file. If the cluster has no keys, run it on the
