@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftConfiguration
 import RaftPOSIX
 import RaftResources
 
@@ -14,6 +15,10 @@ extension Preflight {
         }
         for floating in run.service.addresses {
             let name = "floating address \(floating.description.printable)"
+            if floating.isBroadcast {
+                checklist.add(.bad, "\(name) is its network's broadcast address; choose another")
+            }
+            checkNames(without: floating)
             do {
                 let place = try floating.place()
                 let found = "/\(place.prefix) on \(place.interface.name.printable)"
@@ -30,6 +35,29 @@ extension Preflight {
                     + "machine, stop keepalived or whatever adds it, and remove it from the "
                     + "network's configuration")
         }
+    }
+
+    /// Warns if the peers need a name server that has no address until they have found each other.
+    private mutating func checkNames(without floating: FloatingAddress) {
+        func words(_ path: String) -> [String] {
+            String(systemBytes: (try? WholeFile.read(path, atMost: 1 << 24)) ?? []).split(
+                whereSeparator: \.isNewline
+            )
+            .flatMap { $0.prefix { !"#;".contains($0) }.split(whereSeparator: \.isWhitespace) }.map
+            { $0.lowercased() }
+        }
+        let servers = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"].flatMap(words)
+        guard servers.contains(where: floating.isNamed) else { return }
+        let known = words("/etc/hosts")
+        let names = run.configuration.peers.map(\.address).filter {
+            $0.isName && !known.contains($0.host.lowercased())
+        }
+        guard !names.isEmpty else { return }
+        checklist.add(
+            .doubtful,
+            "\(floating.host) is this machine's name server, so the peers may not find each other after a "
+                + "power cut; add \(names.map(\.host).listed(with: "and")) to /etc/hosts, or use addresses"
+        )
     }
 
     /// Adds a line for each unit, and returns those that systemd has.

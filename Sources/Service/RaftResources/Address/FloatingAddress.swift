@@ -87,6 +87,14 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
         return peers.contains(where: own.networkContains) || own.isPermanent && present == [own]
     }
 
+    /// Whether it is the last address of its IPv4 network; a /31 has no broadcast (RFC 3021).
+    package var isBroadcast: Bool {
+        let known = present.filter { $0.address != address && $0.networkContains(address) }
+        let ones = (~address.hostBytes.reduce(0) { $0 << 8 | UInt32($1) }).trailingZeroBitCount
+        let length = known.map(\.prefix).max() ?? prefix ?? bits
+        return bits == 32 && length < 31 && length + ones >= 32
+    }
+
     private var present: [InterfaceAddress] { (try? present(RoutingSocket())) ?? [] }
 
     /// The addresses of this machine that are of the same family.
