@@ -93,7 +93,7 @@ extension Invitation {
         let remedy = "pipe the output of raftctl invite NAME into raftctl join"
         guard !bytes.isEmpty else { throw CommandError("the input is empty; \(remedy)") }
         let damaged = CommandError("the input is no invitation, or is cut or altered; \(remedy)")
-        guard let json = try? JSONParser.value(of: bytes), let format = json["invitation"]?.number
+        guard let json = Self.object(in: bytes.inUTF8), let format = json["invitation"]?.number
         else { throw damaged }
         guard format == Self.format else {
             throw CommandError("the invitation is from a later version; upgrade this machine")
@@ -112,6 +112,32 @@ extension Invitation {
             files: SharedFiles(configuration: file, keys: json["keys"]?.text, service: service),
             histories: histories, age: Age(changed: changed, issued: issued))
         guard json["sha256"]?.text == checksum else { throw damaged }
+    }
+
+    /// The object between a greeting and a last line; if it was reformatted, they must lack braces.
+    private static func object(in text: [UInt8]) -> JSONValue? {
+        let (open, close) = (UInt8(ascii: "{"), UInt8(ascii: "}"))
+        // Each value and each escape costs memory, and no real invitation has nearly so many.
+        let (list, comma) = (UInt8(ascii: "["), UInt8(ascii: ","))
+        let costs = text.count { $0 == open || $0 == list || $0 == comma || $0 >= 0x7f }
+        guard costs < 1 << 18 else { return nil }
+        let starts = text.indices.filter {
+            text[$0] == open && text[$0...].starts(with: #"{"invitation":"#.utf8)
+        }
+        let part =
+            starts.count == 1 ? text[starts[0]...].prefix { $0 != 0x0a } : text.drop { $0 != open }
+        return part.lastIndex(of: close).flatMap { try? JSONParser.value(of: Array(part[...$0])) }
+    }
+}
+
+extension [UInt8] {
+    /// The text in UTF-8, even if Windows has saved it as UTF-16.
+    fileprivate var inUTF8: [UInt8] {
+        guard let zero = prefix(4).firstIndex(of: 0) else { return self }
+        let units = (0..<count / 2).map {
+            UInt16(self[2 * $0 + zero % 2]) << 8 | UInt16(self[2 * $0 + 1 - zero % 2])
+        }
+        return Array(String(decoding: units, as: UTF16.self).utf8)
     }
 }
 
