@@ -137,7 +137,7 @@ struct FoundingTests {
         #expect((Founding.objection(after: others, isForced: true) == nil) == goesOnIfForced)
     }
 
-    @Test("init returns when the service has run for a moment, or has failed")
+    @Test("init returns when the service has run for a moment and passed its check, or has failed")
     func firstStart() {
         func start(_ command: CommandReport?) -> FirstStart {
             var report = report(NodeID(1), .leader, 1, leader: NodeID(1))
@@ -148,6 +148,11 @@ struct FoundingTests {
         #expect(start(failing) == .pending)
         failing.failing = .check
         #expect(start(failing) == .failed("fails its check"))
+        var unchecked = CommandReport(state: .running, since: .seconds(9))
+        unchecked.isUnchecked = true
+        #expect(start(unchecked) == .pending)
+        unchecked.failedCheck = true
+        #expect(start(unchecked) == .failed("failed its check"))
         #expect(start(nil) == .pending)
         #expect(start(.init(state: .starting, since: .seconds(9))) == .pending)
         #expect(start(.init(state: .running, since: .milliseconds(499))) == .pending)

@@ -51,6 +51,44 @@ struct InvitationTests {
         }
     }
 
+    @Test(
+        "an invitation is taken among other lines, and as Windows saves it",
+        arguments: ["", "\u{feff}", "Welcome {db1}\r\n"], ["", "\r\nConnection {1} closed.\r\n"])
+    func noise(_ before: String, _ after: String) throws {
+        let text = before + invitation.text.dropLast() + after
+        #expect(try Invitation(Array(text.utf8)) == invitation)
+        for shifts in [[0, 8], [8, 0]] {
+            let bytes = text.utf16.flatMap { unit in
+                shifts.map { UInt8(truncatingIfNeeded: unit >> $0) }
+            }
+            #expect(try Invitation(bytes) == invitation)
+        }
+    }
+
+    @Test("two invitations are refused, and so is one with too many values for the memory")
+    func tooMuch() {
+        let padded =
+            invitation.text.dropLast(2) + #","a":[\#(String(repeating: "0,", count: 1 << 18))0]}"#
+        for text in [invitation.text + invitation.text, String(padded)] {
+            #expect(throws: CommandError.self) { try Invitation(Array(text.utf8)) }
+        }
+    }
+
+    @Test(
+        "only a removed peer and the only member can undo, after a recovery only by force",
+        arguments: [
+            (.voter, false, false), (.joining, false, false), (.leaving, false, false),
+            (.removed, true, true), (.lost, false, true),
+        ] as [(MembershipRecord.Member.Part, Bool, Bool)])
+    func undoing(_ other: MembershipRecord.Member.Part, _ may: Bool, _ mayByForce: Bool) {
+        var traces = member(of: 2)
+        traces.record?.members[1].part = other
+        #expect((traces.objectionToUndo(nil, isForced: false) == nil) == may)
+        #expect((traces.objectionToUndo(nil, isForced: true) == nil) == mayByForce)
+        traces.record?.members[0].part = .removed
+        #expect(traces.objectionToUndo(nil, isForced: false) == nil)
+    }
+
     @Test("a name cannot lead out of /etc/raft")
     func name() {
         var other = invitation
@@ -95,7 +133,7 @@ struct InvitationTests {
         #expect(note.issue(invitation.files, at: 500) == .init(changed: 500, issued: 500))
     }
 
-    @Test("init runs on a machine without a trace, or finishes its own work")
+    @Test("init runs only on a machine without a trace")
     func initializing() {
         #expect(Traces(paths: paths).objectionToInit == nil)
         #expect(Traces(paths: paths, hasConfiguration: true).objectionToInit != nil)
@@ -104,7 +142,7 @@ struct InvitationTests {
         var traces = member()
         for unfinished in [nil, SetupNote.Unfinished.joining, .founding] {
             traces.note?.unfinished = unfinished
-            #expect((traces.objectionToInit == nil) == (unfinished == .founding))
+            #expect(traces.objectionToInit != nil)
             #expect((traces.objectionToInvite == nil) == (unfinished == nil))
         }
     }
@@ -116,9 +154,9 @@ struct InvitationTests {
         ])
     func leaving(_ count: UInt64, _ words: String) {
         var traces = member(of: count)
-        #expect(traces.adviceAfterLeaving.contains(words))
+        #expect(traces.adviceAfterLeaving(nil).contains(words))
         traces.record?.members[0].part = .removed
-        #expect(traces.adviceAfterLeaving.contains("need nothing"))
+        #expect(traces.adviceAfterLeaving(nil).contains("need nothing"))
     }
 
     @Test("join asks for a restart only if the peer ran before, and a restart would help")

@@ -27,6 +27,7 @@ exec sleep infinity
 
 INIT = shlex.join(["raftctl", "init", "jobs", "db1", "db2", "--witness", "db3", "--port", "7002",
                    "--floating-ip", "10.0.1.98%eth0", "--", "/srv/my service", *WORDS])
+SITE = "raftctl init site db2 --unit site --election-timeout 300ms"
 
 
 class Setup:
@@ -44,9 +45,6 @@ class Setup:
 
     def invitation(self, host=None):
         return (host or self.first).enter("raftctl", "invite", "jobs").stdout
-
-    def history(self):
-        return json.loads(self.first.type("raftctl --timeout 5s members --json; true"))["peers"][0]["history"]
 
 
 def files(host):
@@ -80,6 +78,7 @@ def init_checks_first(setup):
     refuses(first, "raftctl init jobs db1 db2 --floating-ip 10.9.9.9", "10.9.9.9", 78)
     refuses(first, "raftctl init jobs db1 db2 --floating-ip 10.0.1.13", "another machine has 10.0.1.13")
     refuses(first, "raftctl init jobs db1 db2 --floating-ip 10.0.1.11/24%eth0", "is the address of peer 1", 78)
+    refuses(first, "raftctl init jobs db1 db2 --floating-ip 10.0.1.255", "broadcast address", 78)
     first.write("/root/private", SERVICE, 0o700)
     refuses(first, "raftctl init jobs db1 db2 -- /root/private", "the unit cannot run it", 78)
     second.ip("link", "set", "eth0", "down")
@@ -88,21 +87,57 @@ def init_checks_first(setup):
     first.ip("neighbour", "flush", "dev", "eth0")
 
 
-def init_is_finished_by_typing_it_again(setup):
+def state(host):
+    return host.type("find /etc/raft /etc/systemd/system /var/lib/raft/site ! -type d -printf '%p %l\\n' | sort; "
+                     "systemctl is-active server worker raftd@site; ip -brief -4 address")
+
+
+def a_failed_init_leaves_the_machine_as_it_was(setup):
+    host, unit = setup.second, "[Service]\nExecStart=sleep infinity\n[Install]\nWantedBy=multi-user.target\n"
+    host.write("/etc/systemd/system/server.service", unit + "Alias=site.service\n")
+    host.write("/etc/systemd/system/worker.service", unit + "[Unit]\nRequires=site.service\n")
+    host.write("/var/lib/raft/site/mine", "")
+    host.type("systemctl enable server && systemctl start worker && ip address add 10.0.1.97/24 dev eth0")
+    before = state(host)
+    said = host.type(f"{SITE} --floating-ip 10.0.1.97 --check-command 'cat /typo' --check-grace 0 --check-failures 1",
+                     status=1)
+    check("/typo: No such file" in said and state(host) == before, said + state(host))
+    host.write("/root/init", f'exec {SITE} --check-command "kill -HUP $$; false"\n')
+    said = host.type("sh init", status=1)
+    check("interrupted" in said and state(host) == before, said + state(host))
+
+
+def the_only_member_returns_to_the_plain_service(setup):
+    host = setup.second
+    host.type(f"{SITE} && ! ls /etc/systemd/system/*.wants/server.service")
+    check('"server.service"' in host.type("raftctl invite site | cat"), "the invitation has the real name")
+    host.type("raftctl leave site && raftctl leave site --undo && systemctl is-active server")
+    host.type("ls /etc/systemd/system/*.wants/server.service /var/lib/raft/site.undone/*/identity")
+    check(not host.type("find /etc/raft/ /etc/systemd/system -type f -path '*raft*'").strip(), "no file is left")
+
+
+def init_warns_if_names_depend_on_the_address(setup):
+    host = setup.second
+    host.type("rm -f /etc/resolv.conf; echo nameserver 10.0.1.97 >/etc/resolv.conf")
+    peers = [{"id": 1, "address": "db2:7006"}, {"id": 2, "address": "db9:7006"}]
+    host.write("/root/names.json", json.dumps({"cluster": "names", "peers": peers}))
+    said = host.type("raftd --check --before-setup --config names.json --floating-ip 10.0.1.97; rm /etc/resolv.conf")
+    check("add db9 to /etc/hosts" in said, said)
+
+
+def a_killed_init_can_be_typed_again(setup):
     first = setup.first
     first.write("/srv/broken", "")
-    first.write("/root/init", f"exec {INIT}\n")
-    first.type("sh init & until [ -e /etc/raft/jobs.key ]; do :; done; kill -9 $!; wait")
-    key = first.read("/etc/raft/jobs.key")
+    first.write("/root/init", f"exec {INIT.replace('db1 db2', 'db2 db1')}\n")
+    first.type("sh init & until [ -e /etc/raft/jobs.json ]; do :; done; kill -9 $!; wait")
     refuses(first, "raftctl invite jobs", "init has not finished")
-    check("status 3" in first.type("sh init", status=1), "it says why the service fails")
-    history = setup.history()
     first.write("/root/init", INIT.replace("--port", "--election-timeout 300ms --port"))
+    check("status 3" in first.type("sh init", status=1), "it says why the service fails")
     said = first.type("rm /srv/broken; sh init")
     check("300 ms after a power cut" in said and "[300, 600]" in first.read("/etc/raft/jobs.json"),
           f"the last timing counts: {said}")
     runs_as_typed(first)
-    check((first.read("/etc/raft/jobs.key"), setup.history()) == (key, history), "one key, and one founding")
+    key = first.read("/etc/raft/jobs.key")
     refuses(first, INIT, "init runs once")
     refuses(first, "raftctl init other db1 --port 7004 --floating-ip 10.0.1.98", "this machine has 10.0.1.98 already")
     check(key.strip() not in first.type("raftctl invite jobs", status=1), "a terminal does not get the key")
@@ -139,8 +174,11 @@ def join_updates(setup):
 
 def leave_keeps_the_data(setup):
     witness = setup.witness
+    refuses(witness, "raftctl leave jobs --undo --force", "one of several members")
     said = witness.type("raftctl leave jobs && ls /var/lib/raft/jobs/identity")
-    check("remove peer 3 from /etc/raft/jobs.json" in said, said)
+    check("still counts as a member" in said, said)
+    said = setup.second.type("raftctl leave jobs")
+    check("no majority" in said and "--gone 2,3" in said, said)
     check(not witness.type("find /etc/systemd/system -name '*raft*'").strip(), "no drop-in is left")
     refuses(witness, "raftctl leave other", "no cluster other")
     witness.type("rm -r /etc/raft/* /var/lib/raft/jobs; raftctl init jobs db3 --port 7003 --election-timeout 300ms")
@@ -166,7 +204,8 @@ def a_former_unit_ends_with_its_peer(setup):
     wait(lambda: first.enter("systemctl", "is-active", "app").returncode, "systemd ends the unit", 30)
 
 
-STEPS = [init_checks_first, init_is_finished_by_typing_it_again, join_checks_first,
+STEPS = [init_checks_first, a_failed_init_leaves_the_machine_as_it_was, the_only_member_returns_to_the_plain_service,
+         init_warns_if_names_depend_on_the_address, a_killed_init_can_be_typed_again, join_checks_first,
          a_witness_runs_nothing_and_passes_the_service_on, join_updates, leave_keeps_the_data,
          a_witness_stops_its_copy_of_a_unit, a_former_unit_ends_with_its_peer]
 

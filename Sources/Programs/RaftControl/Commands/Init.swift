@@ -3,6 +3,8 @@ internal import RaftAuthentication
 internal import RaftClient
 internal import RaftCommandLine
 internal import RaftConfiguration
+internal import RaftGuard
+internal import RaftJSON
 internal import RaftPOSIX
 internal import RaftResources
 internal import RaftWire
@@ -38,9 +40,12 @@ extension Command {
                 a short pause restarts it.
 
                 It writes /etc/raft/NAME.json, a new key and the drop-ins for systemd, and enables and
-                starts raftd@NAME. It returns when the service runs (default --timeout 60s), and prints
-                the next commands. If it is interrupted or the service fails, type it again. A unit that
-                runs already is stopped for some seconds, while the new peer listens for other members.
+                starts raftd@NAME. A unit is disabled, and restarted if it runs. init returns when the
+                service runs and has passed its check, and prints the next commands. The default
+                --timeout is 60s, plus the times of the check and of the unit's stop and start.
+
+                If it fails or is interrupted, it leaves the machine as it was. After a power cut, type
+                it again. raftctl leave NAME --undo is the way back from an init that has succeeded.
 
                 It changes nothing and exits with 1 if this machine has the cluster already, or if
                 another machine has the floating address or does not refuse the port.
@@ -56,32 +61,33 @@ extension Command {
     ) { context in
         let founding = try Founding(context.arguments)
         let machine = try Installation(founding.name, for: "init")
-        let traces = machine.traces
-        if let objection = traces.objectionToInit { throw CommandError(objection) }
-        let (plan, id) = try founding.plan(on: machine, traces)
-        if !traces.isFounding,
-            let taken = plan.service.options.addresses.first(where: \.isLeasedHere)
-        {
+        let signals = try SignalPipe([.interrupt, .terminate, .hangUp])
+        if machine.traces.isFounding { context.console.note("undoing an unfinished init") }
+        try machine.undoInit { try machine.setDataAside(context.console) }
+        if let objection = machine.traces.objectionToInit { throw CommandError(objection) }
+        let (plan, id) = try founding.plan(on: machine)
+        if let taken = plan.service.options.addresses.first(where: \.isLeasedHere) {
             throw CommandError(
                 "this machine has \(taken.host) already, from another cluster or DHCP")
         }
         let reservation = try plan.askOthers(besides: id, isForced: context.arguments.has(.force))
-        if !traces.isFounding { for doubt in plan.doubts { context.console.note(doubt) } }
-        var note = SetupNote(unfinished: .founding, service: plan.service.words)
-        try machine.write(note)
-        try machine.write(
-            keys: plan.files.keys ?? "", to: machine.paths.newKey, isForRoot: plan.service.needsRoot
-        )
-        if traces.record == nil {
+        for doubt in plan.doubts { context.console.note(doubt) }
+        try machine.attempt(plan, context.console) {
+            try machine.write(
+                keys: plan.files.keys ?? "", to: machine.paths.newKey,
+                isForRoot: plan.service.needsRoot)
             try machine.found(
                 with: founding.configuration(ofFounder: id), as: id, by: plan.line.program)
+            try machine.install(plan)
+            reservation.release()
+            try signals.expectNone()
+            let running = try machine.running(with: plan.units.map(\.description))
+            if !running.isEmpty {
+                context.console.note("waiting for \(running.listed(with: "and")) to stop")
+            }
+            try machine.restart()
+            try context.awaitService(plan, of: id, machine, signals)
         }
-        try machine.install(plan)
-        reservation.release()
-        try machine.restart()
-        try context.waitingByDefault(.seconds(60)).restarted.awaitService(of: id, machine.paths)
-        (note.unfinished, note.histories) = (nil, machine.traces.histories)
-        try machine.write(note)
         for gate in machine.formerGates(after: plan) {
             context.console.note(
                 "\(gate) blocks a unit that is not part of the service; remove the file")
@@ -98,17 +104,14 @@ extension Command {
 }
 
 extension Founding {
-    /// Checks this machine; an unfinished `init` keeps its key.
-    fileprivate func plan(on machine: Installation, _ traces: Traces) throws
-        -> (Installation.Plan, NodeID)
-    {
+    /// Checks this machine, and draws a key.
+    fileprivate func plan(on machine: Installation) throws -> (Installation.Plan, NodeID) {
         let id = try machine.ownID(in: file, owner: nil)
         guard file.peer(id)?.priority != 0 else {
             throw CommandError("this machine is a witness; type init on one that runs the service")
         }
-        let keys =
-            traces.hasNewKey ? try machine.text(of: machine.paths.newKey) : KeyFile.randomLine()
-        let files = SharedFiles(configuration: configuration, keys: keys, service: service)
+        let files = SharedFiles(
+            configuration: configuration, keys: KeyFile.randomLine(), service: service)
         return (try machine.plan(files, file, running: service), id)
     }
 }
@@ -117,7 +120,6 @@ extension Founding {
 private final class PortReservation {
     private var socket: UDPSocket?
 
-    /// Takes the port, unless the peer of an unfinished `init` has it.
     init(_ port: UInt16) {
         socket = try? UDPSocket(boundTo: .wildcard(.ipv6, port: port))
         if socket == nil { socket = try? UDPSocket(boundTo: .wildcard(.ipv4, port: port)) }
@@ -144,6 +146,7 @@ extension Installation.Plan {
     }
 
     private func expectRefusals(besides id: NodeID, isForced: Bool) throws {
+        guard configuration.peers.count > 1 else { return }
         let client = try ClusterClient(configuration)
         // Linux sends this machine one refusal a second, and a peer here that misses a member would get
         // them all. So ask much more often than a peer does.
@@ -157,27 +160,75 @@ extension Installation.Plan {
     }
 }
 
+extension Installation {
+    /// Runs the steps that change this machine, and undoes them if one fails.
+    fileprivate func attempt(_ plan: Plan, _ console: Console, _ steps: () throws -> Void) throws {
+        let (data, words) = ([paths.data, "\(paths.data)/*"], plan.service.words)
+        let found = data.flatMap(WholeFile.paths)
+        try write(SetupNote(unfinished: .founding, service: words, undo: restoration(before: plan)))
+        do {
+            try steps()
+            try write(SetupNote(histories: traces.histories, service: words))
+        } catch {
+            console.note("\(error)")
+            console.note("undoing init, which waits for the service")
+            try undoInit {
+                for path in data.flatMap(WholeFile.paths) where !found.contains(path) {
+                    try shell("rm -rf \(path.inShell)")
+                }
+            }
+            throw CommandError(
+                "this machine is as it was; you can type init again", status: ExitStatus(error))
+        }
+    }
+}
+
+extension SignalPipe {
+    fileprivate borrowing func expectNone() throws {
+        if next() != nil { throw CommandError("init was interrupted") }
+    }
+}
+
 extension CommandContext {
-    /// Waits until the service runs on this machine.
-    fileprivate func awaitService(of id: NodeID, _ paths: SetupPaths) throws {
-        var context = self
-        context.configurationPath = paths.configuration
+    /// Waits until the service runs on this machine, and has passed its check.
+    fileprivate func awaitService(
+        _ plan: Installation.Plan, of id: NodeID, _ machine: Installation,
+        _ signals: borrowing SignalPipe
+    ) throws {
+        let (options, began) = (plan.service.options, WallClock.millisecondsSince1970 / 1_000)
+        let check = options.checkPlan
+        var context = waitingByDefault(
+            .seconds(60) + check.grace + (check.interval + check.timeout) * check.failures
+        ).restarted
+        context.configurationPath = machine.paths.configuration
         let client = try context.connect()
-        var start = FirstStart.pending
-        while start == .pending, .now < deadline {
-            Poll.pause(for: .milliseconds(50))
-            let limit = min(deadline, .now + .seconds(1))
-            let view = try client.view(until: limit) { $0.report(of: id) != nil }
-            start = view.report(of: id).map(FirstStart.init) ?? .pending
+        let goal = options.check == nil ? "start" : "start and pass its health check"
+        if !plan.service.words.isEmpty { console.note("waiting for the service to \(goal)") }
+        var (start, report) = (FirstStart.pending, StateReport?.none)
+        while start == .pending, .now < context.deadline {
+            Poll.pause(for: .milliseconds(100))
+            let view = try client.view(until: .now + .seconds(1)) { $0.report(of: id) != nil }
+            report = view.report(of: id)
+            start = report.map(FirstStart.init) ?? .pending
+            try signals.expectNone()
+            // systemd limits a stop and a start by the unit's own times.
+            for unit in plan.units where !arguments.has(.timeout) && context.elapsed > .seconds(10)
+            {
+                if try systemctl("show", "--value", "--property=Job", "\(unit)") != "\n" {
+                    context = context.restarted
+                }
+            }
         }
-        let trouble: String
-        switch start {
-        case .done: return
-        case .pending: trouble = "does not run after \(timeout.inWords)"
-        case .failed(let reason): trouble = reason
+        if case .failed(let reason) = start {
+            // Once the service has ended, only the log has the check's output.
+            let log = "journalctl --sync; journalctl -o cat -u \(machine.paths.unit) -S @\(began)"
+            let line = try? shell("\(log) | tac | grep -om 1 'the check of .* in a row.*'")
+            throw CommandError(line ?? "the service \(reason); see journalctl -e")
         }
-        throw CommandError(
-            "the service \(trouble); see journalctl -e, and then type this again, or raftctl leave "
-                + paths.name)
+        guard start == .pending else { return }
+        console.note("the time is up after \(context.timeout.inWords)")
+        // During the grace, the peer logs no failure.
+        _ = try machine.tryCheck(of: plan.service, after: Service([]), report)
+        throw CommandError("the service did not \(goal); see journalctl -e")
     }
 }

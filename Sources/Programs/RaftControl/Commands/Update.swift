@@ -139,7 +139,7 @@ extension Installation.Plan {
 
 extension Installation {
     /// Runs a new health check, which must pass if its service runs here, and returns what to say.
-    fileprivate func tryCheck(of service: Service, after old: Service, _ report: StateReport?)
+    func tryCheck(of service: Service, after old: Service, _ report: StateReport?)
         throws -> [String]
     {
         let new = service.options

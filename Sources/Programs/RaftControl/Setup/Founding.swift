@@ -98,11 +98,12 @@ enum FirstStart: Equatable {
         }
         // With `--check-on all`, a failing check ends no run.
         let failsCheck = command.failing == .check && command.state == .failingCheck
-        if failsCheck || command.exits > 0 || command.state == .cannotStart {
+        if failsCheck || command.failedCheck || command.exits > 0 || command.state == .cannotStart {
             let status = command.lastStatus.map { " with status \($0)" } ?? ""
-            self = .failed(command.trouble ?? "exited\(status)")
+            self = .failed(
+                command.failedCheck ? "failed its check" : command.trouble ?? "exited\(status)")
         } else {
-            let runs = command.state == .running && command.waiting == nil
+            let runs = command.state == .running && command.waiting == nil && !command.isUnchecked
             self = runs && command.since >= Self.probation ? .done : .pending
         }
     }

@@ -290,7 +290,7 @@ final class Installation {
 
 extension String {
     /// The directory of an absolute path.
-    fileprivate var directory: String {
+    var directory: String {
         "/" + split(separator: "/").dropLast().joined(separator: "/")
     }
 }

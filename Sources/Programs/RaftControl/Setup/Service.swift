@@ -82,7 +82,8 @@ struct Service: Equatable {
             guard words[index - 1] == Flag.unit.name, let given = UnitName(words[index]) else {
                 break
             }
-            guard let real = try? InstalledUnit(given).name, real != given else { continue }
+            let real = (try? InstalledUnit(given).name) ?? given.disabledOwner
+            guard let real, real != given else { continue }
             words[index] = real.description
         }
         return (try? Service(words)) ?? self
@@ -131,6 +132,15 @@ struct Service: Equatable {
         // At its start, `raftd` stops a unit that runs already.
         return ["TimeoutStopSec=\(seconds)"]
             + (needsRoot ? ["TimeoutStartSec=\(seconds + 30)"] : [])
+    }
+}
+
+extension UnitName {
+    /// The only unit that declares this alias, which systemd forgets while that unit is disabled.
+    fileprivate var disabledOwner: UnitName? {
+        let line = #"^Alias=(.* )?\Q\#(self)\E( |$)"#.inShell
+        let files = "/etc/systemd/system/*.service /lib/systemd/system/*.service"
+        return try? UnitName(shell("grep -lsP \(line) \(files) | sed 's,.*/,,' | sort -u"))
     }
 }
 

@@ -24,6 +24,9 @@ struct SetupNote: Equatable {
     /// The arguments of the service, for the invitations of a witness, whose unit lacks them.
     var service: [String] = []
 
+    /// The shell commands that restore what an unfinished `init` has found on this machine.
+    var undo: [String]?
+
     var text: String {
         JSONWriter.line { json in
             json.write(unfinished?.rawValue, "unfinished")
@@ -32,6 +35,7 @@ struct SetupNote: Equatable {
             json.write(age.issued, "issued")
             json.write(digest, "sha256")
             json.write(texts: service, "arguments")
+            if let undo { json.write(texts: undo, "undo") }
         }
     }
 
@@ -64,6 +68,7 @@ extension SetupNote {
         else { return nil }
         self.init(
             unfinished: json["unfinished"]?.text.flatMap(Unfinished.init), histories: histories,
-            age: .init(changed: changed, issued: issued), digest: digest, service: service)
+            age: .init(changed: changed, issued: issued), digest: digest, service: service,
+            undo: json["undo"]?.texts)
     }
 }

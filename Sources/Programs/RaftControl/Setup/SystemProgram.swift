@@ -57,3 +57,11 @@ func systemctl(_ arguments: String...) throws -> String {
     }
     return run.output
 }
+
+/// Runs a shell command, which has to succeed, and returns its output on one line.
+@discardableResult
+func shell(_ command: String) throws -> String {
+    let run = try SystemProgram("sh", ["-c", command])
+    guard run.hasSucceeded else { throw CommandError("\(command): \(run.summary)") }
+    return run.summary
+}

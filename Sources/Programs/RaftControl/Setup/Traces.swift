@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftClient
 internal import RaftConfiguration
 internal import RaftWire
 
@@ -39,13 +40,12 @@ struct Traces {
         record.map { $0.ancestors + [$0.history] } ?? (hasDropIn ? note?.histories ?? [] : [])
     }
 
-    /// Why `init` must not run here; `nil` if it may begin, or finish.
+    /// Why `init` must not run here; `nil` if it may begin.
     var objectionToInit: String? {
-        guard !isFounding else { return nil }
         guard !hasConfiguration, owner == nil else {
             return "this machine has the cluster \(name) already, in "
                 + "\(hasConfiguration ? paths.configuration : paths.data); init runs once, and the "
-                + "other machines use raftctl join"
+                + "other machines use raftctl join. See raftctl update, and raftctl leave --undo"
         }
         return hasNewKey ? "\(paths.newKey) exists already; move it away, or use raftctl join" : nil
     }
@@ -72,22 +72,55 @@ struct Traces {
             + "with the latest files"
     }
 
+    /// The members in the data directory; during a change, the old and the new ones.
+    var voters: [NodeID] { record?.members.filter(\.votes).map(\.id) ?? [] }
+
+    /// The members; another peer knows better if this one has missed its removal.
+    func members(_ view: ClusterView?) -> [NodeID] {
+        if let report = view?.newestMembers, let version = report.configuration?.standing?.version,
+            record.map({ $0.version < version && !report.isChanging }) ?? true
+        {
+            return report.members
+        }
+        return record == nil && view?.mayBootstrap == true ? view?.members ?? [] : voters
+    }
+
+    /// Why `leave --undo` must not run here; `nil` if it may.
+    func objectionToUndo(_ view: ClusterView?, isForced: Bool) -> String? {
+        guard let owner, members(view).contains(owner) else { return nil }
+        guard members(view) == [owner] else {
+            return
+                "this machine is one of several members of \(name). On one that stays, type raftctl "
+                + "update \(name) with the machines that stay, and the commands that it prints. Then type "
+                + "raftctl leave \(name) --undo on each removed machine, and last on the only member. "
+                + "If the others have left already, type raftctl leave \(name), move \(paths.data) "
+                + "away, and type this again"
+        }
+        guard !isForced, let lost = record?.members.filter({ $0.part == .lost }), !lost.isEmpty
+        else { return nil }
+        return
+            "\(name) was recovered without \(lost.map(\.id).asPeers), which could return and run the "
+            + "service too; if those machines have left or were wiped, add --force"
+    }
+
     /// What the other machines need once this machine's peer has stopped for good.
-    var adviceAfterLeaving: String {
-        guard let owner, let record, record[owner]?.votes == true else {
+    func adviceAfterLeaving(_ view: ClusterView?) -> String {
+        let members = members(view)
+        guard let owner, members.contains(owner) else {
             let others = "If the file of the other machines lists this one, remove it there."
             return record == nil ? others : "It was no member, so the other machines need nothing."
         }
-        let others = record.ids.filter { $0 != owner }
-        guard !others.isEmpty else { return "It was the only member, so the cluster has stopped." }
-        let edit =
-            "remove peer \(owner) from \(paths.configuration), type systemctl reload raftd@\(name)"
-        guard others.count > record.ids.count / 2 else {
+        guard members != [owner] else {
             return
-                "Without it, the cluster has no majority. On the other machine, \(edit), and then "
-                + "raftctl --cluster \(name) recover --gone \(owner)."
+                "It was the only member, so the cluster has stopped. For the plain service, add --undo."
         }
-        return
-            "It still counts as a member. On another machine, \(edit), and invite the others again."
+        let gone = members.filter { $0 == owner || view != nil && view?.report(of: $0) == nil }
+        let update = "On another machine, type raftctl update \(name) with the machines that stay"
+        guard gone.count * 2 < members.count else {
+            return
+                "Without it, the cluster has no majority, so the service stops. \(update), and then "
+                + "raftctl --cluster \(name) recover --gone \(gone.map { "\($0)" }.joined(separator: ","))."
+        }
+        return "It still counts as a member. \(update), and invite the others again."
     }
 }
