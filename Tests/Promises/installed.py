@@ -18,7 +18,7 @@ HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE / "../System/Operating"))
 
 from hosts import Host, Manual, run_steps
-from systemd import check
+from systemd import check, wait
 
 INIT = "raftctl init web db1 db2 db3 --unit app --floating-ip 10.0.1.99/24 --check-command true"
 DATA = "/var/lib/raft/web"
@@ -105,13 +105,47 @@ def a_new_invitation_keeps_its_file_and_needs_no_restart(site):
     check("restart" not in said and second.read("/etc/raft/web.json") == before, said)
 
 
-def leave_removes_its_drop_ins(site):
-    site.hosts[0].type("raftctl leave web")
-    check(not site.hosts[0].type("find /etc/systemd/system -name '*raft*'").strip(), "no drop-in is left")
+def update(host, words):
+    said = json.loads(host.type(f"raftctl update web --json {words}"))
+    return said["changed"], said["needsRestart"]
+
+
+def a_misspelt_flag_does_not_spread(site):
+    second, path = site.hosts[1], "/etc/systemd/system/raftd@web.service.d/50-raftctl.conf"
+    before = second.read(path)
+    second.write(path, before.replace("--floating-ip", "--floating_ip"))
+    check("--floating_ip" in second.type("raftctl invite web >/dev/null", status=78), "invite names it")
+    second.write(path, before)
+
+
+def a_restart_is_due_until_it_is_done(site):
+    first, second, _ = site.hosts
+    check(update(second, INIT.removeprefix("raftctl init web")) == (False, False), "its own words change nothing")
+    second.type("raftctl update web --check-command false", status=1)
+    check(update(second, "-- sleep infinity") == (True, True), "a command replaces the unit")
+    check(update(second, "-- sleep infinity") == (False, True), "the restart stays due")
+    wait(lambda: "db2 needs a restart" in first.enter("raftctl", "check").stdout, "check names it", 30)
+    second.type("systemctl reload raftd@web && test -O /run/raft/web")  # The old peer can still shut its gate.
+    second.type("systemctl restart raftd@web && ! test -O /run/raft/web")
+    second.type("systemctl start app; systemctl is-active app", status=3)
+    check(update(second, "") == (False, False), "no restart is due")
+
+
+def it_shrinks_and_is_undone(site):
+    first, *others = site.hosts
+    first.type("raftctl update web db1")
+    for host in others:
+        check("Removed: db3" in join(host, site.invitation()), "join says what it removes")
+    first.type("raftctl members --wait")
+    for host in (*others, first):
+        host.type("raftctl leave web --undo")
+        check(not host.type("find /etc/systemd/system -name '*raft*'").strip(), "no drop-in is left")
+        host.type("systemctl is-active app", status=0 if host is first else 3)
 
 
 STEPS = [its_machines_start_with_their_store, its_invitation_is_accepted, its_unit_and_address_move,
-         a_new_invitation_keeps_its_file_and_needs_no_restart, leave_removes_its_drop_ins]
+         a_new_invitation_keeps_its_file_and_needs_no_restart, a_misspelt_flag_does_not_spread,
+         a_restart_is_due_until_it_is_done, it_shrinks_and_is_undone]
 
 if __name__ == "__main__":
     sys.exit(run_steps(Site, [record] if "--record" in sys.argv else STEPS))
