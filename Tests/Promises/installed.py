@@ -122,6 +122,7 @@ def a_restart_is_due_until_it_is_done(site):
     first, second, _ = site.hosts
     check(update(second, INIT.removeprefix("raftctl init web")) == (False, False), "its own words change nothing")
     second.type("raftctl update web --check-command false", status=1)
+    second.type("install -m 700 /bin/sleep /srv && raftctl update web -- /srv/sleep 1d", status=78)
     check(update(second, "-- sleep infinity") == (True, True), "a command replaces the unit")
     check(update(second, "-- sleep infinity") == (False, True), "the restart stays due")
     wait(lambda: "db2 needs a restart" in first.enter("raftctl", "check").stdout, "check names it", 30)

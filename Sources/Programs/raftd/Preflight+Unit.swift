@@ -38,6 +38,8 @@ extension Preflight {
         unit=raftd@$(basename "$2" .json)
         show() { systemctl show --value --property="$1" "$unit"; }
         user=$(show User)
+        # A command that replaces a unit does not keep its root.
+        case $3$(show ExecStart | sed 's/ -- .*//') in -x*' --unit '*) user= ;; esac
         user=${user:-raft}
         if id "$user"; then
             groups=$(id -G "$user")

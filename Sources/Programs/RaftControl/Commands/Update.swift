@@ -82,6 +82,13 @@ extension CommandContext {
             throw CommandError(
                 "\(path) overrides the service; rename it to 10-local.conf, and type this again")
         }
+        // The check takes a busy port for that of the running peer.
+        if let port = file.peer(pending.id)?.address.port,
+            let used = before.peer(pending.id)?.address.port,
+            port != used, !pending.restartKeys.contains("peers")
+        {
+            _ = try UDPSocket(boundTo: .wildcard(.ipv4, port: port))
+        }
         try plan.expectFreeAddresses(besides: old.service, view)
         let trial = try machine.tryCheck(
             of: service, after: old.service, view.report(of: pending.id))
