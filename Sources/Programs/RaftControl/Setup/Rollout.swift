@@ -61,8 +61,9 @@ struct Rollout {
             .map { "\(restart($0)) && \(raftctl) wait --ready" }
     }
 
-    /// Peers with different timings ignore each other. So the leader hands over to none, and its own
-    /// restart completes the majority with the new timing.
+    /// The leader's restart completes the majority with the new timing.
+    ///
+    /// Peers with different timings ignore each other, so the leader must hand over to none.
     private func restartsForTiming(_ ids: [NodeID], of count: Int) -> [String] {
         let eligible = ids.filter {
             file.peer($0)?.priority != 0 && view.report(of: $0)?.isDrained != true
