@@ -84,6 +84,17 @@ is_built() {
     done
 }
 
+# Shows the output of a build only if it fails, or on a terminal, where its progress takes one line.
+quietly() {
+    local output
+    if [[ -t 1 ]]; then
+        "$@"
+    elif ! output=$("$@" 2>&1); then
+        printf '%s\n' "$output"
+        return 1
+    fi
+}
+
 # Finds the programs, or builds them in debug mode, which compiles faster.
 build() {
     bin=$top/.build/release
@@ -96,7 +107,7 @@ build() {
     touch "$run/building"
     local product
     for product in raftd raftctl; do
-        swift build --package-path "$top" --product "$product" >&2 ||
+        quietly swift build --package-path "$top" --product "$product" >&2 ||
             refuse 70 "$product could not be built; see above"
     done
     mv "$run/building" "$run/built"

@@ -96,6 +96,15 @@ def wrong_usage_starts_nothing(clone):
         check(reason in output.splitlines()[0], output)
 
 
+def the_compiler_is_heard_only_if_the_build_fails(clone):
+    (clone.directory / ".run/built").unlink()
+    (clone.directory / "swift").write_text("#!/bin/sh\necho Compiling; echo Linking >&2; exit $STATUS\n")
+    output = clone.paste("chmod +x swift; STATUS=1 PATH=$PWD:$PATH ./run-cluster.sh", status=70)
+    check("Compiling\nLinking\n" in output, output)
+    output = clone.paste("STATUS=0 PATH=$PWD:$PATH ./run-cluster.sh")
+    check("Building" in output and not re.search("Compiling|Linking", output), output)
+
+
 def the_demo_shows_the_service_move(clone):
     output = clone.paste("./run-cluster.sh demo -- sleep 1d")
     moves = re.findall(r"agree: peer (\d) leads term \d+\n +peer \1 has started the service\n", output)
@@ -105,7 +114,8 @@ def the_demo_shows_the_service_move(clone):
 def main():
     for test in (the_readme_shows_what_its_commands_print, a_restarted_peer_runs_the_same_service_in_the_same_directory,
                  a_cluster_grows_and_shrinks_under_its_service, a_service_that_cannot_start_leaves_no_cluster,
-                 wrong_usage_starts_nothing, the_demo_shows_the_service_move):
+                 wrong_usage_starts_nothing, the_compiler_is_heard_only_if_the_build_fails,
+                 the_demo_shows_the_service_move):
         with tempfile.TemporaryDirectory() as directory:
             clone = Clone(directory, sys.argv[1:3])
             try:
