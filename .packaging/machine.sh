@@ -11,12 +11,12 @@ has_systemd() { [[ -d /run/systemd/system ]] && ((EUID == 0)); }
 add_user() {
     local nologin
     nologin=$(command -v nologin || printf /usr/sbin/nologin)
+    getent group raft >/dev/null || groupadd --system raft
     if ! getent passwd raft >/dev/null; then
-        useradd --system --user-group --no-create-home --home-dir /nonexistent --shell "$nologin" raft
+        useradd --system --gid raft --no-create-home --home-dir /nonexistent --shell "$nologin" raft
     elif [[ $(getent passwd raft) == *:/bin/sh ]]; then
         usermod --shell "$nologin" raft
     fi
-    getent group raft >/dev/null || groupadd --system raft
 }
 
 # Says how to go on, unless this machine has a cluster.

@@ -48,6 +48,14 @@ def is_installed_anywhere():
         check(not left, f"left: {left}")
 
 
+def is_installed_where_the_group_exists_without_its_user():
+    call("userdel", "raft")
+    call("groupadd", "--force", "raft")
+    install("install", "--from", BUILT)
+    check(call("id", "-gn", "raft").strip() == "raft", "the user has that group")
+    install("uninstall")
+
+
 def is_built_by_the_owner_of_the_sources():
     """Swift is installed for a single user, who runs the installation with sudo."""
     call("useradd", "--create-home", "--shell", "/bin/bash", "alice")
@@ -142,7 +150,8 @@ def leaves_other_units_alone():
     wait(lambda: show("ActiveState") == "inactive", "the package's own unit is stopped")
 
 
-TESTS = [is_installed_anywhere, is_built_by_the_owner_of_the_sources, is_upgraded_from_a_unit_of_ones_own,
+TESTS = [is_installed_anywhere, is_installed_where_the_group_exists_without_its_user,
+         is_built_by_the_owner_of_the_sources, is_upgraded_from_a_unit_of_ones_own,
          tells_of_votes_that_were_left_elsewhere, tells_what_the_unit_cannot_read, leaves_other_units_alone]
 
 if __name__ == "__main__":
