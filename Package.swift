@@ -29,7 +29,8 @@ func module(_ folder: String, _ imports: Target.Dependency...) -> Target {
 /// A `main` in a folder of `Sources`, and what it may import.
 func program(_ folder: String, _ imports: Target.Dependency...) -> Target {
     .executableTarget(
-        name: name(in: folder), dependencies: imports, path: "Sources/\(folder)",
+        name: name(in: folder), dependencies: imports + ["CRaftOldGlibc"],
+        path: "Sources/\(folder)",
         swiftSettings: strict)
 }
 
@@ -113,6 +114,9 @@ let package = Package(
         module(
             "Proof/RaftTesting", "Raft", "RaftClient", "RaftCommandLine", "RaftConfiguration",
             "RaftJSON", "RaftPOSIX", "RaftSafetyChecker", "RaftWire"),
+        .target(
+            name: "CRaftOldGlibc", path: "Sources/Programs/CRaftOldGlibc", publicHeadersPath: ".",
+            linkerSettings: [.linkedLibrary("m")]),
         .target(name: "CRaftPage", path: "Sources/Programs/CRaftPage", exclude: ["Source"]),
         module("Programs/RaftPage", "CRaftPage", "RaftAuthentication", "RaftJSON"),
         module(
