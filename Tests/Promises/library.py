@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Builds the counter of RaftPeer.md in a package elsewhere, and runs it in three processes.
 
-usage: library.py RAFTCTL
+usage: library.py RAFTCTL [COUNTER]
+       library.py --build COUNTER    (only builds it, for a later run)
 
 That package depends on the last commit of this one by its git URL. It also depends on a package whose targets
 have common names, and uses Observation.
@@ -10,6 +11,7 @@ have common names, and uses Observation.
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -117,7 +119,10 @@ def answers_raftctl(cluster):
 
 def main():
     with tempfile.TemporaryDirectory() as place:
-        program, raftctl = build(place), sys.argv[1]
+        if sys.argv[1] == "--build":
+            shutil.copy(build(place), sys.argv[2])
+            return
+        program, raftctl = os.path.abspath(sys.argv[2]) if sys.argv[2:] else build(place), sys.argv[1]
         write(f"{place}/cluster.key", subprocess.check_output([raftctl, "keygen"], text=True))
         os.chmod(f"{place}/cluster.key", 0o600)
         with Counters(program, raftctl, "counter", keyFile=f"{place}/cluster.key",

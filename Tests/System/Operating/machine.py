@@ -22,7 +22,7 @@ mkdir -p /mnt/upper /mnt/work /mnt/root
 mount -t overlay overlay -o "lowerdir=$5,upperdir=/mnt/upper,workdir=/mnt/work" /mnt/root
 cd /mnt/root
 # A new machine starts none of the servers that happen to be installed here.
-[ -e ../upper/test ] || rm -rf etc/systemd/system/*.wants
+[ -e ../upper/test ] || rm -rf etc/systemd/system/*.wants etc/rc?.d/S*
 mount -t proc proc proc
 mount -t sysfs sysfs sys
 umount -R sys/fs/cgroup 2>/dev/null || true
@@ -37,6 +37,8 @@ done
 mkdir dev/shm dev/pts
 ln -s pts/ptmx dev/ptmx
 mkdir -p test run/systemd/system
+# It has no devices, and looking for them is half the work of a boot.
+ln -s /dev/null run/systemd/system/systemd-udev-trigger.service
 mount --rbind "$1" test
 cat >run/systemd/system/test.target <<END
 [Unit]

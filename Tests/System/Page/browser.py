@@ -16,7 +16,7 @@ import time
 
 def find_browser():
     """The path of a Chromium; `None` if there is none."""
-    for name in ("chromium", "chromium-browser", "google-chrome"):
+    for name in ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"):
         path = shutil.which(name)
         if path:
             return path
@@ -32,6 +32,8 @@ class Browser:
             [find_browser(), "--headless=new", "--no-sandbox", "--disable-gpu",
              "--disable-dev-shm-usage", "--no-first-run", "--hide-scrollbars",
              "--disable-background-networking", "--disable-component-update",
+             # One process and one frame serve all pages.
+             "--disable-site-isolation-trials", "--disable-features=BackForwardCache,RenderDocument",
              "--remote-debugging-port=0", f"--user-data-dir={self.directory}", "about:blank"],
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
         self.count = 0
