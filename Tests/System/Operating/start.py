@@ -11,7 +11,6 @@ Skipped, with a message, if such machines cannot be made.
 """
 
 import itertools
-import json
 import os
 import re
 import socket
@@ -24,11 +23,12 @@ from hosts import Host, Manual, call, read, run_steps
 from systemd import check, wait
 
 ADDRESS = "10.0.1.99"
-CONFIG = "/etc/raft/web.json"
-DROP_IN = "/etc/systemd/system/raftd@web.service.d/50-raftctl.conf"
 NIGHTLY = "Run a job once a night"
+# walk.py types the other sections.
+SECTIONS = ("Put the package on each machine", "Start the cluster on three machines", "Try a failover",
+            "Replace a machine", NIGHTLY)
 
-# How often a hand-over and a crash are repeated, for steadier figures.
+# How often a hand-over and a crash are repeated, for steadier figures. The client then asks every 2 ms, not 20.
 ROUNDS = int(os.environ.get("ROUNDS", "1"))
 
 
@@ -51,7 +51,7 @@ class Client(threading.Thread):
                         self.answers.append((time.monotonic(), found[1].decode()))
             except OSError:
                 pass
-            time.sleep(0.002)
+            time.sleep(0.002 if ROUNDS > 1 else 0.02)
 
     def hears(self, is_wanted, words):
         """Waits for a new answer from a machine whose name is wanted, and returns its time."""
@@ -74,7 +74,8 @@ def runs_nginx(host):
 
 
 def has_address(host):
-    return f"-- {ADDRESS}\n" in read(f"/proc/{host.init}/net/fib_trie")
+    """Whether it has ADDRESS, or the one by which the manual replaces that."""
+    return bool(re.search(r"-- 10\.0\.1\.9[89]\n", read(f"/proc/{host.init}/net/fib_trie")))
 
 
 class Watch(threading.Thread):
@@ -100,7 +101,7 @@ class Start:
     """The machines, the client and the watch."""
 
     def __init__(self, place, package, *nginx):
-        self.manual = Manual(lambda page, title: page == "Start.md" or title == NIGHTLY)
+        self.manual = Manual(lambda _, title: title in SECTIONS)
         self.place, self.package, self.nginx = place, package, nginx
         self.hosts, self.client, self.watch = [], None, Watch()
 
@@ -131,6 +132,8 @@ class Start:
         """Types a line; the test takes the part of ssh."""
         if loop := re.fullmatch(r"for m in (.*); do (.*); done", line):
             return "".join(self.type_line(host, loop[2].replace("$m", name)) for name in loop[1].split())
+        if line.startswith("ssh ") and " && " in line:
+            return "".join(self.type_line(host, part) for part in line.split(" && "))
         if not (remote := re.fullmatch(r"(?:(.*) \| )?ssh (\S+) (.*)", line)):
             # The default timeouts are too short for a machine that is building beside this test.
             return host.type(re.sub(r"^raftctl (transfer|state|history)", r"\g<0> --timeout 30s", line))
@@ -175,10 +178,6 @@ class Start:
         time.sleep(3)
         check(self.settles() is leader and nginx_processes(leader) == processes, "nginx keeps its processes")
         return f"the client's gap is {self.client.gap(begin, time.monotonic()):.0f} ms"
-
-    def edit_peers(self, change):
-        file = json.loads(self.hosts[0].read(CONFIG))
-        self.hosts[0].write(CONFIG, json.dumps({**file, "peers": change(file["peers"])}))
 
 
 def median(gaps):
@@ -291,7 +290,7 @@ def run_a_job_once(start):
     """The night comes on all machines at once, while the leader is frozen."""
     leader = start.settles()
     for host in start.hosts:
-        host.write("/usr/local/bin/backup", "#!/bin/sh\necho done >>/root/backups\n", 0o755)
+        host.write("/usr/local/bin/backup", "#!/bin/sh\necho done >>/var/tmp/backups\n", 0o755)
         for kind, holding in ("service", "[Service]"), ("timer", "[Timer]"):
             host.write(f"/etc/systemd/system/backup.{kind}", start.manual.block(NIGHTLY, "ini", holding))
         start.type(host, NIGHTLY)
@@ -302,18 +301,10 @@ def run_a_job_once(start):
     for host in start.hosts:
         host.result("systemctl start backup")
     leader.enter("systemctl", "kill", "--kill-who=main", "--signal=CONT", "raftd@web")
-    runs = "".join(host.read("/root/backups") for host in start.hosts).count("done")
+    runs = "".join(host.read("/var/tmp/backups") for host in start.hosts).count("done")
     nights = leader.type("raftctl --timeout 30s keys backup/").split()
     # There are two nights if midnight has passed meanwhile.
     check(runs == len(nights) > 0, f"the job ran {runs} times in the nights {nights}")
-
-
-def grow_to_five(start):
-    start.settles()
-    start.install(4, 5)
-    start.edit_peers(lambda peers: peers + json.loads(f"[{start.manual.block('Add machines', 'json')}]"))
-    start.type(start.hosts[0], "Add machines")
-    check("the members are 1, 2, 3, 4, 5," in start.hosts[0].type("raftctl members --wait"), "five members")
 
 
 def replace_a_machine(start):
@@ -326,25 +317,6 @@ def replace_a_machine(start):
     said = start.host("db3").type("raftctl init web db1 db2 db3 --unit nginx --force", status=1)
     check("runs at db1:7001 already" in said, said)
     start.type(start.host("db2"), "Replace a machine")
-
-
-def remove_a_machine(start):
-    start.settles()
-    start.edit_peers(lambda peers: peers[:-1])
-    said = start.type(start.hosts[0], "Remove a machine")
-    check("type here: raftctl leave web" in said, said)
-    gone = start.hosts.pop()
-    check(gone.type("systemctl is-enabled raftd@web nginx", status=1).split() == ["disabled"] * 2, "both are disabled")
-    check(not gone.type("find /etc/systemd/system -name '*raft*'").strip(), "no drop-in is left")
-
-
-def change_the_service(start):
-    start.settles()
-    first = start.hosts[0]
-    first.write(DROP_IN, first.read(DROP_IN).replace("--unit nginx", "--unit nginx --grace 20s"))
-    said = start.type(first, "Change the service", "invite")
-    check(said.count("needs a restart") == 4, said)
-    start.type(start.hosts[1], "Change the service", "restart")
     start.settles()
     return f"in {start.watch.looks} looks, neither nginx nor the address was on two machines"
 
@@ -356,8 +328,7 @@ def remove_the_package(start):
 
 STEPS = [install, restart_nginx_alone, three_commands, nginx_survives_a_pause_of_its_machine,
          nginx_survives_a_short_loss_of_the_carrier, transfer, crash, freeze, cut, power_cut, reboot_a_follower,
-         upgrade_nginx, break_the_configuration, run_a_job_once, grow_to_five, replace_a_machine, remove_a_machine,
-         change_the_service, remove_the_package]
+         upgrade_nginx, break_the_configuration, run_a_job_once, replace_a_machine, remove_the_package]
 
 if __name__ == "__main__":
     sys.exit(run_steps(Start, STEPS))

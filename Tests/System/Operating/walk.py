@@ -1,254 +1,264 @@
 #!/usr/bin/env python3
-"""Follows the manual from a cluster that is set up by hand to a lost majority, on four machines with a systemd
-and a network each. It types every block that is marked as `sh`, except those of start.py.
+"""Types the manual's whole life of a cluster with no editor, on five machines with a real systemd and Debian's nginx.
 
-usage: walk.py BIN    (a directory with raftd, raftctl and raftsim, or a Debian package of them)
+Then it writes the files of a cluster by hand. It types every block that is marked as `sh`, except those of other tests.
+
+usage: walk.py BIN DEB...    (as for start.py)
 
 Skipped, with a message, if such machines cannot be made.
 """
 
 import json
-import os
+import re
 import sys
-import urllib.request
 
-from hosts import Host, Manual, run_steps
+from hosts import Manual, read, run_steps
+from start import ADDRESS, SECTIONS, Client, Start, has_address, nginx_processes, runs_nginx
 from systemd import check, wait
 
-CONFIG = "/etc/raft/cluster.json"
-KEYS = "/etc/raft/cluster.key"
+CONFIG = "/etc/raft/web.json"
+KEYS = "/etc/raft/web.key"
+BY_HAND = "Write the files by hand"
 
-# The user's own program: it answers at its port for as long as it runs.
-SCHEDULER = """\
-#!/bin/sh
-exec python3 -m http.server "$2"
-"""
+# start.py waits for the default timing.
+QUICKLY = " --election-timeout 700ms"
 
 
-def serves(host):
-    """Whether the service runs on a machine."""
-    try:
-        with urllib.request.urlopen(f"http://{host.address}/", timeout=1):
-            return True
-    except OSError:
-        return False
+class Walk(Start):
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        # No Kubernetes runs here.
+        elsewhere = (*SECTIONS[2:], "Run several services", "Kubernetes")
+        self.manual = Manual(
+            lambda page, title: page not in ("ComingFrom.md", "UnitAndAddress.md") and title not in elsewhere)
+        self.init, *self.invitations = self.manual.commands("Start the cluster on three machines")
+        self.file = json.loads(self.manual.block(BY_HAND, "json"))
 
+    @property
+    def first(self):
+        return self.hosts[0]
 
-class Walk:
-    """The machines, and the article's steps on them."""
+    def ask(self, address):
+        if self.client:
+            self.client.is_asking = False
+        self.client = Client(address)
 
-    def __init__(self, place, package):
-        # several.py types its own section, and no Kubernetes runs here.
-        self.manual = Manual(lambda page, title: page not in ("Start.md", "ComingFrom.md") and title not in (
-            "Run a job once a night", "Run several services", "Kubernetes"))
-        self.place, self.package = place, package
-        self.file = json.loads(self.manual.block("Start the cluster", "json"))
-        # The fourth machine is already switched on, but is only needed later.
-        self.new = [Host(self.place, number) for number in (1, 2, 3, 4)]
-        self.hosts = [self.empty_machine() for _ in (1, 2, 3)]
+    def update(self, section, holding=""):
+        """Types a block with `raftctl update`, and then the commands that it prints."""
+        said = self.type(self.first, section, holding)
+        check("Next, type:" in said, said)
+        for line in re.findall(r"^  (\S.*)$", said.split("Next, type:")[1], re.MULTILINE):
+            self.type_line(self.first, line)
+        self.settles()
+        findings = self.first.type("raftctl --timeout 30s check --json")
+        check("needsRestart" not in findings, findings)
 
-    def empty_machine(self):
-        host = self.new.pop(0)
-        host.boot()
-        host.copy(self.package, "raft_1_all.deb")
-        host.write("/usr/local/bin/scheduler", SCHEDULER, 0o755)
-        host.write("/root/editor", "#!/bin/sh\ncp /root/edited \"$1\"\n", 0o755)
-        return host
-
-    # Typing.
-
-    def type(self, section, holding, *hosts):
-        """Types a block: each line on all of these machines before the next line."""
-        for line in self.manual.commands(section, holding):
-            for host in hosts or self.hosts:
-                host.type(line)
-
-    def type_in_turn(self, section, holding, hosts=()):
-        """Types a block on one machine after the other, the leader last."""
-        for host in self.leader_last(hosts or self.hosts):
-            self.type(section, holding, host)
-
-    def restart_in_turn(self, *first):
-        """Restarts one machine after the other, the leader last, each after a block of its own."""
-        for host in self.leader_last(self.hosts):
-            if first:
-                self.type(*first, host)
-            self.type("Restart all peers", "systemctl restart", host)
-
-    def edit_drop_in(self, text):
-        for host in self.hosts:
-            host.write("/root/edited", text)
-        self.restart_in_turn("Run a service", "systemctl edit")
-
-    def service(self):
-        """The drop-in that runs a service on the leader."""
-        return self.manual.block("Run a service", "ini")
-
-    def put_file(self, *hosts):
-        for host in hosts or self.hosts:
-            host.write(CONFIG, json.dumps(self.file))
-
-    # Checking the result.
+    def undisturbed(self, section):
+        """Types a section, through which nginx must keep its processes."""
+        leader = self.leader()
+        processes = nginx_processes(leader)
+        self.type(self.first, section)
+        check(self.settles() is leader and nginx_processes(leader) == processes, "nginx keeps its processes")
 
     def leader(self):
-        words = self.hosts[0].type("raftctl --timeout 10000 wait && raftctl leader").split()
-        return next(host for host in self.hosts if f"{host.address}:7001" in words)
+        return self.host(f"db{self.first.type('raftctl wait --ready').split()[0]}")
 
-    def leader_last(self, hosts):
+    def lead_on(self, host):
+        if self.settles() is not host:
+            self.type_line(host, f"raftctl transfer --to {host.name}")
+        check(self.settles() is host, f"{host.name} leads")
+
+    def restart_in_turn(self, before="true"):
         leader = self.leader()
-        return [host for host in hosts if host is not leader] + \
-            [host for host in hosts if host is leader]
+        for host in sorted(self.hosts, key=lambda host: host is leader):
+            host.type(before)
+            self.type(host, "Restart all peers")
 
-    def verdict(self):
-        words = self.hosts[0].enter("raftctl", "state").stdout
-        return words.splitlines()[-1] if words else ""
+    def has_members(self, ids):
+        said = self.first.type("raftctl members --wait")
+        check(f"the members are {ids}, as" in said, said)
 
     def keys(self):
-        state = self.hosts[0].enter("raftctl", "state", "--json").stdout
-        return {peer.get("key") for peer in json.loads(state)}
+        return {peer.get("key") for peer in json.loads(self.first.enter("raftctl", "state", "--json").stdout)}
 
-    def settles(self):
-        """Waits until all peers agree and the service runs on the leader, and only there."""
-        count = len(self.file["peers"])
-        agreed = f"; {count} of {count} peers agree; the cluster can lose 1 more peer"
-        wait(lambda: agreed in self.verdict() and self.hosts[0].enter("raftctl", "check").returncode == 0, f"{agreed}: {self.verdict()}")
-        leader = self.leader()
-        wait(lambda: serves(leader), "the service runs on the leader")
-        check([host for host in self.hosts if serves(host)] == [leader], "and nowhere else")
-        return leader
+    def put_file(self, **settings):
+        self.file.update(settings)
+        for host in self.hosts:
+            host.write(CONFIG, json.dumps(self.file))
 
 
-# The walk ----------------------------------------------------------------------------------------
+def is_plain(host, runs, places="/etc/raft /etc/systemd/system"):
+    """Checks that no file of the cluster is left, and whether nginx is enabled and runs."""
+    left = host.type(f"find {places} -name '*web*'").strip()
+    check(not left and not has_address(host), f"{host.name} keeps the address, or {left}")
+    host.type("systemctl is-enabled nginx", status=0 if runs else 1)
+    check(runs_nginx(host) == runs, f"whether nginx runs on {host.name}")
+
 
 def install(walk):
-    walk.type("Install a package", "dpkg")
-    walk.put_file()
-    walk.type("Start the cluster", "--check")
-    wait(lambda: "3 of 3 peers agree" in walk.verdict(), "all have found each other")
-    walk.type("Start the cluster", "raftctl check")
-    walk.edit_drop_in(walk.service())
-    walk.settles()
+    walk.install(1, 2, 3)
+
+
+def a_wrong_init(walk):
+    said = walk.first.type(f"{walk.init}{QUICKLY} --check-command 'curl -fsS localhost/helth' --check-grace 1s "
+                           "--check-failures 1", status=1)
+    check("error: 404" in said, said)
+    is_plain(walk.first, runs=True)
+
+
+def the_right_init(walk):
+    walk.ask(ADDRESS)
+    walk.watch.hosts.append(walk.first)
+    for line in walk.init + QUICKLY, *walk.invitations:
+        walk.type_line(walk.first, line)
+    walk.first.type("raftctl --timeout 30s put cursor 42")
+
+
+def a_new_check(walk):
+    walk.update("Change the service", "--check-command")
+    check(all("curl -fs localhost" in host.type("raftctl update web") for host in walk.hosts), "all have the check")
+
+
+def a_new_address(walk):
+    walk.ask("10.0.1.98")
+    walk.update("Change the service", "--floating-ip")
+    check(not any(ADDRESS in host.type("ip address") for host in walk.hosts), "the old address is gone")
+
+
+def another_timing(walk):
+    walk.update("Change the timing")
+    check(all("[1000, 2000]" in host.read(CONFIG) for host in walk.hosts), "all have the timing")
+
+
+def five_machines(walk):
+    walk.install(4, 5)
+    walk.undisturbed("Add machines")
+    walk.has_members("1, 2, 3, 4, 5")
+
+
+def three_machines(walk):
+    walk.lead_on(walk.host("db5"))
+    said = walk.type(walk.first, "Remove machines")
+    check("type here: raftctl leave web" in said, said)
+    walk.has_members("1, 2, 3")
+    for gone in walk.hosts.pop(), walk.hosts.pop():
+        is_plain(gone, runs=False, places="/etc/systemd/system")
 
 
 def drain(walk):
     leader = walk.settles()
-    walk.type("Work on a machine", "raftctl drain", leader)
-    check(walk.leader() is not leader, "it hands over")
-    walk.type("Work on a machine", "raftctl undrain", leader)
-    walk.settles()
+    walk.type(leader, "Work on a machine", "raftctl drain")
+    check(not runs_nginx(leader), "it hands over")
+    walk.type(leader, "Work on a machine", "raftctl undrain")
 
 
-def switch_keys_on(walk):
-    first, *others = walk.hosts
-    walk.type("Switch keys on", "keygen", first)
-    key = first.type(f"cat {KEYS}")
-    for host in others:
-        host.write(KEYS, key)
-    walk.type("Switch keys on", "chown")
-    for unsigned in ("accepted", "refused"):
-        walk.file.update(keyFile=os.path.basename(KEYS), unsigned=unsigned)
-        walk.put_file()
-        walk.restart_in_turn()
-        walk.settles()
+def deploy(walk):
+    walk.moves(lambda leader: walk.type(leader, "Deploy a new version", "transfer"))
+    leader = walk.settles()
+    leader.write("/usr/local/bin/migrate", "#!/bin/sh\nsleep 0.5; ! systemctl is-active nginx\n", 0o755)
+    walk.type(leader, "Deploy a new version", "pause")
+    check(walk.settles() is leader, "the leader stays")
+
+
+def monitor(walk):
+    walk.type(walk.first, "Start the server")
+    walk.first.type("curl -f 127.0.0.1:7080/metrics && systemctl disable --now raftctl-serve@web")
 
 
 def rotate_the_key(walk):
-    leader = walk.settles()
-    old = walk.hosts[0].type(f"cat {KEYS}")
-    new = walk.hosts[0].type("raftctl keygen")
     before = walk.keys()
-    for text in (old + new, new + old, new):
-        for host in walk.hosts:
-            host.write(KEYS, text)
-        walk.type("Rotate a key", "reload")
+    for line in walk.manual.commands("Rotate a key"):
+        walk.first.type(line)
+        walk.undisturbed("Change the configuration")
     wait(lambda: len(walk.keys()) == 1 and not walk.keys() & before, "all sign with the new key")
-    check(walk.settles() is leader, "the leader stays")
+    check(all(len(host.read(KEYS).split()) == 1 for host in walk.hosts), "the old key is gone")
 
 
 def replace_a_disk(walk):
-    follower = walk.leader_last(walk.hosts)[0]
-    walk.type("Replace a disk", "rm -r", follower)
-    walk.settles()
+    walk.type(walk.follower(), "Replace a disk")
 
 
-def move_a_peer(walk):
-    moved, *others = walk.leader_last(walk.hosts)
-    leader = walk.leader()
-    walk.file["peers"][moved.number - 1]["address"] = "10.0.1.20:7001"
-    walk.put_file()
-    walk.type("Add or remove a peer", "reload", *others)
-    moved.set_address("10.0.1.20")
-    moved.type("systemctl restart raftd@cluster")
-    check(walk.settles() is leader, "the leader stays")
-
-
-def grow(walk):
-    leader = walk.leader()
-    new = walk.empty_machine()
-    new.write(KEYS, walk.hosts[0].type(f"cat {KEYS}"))
-    walk.file["peers"].append({"id": 4, "address": f"{new.address}:7001"})
-    walk.put_file()
-    walk.type("Add or remove a peer", "reload")
-    walk.type("Install a package", "dpkg", new)
-    walk.put_file(new)
-    new.write("/root/edited", walk.service())
-    walk.type("Switch keys on", "chown", new)
-    walk.type("Run a service", "systemctl edit", new)
-    walk.type("Start the cluster", "--check", new)
-    walk.hosts.append(new)
-    walk.type("Add or remove a peer", "--wait", new)
-    check(walk.settles() is leader, "the leader stays")
-
-
-def shrink(walk):
-    *_, gone = walk.hosts
-    walk.file["peers"].pop()
-    walk.put_file()
-    walk.type("Add or remove a peer", "reload")
-    walk.type("Add or remove a peer", "--wait", walk.hosts[0])
-    gone.type("systemctl disable --now raftd@cluster")
-    walk.hosts.remove(gone)
-    walk.settles()
-
-
-def prefer_a_peer(walk):
-    leader = walk.settles()
-    walk.file["peers"][0]["priority"] = 2
-    walk.put_file()
-    walk.type("Change the configuration", "reload")
-    wait(lambda: "PRIORITY" in leader.enter("raftctl", "state").stdout, "the peers have the priority")
-    check(walk.settles() is leader, "the leader stays")
-
-
-def upgrade(walk):
-    walk.restart_in_turn("Upgrade", "dpkg")
-    walk.settles()
-
-
-def change_the_timing(walk):
-    walk.file["electionTimeoutMilliseconds"] = [400, 800]
-    walk.put_file()
-    walk.type_in_turn("Change the timing", "systemctl restart")
-    walk.settles()
-
-
-def lose_a_majority(walk):
-    left, *lost = sorted(walk.hosts, key=lambda host: host.number)
-    for host in lost:
+def two_are_down(walk):
+    walk.lead_on(walk.host("db2"))
+    for host in walk.hosts[1:]:
         host.cut_power()
-    walk.hosts = [left]
-    wait(lambda: "only 1 of 3 peers answers" in walk.verdict(), "nobody leads")
-    wait(lambda: not serves(left), "no service without a majority")
-    walk.file["peers"] = [peer for peer in walk.file["peers"] if peer["id"] == left.number]
+    wait(lambda: "only 1 of 3 peers answers" in walk.first.enter("raftctl", "state").stdout, "there is no leader")
+    check(not runs_nginx(walk.first), "no service without a majority")
+    walk.type(walk.first, "Recover from a lost majority", "--gone")
+    walk.client.hears(lambda name: name == "db1", "the service runs again")
+
+
+def both_are_back(walk):
+    for host in walk.hosts[1:]:
+        host.switch_on()
+    for host in walk.hosts[1:]:
+        host.boot()
+    walk.type(walk.first, "Recover from a lost majority", "invite")
+    walk.has_members("1, 2, 3")
+    check(walk.follower().type("raftctl --timeout 30s get cursor").strip() == "42", "the store has survived")
+
+
+def the_plain_service(walk):
+    def starts():
+        return sum(host.type("journalctl --sync; journalctl -u nginx").count("Started ") for host in walk.hosts)
+    walk.lead_on(walk.first)
+    before = starts()
+    said = walk.type(walk.first, "Go back to the plain service")
+    for host in walk.hosts:
+        is_plain(host, runs=host is walk.first)
+    check(starts() == before + 1, f"nginx restarts once: {said}")
+    check(not walk.watch.doubles, f"on two machines at once: {walk.watch.doubles}")
+    walk.watch.hosts = []
+
+
+# Files by hand -----------------------------------------------------------------------------------
+
+def serves_once(walk):
+    """Waits until only the leader listens at port 80, and returns it."""
+    def listening():
+        return [host for host in walk.hosts if ":0050 00000000:0000 0A" in read(f"/proc/{host.init}/net/tcp")]
+    wait(lambda: [walk.leader()] == listening(), "the service runs on the leader, and nowhere else")
+    walk.first.type("raftctl --timeout 30s check")
+    return walk.leader()
+
+
+def write_the_files(walk):
+    walk.first.type("systemctl stop nginx")
+    walk.put_file(electionTimeoutMilliseconds=[700, 1400])
+    for host in walk.hosts:
+        host.write("/usr/local/bin/scheduler", '#!/bin/sh\nexec python3 -m http.server -b 0.0.0.0 "$2"\n', 0o755)
+        host.write("/etc/systemd/system/raftd@web.service.d/service.conf", walk.manual.block(BY_HAND, "ini"))
+        walk.type(host, BY_HAND, "--check")
+    serves_once(walk)
+
+
+def switch_keys_on_and_upgrade(walk):
+    walk.type(walk.first, BY_HAND, "keygen")
+    for host in walk.hosts[1:]:
+        host.enter("install", "-m640", "-graft", "/dev/stdin", KEYS, given=walk.first.read(KEYS))
+    walk.put_file(bootstrap=False, keyFile="web.key", unsigned="accepted")
+    walk.restart_in_turn()
+    walk.put_file(unsigned="refused")
+    walk.restart_in_turn("dpkg -i raft_*.deb")
+    serves_once(walk)
+
+
+def move_and_prefer_a_peer(walk):
+    leader = walk.leader()
+    moved = next(host for host in walk.hosts if host is not leader)
+    walk.file["peers"][moved.number - 1].update(address="10.0.1.20:7001", priority=2)
     walk.put_file()
-    walk.type("Recover from a lost majority", "reload")
-    walk.type("Recover from a lost majority", "--gone")
-    wait(lambda: "1 of 1 peer agrees" in walk.verdict() and serves(left), "it runs again")
+    for host in set(walk.hosts) - {moved}:
+        host.type("systemctl reload raftd@web")
+    moved.set_address("10.0.1.20")
+    walk.type(moved, "Restart all peers")
+    check(serves_once(walk) is leader, "the leader stays")
+    check("PRIORITY" in walk.type_line(leader, "raftctl state"), "the peers have the priority")
 
 
-STEPS = [install, drain, change_the_timing, switch_keys_on,
-         rotate_the_key, replace_a_disk, move_a_peer, grow, shrink, prefer_a_peer, upgrade, lose_a_majority]
-
+STEPS = [install, a_wrong_init, the_right_init, a_new_check, a_new_address, another_timing, five_machines,
+         three_machines, drain, deploy, monitor, rotate_the_key, replace_a_disk, two_are_down, both_are_back,
+         the_plain_service, write_the_files, switch_keys_on_and_upgrade, move_and_prefer_a_peer]
 
 if __name__ == "__main__":
     sys.exit(run_steps(Walk, STEPS))
