@@ -46,7 +46,7 @@ def configuration(front, services, servers):
     text = HAPROXY_FRAME.replace("18000", str(front)) + example("backend service")
     text = text.replace("check port 7080", "check")
     for id, port in servers.items():
-        text = re.sub(rf"10\.0\.0\.{id}:8000", f"127.0.0.1:{services[id]} port {port}", text)
+        text = re.sub(rf"10\.0\.1\.1{id}:80", f"127.0.0.1:{services[id]} port {port}", text)
     return text
 
 
@@ -169,9 +169,8 @@ def main():
     return 0
 
 
-# The manual's `inter`, in milliseconds, and its names for the servers.
+# The manual's `inter`, in milliseconds.
 INTERVAL = 200
-NAMES = {1: "one", 2: "two", 3: "three"}
 
 # How often the leader is killed, and how many milliseconds later than the next check a request may
 # succeed: HAProxy waits 100 ms for each connection, and the machine may be busy.
@@ -194,7 +193,7 @@ def fails_over(cluster, haproxy, front, services):
         leader, term = wait_for_service(front, after_term=term)
         check(leader != dead, f"peer {dead} is dead and answers")
         failover = max(serving.after(begin), leading.after(begin))
-        up = haproxy.found(NAMES[leader], begin)
+        up = haproxy.found(f"db{leader}", begin)
         time.sleep(0.2)
         requests.stop()
         gaps.append(judge(requests, begin, failover, up, (leader, term)))

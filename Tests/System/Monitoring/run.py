@@ -58,7 +58,7 @@ def says_where_to_listen():
     """Clients on other machines cannot reach the default address of `raftctl serve`, so the page must give
     another one."""
     for section in text().replace('", "', " ").split("\n## ")[1:]:
-        asks = re.search(r"10\.0\.0\.\d:7080|port:? 7080", section)
+        asks = re.search(r"10\.0\.1\.\d+:7080|port:? 7080", section)
         if asks and "raftctl serve --listen 0.0.0.0:7080" not in section:
             raise AssertionError(f"{section.splitlines()[0]} asks {asks[0]}, where nobody listens")
 

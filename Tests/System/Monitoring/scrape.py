@@ -29,7 +29,7 @@ class Prometheus:
 
     def __init__(self, cluster):
         self.port, = free_ports(1)
-        text = example("scrape_configs:").replace("10.0.0.1:7080", f"127.0.0.1:{cluster.ports[1]}")
+        text = example("scrape_configs:").replace("10.0.1.11:7080", f"127.0.0.1:{cluster.ports[1]}")
         text = text.replace("scrape_interval: 5s", "scrape_interval: 1s")
         cluster.write("prometheus.yml",
                       "global: { evaluation_interval: 1s }\n"

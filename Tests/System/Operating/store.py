@@ -112,7 +112,7 @@ def rescue(cluster, id, after_copy=""):
     file = json.loads(example(RESCUE, "{", "Maintenance.md").replace("7999", port))
     file["peers"][0]["id"] = id
     cluster.write("rescue.json", json.dumps(file | {"cluster": cluster.name}))
-    block = example(RESCUE, "cp -a", "Maintenance.md").replace("/var/lib/raft/cluster", f"data-{id}")
+    block = example(RESCUE, "cp -a", "Maintenance.md").replace("/var/lib/raft/web", f"data-{id}")
     block = block.replace("\n", f"\n{after_copy}\n", 1)
     subprocess.run(["bash", "-emc", "trap 'kill %1' ERR\n" + block.replace("vouch 1", f"vouch {id}")],
                    cwd=cluster.directory, check=True, timeout=60, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
