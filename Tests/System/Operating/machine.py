@@ -22,7 +22,7 @@ mkdir -p /mnt/upper /mnt/work /mnt/root
 mount -t overlay overlay -o "lowerdir=$5,upperdir=/mnt/upper,workdir=/mnt/work" /mnt/root
 cd /mnt/root
 # A new machine starts none of the servers that happen to be installed here.
-[ -e ../upper/test ] || rm -rf etc/systemd/system/*.wants etc/rc?.d/S*
+[ -e ../upper/test ] || rm -rf etc/systemd/system/*.wants
 mount -t proc proc proc
 mount -t sysfs sysfs sys
 umount -R sys/fs/cgroup 2>/dev/null || true
@@ -37,8 +37,10 @@ done
 mkdir dev/shm dev/pts
 ln -s pts/ptmx dev/ptmx
 mkdir -p test run/systemd/system
-# It has no devices, and looking for them is half the work of a boot.
-ln -s /dev/null run/systemd/system/systemd-udev-trigger.service
+# It has no devices, logins or init scripts, and looking for them is half the work of a boot or a daemon-reload.
+for unit in udevd udev-trigger logind; do ln -s /dev/null run/systemd/system/systemd-$unit.service; done
+mkdir run/systemd/system-generators
+for path in lib/systemd/system-generators/systemd-*; do ln -s /dev/null "run/${path#lib/}"; done
 mount --rbind "$1" test
 cat >run/systemd/system/test.target <<END
 [Unit]
