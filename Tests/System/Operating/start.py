@@ -83,7 +83,7 @@ class Watch(threading.Thread):
 
     def __init__(self):
         super().__init__(daemon=True)
-        self.hosts, self.doubles, self.looks = [], set(), 0
+        self.hosts, self.doubles, self.looks, self.pause = [], set(), 0, 0.004
         self.start()
 
     def run(self):
@@ -94,7 +94,7 @@ class Watch(threading.Thread):
                 if len(found) > 1 and has(found[0]):
                     self.doubles.add(f"{has.__name__}: {[host.name for host in found]}")
             self.looks += 1
-            time.sleep(0.004)
+            time.sleep(self.pause)
 
 
 class Start:

@@ -27,6 +27,8 @@ QUICKLY = " --election-timeout 700ms"
 class Walk(Start):
     def __init__(self, *arguments):
         super().__init__(*arguments)
+        # start.py looks more often, at every kind of failover.
+        self.watch.pause = 0.02
         # No Kubernetes runs here.
         elsewhere = (*SECTIONS[2:], "Run several services", "Kubernetes")
         self.manual = Manual(
@@ -143,6 +145,7 @@ def three_machines(walk):
     walk.has_members("1, 2, 3")
     for gone in walk.hosts.pop(), walk.hosts.pop():
         is_plain(gone, runs=False, places="/etc/systemd/system")
+        walk.watch.hosts.remove(gone)
 
 
 def drain(walk):

@@ -27,7 +27,7 @@ extension Command {
                 one. Until then, a change of the members needs restarts.
                 """,
             flags: [.untilSettled],
-            examples: ["systemctl reload raftd@cluster && raftctl members --wait"])
+            examples: ["systemctl reload raftd@web && raftctl members --wait"])
     ) { given in
         let isWaiting = given.arguments.has(.untilSettled)
         let context = isWaiting ? given.waitingByDefault(.seconds(60)) : given

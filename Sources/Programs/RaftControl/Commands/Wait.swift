@@ -37,7 +37,7 @@ extension Command {
             examples: [
                 "raftctl wait --term-after 4 --not 2 --timeout 5000",
                 "raftctl wait --here --timeout 86400000 && ./only-on-the-leader",
-                "systemctl restart raftd@cluster && raftctl wait --ready",
+                "systemctl restart raftd@web && raftctl wait --ready",
             ])
     ) { given in
         guard !given.arguments.has(.ready) else {
