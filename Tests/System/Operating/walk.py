@@ -146,6 +146,7 @@ def three_machines(walk):
     for gone in walk.hosts.pop(), walk.hosts.pop():
         is_plain(gone, runs=False, places="/etc/systemd/system")
         walk.watch.hosts.remove(gone)
+        gone.cut_power()
 
 
 def drain(walk):
@@ -206,7 +207,13 @@ def the_plain_service(walk):
         return sum(host.type("journalctl --sync; journalctl -u nginx").count("Started ") for host in walk.hosts)
     walk.lead_on(walk.first)
     before = starts()
-    said = walk.type(walk.first, "Go back to the plain service")
+    *lines, last = walk.manual.commands("Go back to the plain service")
+    for line in lines:
+        walk.type_line(walk.first, line)
+    # The recovery could not know whether db4 and db5 had become members again.
+    said = walk.first.type(last, status=1)
+    check("recovered without peers 4 and 5" in said, said)
+    said = walk.first.type(f"{last} --force")
     for host in walk.hosts:
         is_plain(host, runs=host is walk.first)
     check(starts() == before + 1, f"nginx restarts once: {said}")
