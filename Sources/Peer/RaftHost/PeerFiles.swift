@@ -59,6 +59,7 @@ package struct PeerFiles: ~Copyable {
         (settings.disk, settings.record) = (storage.disk, record)
         settings.mayBootstrap = configuration.mayBootstrap
         settings.memory = storage.memory
+        settings.isPaused = storage.isPaused
         settings.promiseSpan = storage.promiseSpan
         settings.logDamage = storage.damage?.problem
         return settings

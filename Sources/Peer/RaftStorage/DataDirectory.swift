@@ -32,6 +32,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     package var state: DurableState { stateFile.newest.state }
 
     package var isDrained: Bool { stateFile.newest.isDrained }
+    package var isPaused: Bool { stateFile.newest.isPaused }
 
     /// For how long the peer's acknowledgements bind it; `nil` if no span is saved.
     package var promiseSpan: Duration? { stateFile.newest.promiseSpan }
@@ -165,10 +166,13 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         let (state, isDrained) = (
             durableChange.state ?? state, durableChange.isDrained ?? isDrained
         )
-        let span = durableChange.promiseSpan
+        let (span, isPaused) = (durableChange.promiseSpan, durableChange.isPaused)
         let isRepair = damage != nil && durableChange.log != nil
-        if state != self.state || isDrained != self.isDrained || span != nil || isRepair {
-            try stateFile.write(state, isDrained: isDrained, promiseSpan: span, log: extent)
+        if state != self.state || isDrained != self.isDrained || span != nil || isRepair
+            || isPaused != nil
+        {
+            try stateFile.write(
+                state, isDrained: isDrained, promiseSpan: span, isPaused: isPaused, log: extent)
         }
         if isRepair { try setDamagedLogAside() }
         let lackOfRoom = try writeLog(durableChange)

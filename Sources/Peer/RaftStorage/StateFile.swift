@@ -16,12 +16,12 @@ struct StateFile<Handle: File> {
     /// only if it has no disk id yet.
     mutating func write(
         _ state: DurableState, isDrained: Bool, promiseSpan: Duration? = nil,
-        newDisk: UInt64? = nil,
-        log: LogExtent
+        isPaused: Bool? = nil, newDisk: UInt64? = nil, log: LogExtent
     ) throws(SystemError) {
         var next = StateRevision(
             sequence: newest.sequence + 1, state: state, isDrained: isDrained, logEnd: log.end)
         next.promiseSpan = promiseSpan ?? newest.promiseSpan
+        next.isPaused = isPaused ?? newest.isPaused
         next.logSize = log.size
         next.disk = newest.disk ?? newDisk
         let (slot, offset) = (image.slot(with: next), StateImage.offset(of: next))
@@ -49,6 +49,7 @@ struct StateRevision: Hashable {
 
     let state: DurableState
     let isDrained: Bool
+    var isPaused = false
 
     /// For how long the peer's acknowledgements bind it; `nil` if that is unknown.
     ///
@@ -84,7 +85,7 @@ struct StateRevision: Hashable {
         bytes.append(number: UInt64(logEnd))
         bytes.append(
             number: UInt16(state.vote == nil ? 0 : 1) | (state.votingRights == nil ? 0 : 2)
-                | (isDrained ? 4 : 0))
+                | (isDrained ? 4 : 0) | (isPaused ? 8 : 0))
         bytes.append(number: UInt16(clamping: promiseSpan?.milliseconds ?? 0))
         bytes.appendChecksum()
         for number in [UInt64(logSize), disk ?? 0] {
@@ -120,6 +121,7 @@ struct StateRevision: Hashable {
             votingRights: flags & 2 == 0
                 ? nil : VotingRights(floor: Term(copy.number(at: 120)), log: position))
         isDrained = flags & 4 != 0
+        isPaused = flags & 8 != 0
         let span: UInt16 = copy.number(at: 154)
         promiseSpan = span == 0 ? nil : .milliseconds(span)
         logEnd = Int(clamping: copy.number(at: 144) as UInt64)

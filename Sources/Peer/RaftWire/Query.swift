@@ -22,6 +22,9 @@ package enum Query: Hashable, Sendable {
     /// Allows the peer to lead again (`Undrain`).
     case undrain
 
+    /// Tells the leader to leave its service to the operator, or ends that (`Pause`).
+    case pause(Bool)
+
     /// Vouches that no process has ever run under the peer's id, so that it may vote (`Vouch`).
     case vouch
 
@@ -84,6 +87,7 @@ package enum Query: Hashable, Sendable {
             (.transfer, { fields throws(WireError) in try fields.writeIfPresent(to, "to") })
         case .drain: (.drain, nil)
         case .undrain: (.undrain, nil)
+        case .pause(let isPaused): (.pause, { $0.write(isPaused, "paused") })
         case .vouch: (.vouch, nil)
         case .vouchForFile: (.vouch, { $0.write(true, "file") })
         case .members(let from):

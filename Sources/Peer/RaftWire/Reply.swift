@@ -14,6 +14,9 @@ package enum Reply: Hashable, Sendable {
     /// The reply to ``Query/undrain``.
     case undrain(TransferReport)
 
+    /// The reply to ``Query/pause(_:)``.
+    case pause(TransferReport)
+
     /// The reply to ``Query/vouch``.
     case vouch(TransferReport)
 
@@ -51,6 +54,7 @@ package enum Reply: Hashable, Sendable {
         case .transfer(let report): (.transfer, report)
         case .drain(let report): (.drain, report)
         case .undrain(let report): (.undrain, report)
+        case .pause(let report): (.pause, report)
         case .vouch(let report): (.vouch, report)
         case .members(let page): (.getMembers, page)
         case .recover(let report): (.recover, report)

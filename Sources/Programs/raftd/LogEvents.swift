@@ -161,6 +161,8 @@ let logEvents: [ProgramSyntax.Section] = [
           Fields: known, peers.
         outOfDescriptors (error)
           No file descriptor is free. The peer votes, but saves no changes. Fields: detail.
+        paused (info)
+          The peer leaves its service to the operator until raftctl resume.
         peerBack (info)
           A silent peer answers again. Fields: other, answering, peers.
         peerKeyUnknown (warning)
@@ -189,6 +191,8 @@ let logEvents: [ProgramSyntax.Section] = [
           The peer has repaired its data directory at its start.
         repairWaits (warning)
           The peer needs these peers to replace its damaged log. Fields: others.
+        resumed (info)
+          The pause has ended, by raftctl resume or because another peer leads.
         rolledBack (error)
           The data directory was rolled back. The peer goes on as if it were empty. Fields: term,
           other, remembered.

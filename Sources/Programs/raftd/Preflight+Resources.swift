@@ -62,7 +62,7 @@ extension Preflight {
 
     /// Adds a line for each unit, and returns those that systemd has.
     mutating func checkServiceUnits() -> [InstalledUnit] {
-        run.service.units.compactMap { name in
+        let units = run.service.units.compactMap { name -> InstalledUnit? in
             do throws(ResourceProblem) {
                 let unit = try InstalledUnit(name)
                 checklist.add(.good, "unit \(unit.name): installed")
@@ -72,10 +72,16 @@ extension Preflight {
                 return nil
             }
         }
+        for doubt in units.flatMap({ $0.rules.doubts(among: units.map(\.name)) }) {
+            checklist.add(.doubtful, doubt)
+        }
+        return units
     }
 
     mutating func checkGates(of units: [InstalledUnit]) {
-        let missing = MissingGates(gates: units.compactMap(run.missingGate))
+        let gates = units.map { UnitGate($0.name, cluster: run.configuration.cluster) }
+        let missing = MissingGates(
+            gates: zip(units, gates).filter { !$0.rules.isHeld(by: $1) }.map(\.1))
         guard !missing.gates.isEmpty else { return }
         checklist.add(.bad, "\(missing)")
         appendix = missing.dropIns

@@ -13,7 +13,7 @@ extension RunOptions {
         if let problem = addressOfPeer { throw problem }
         var options = options
         for unit in try service.units.map(InstalledUnit.init(_:))
-        where !options.guarding.units.contains(unit) {
+        where !options.guarding.units.map(\.name).contains(unit.name) {
             options.guarding.units.append(unit)
         }
         let missing = options.guarding.units.compactMap(missingGate)
@@ -45,7 +45,7 @@ extension RunOptions {
     /// The gate of the unit, if systemd has not loaded its drop-in.
     func missingGate(of unit: InstalledUnit) -> UnitGate? {
         let gate = UnitGate(unit.name, cluster: configuration.cluster)
-        return unit.has(gate) ? nil : gate
+        return unit.rules.has(gate) ? nil : gate
     }
 }
 

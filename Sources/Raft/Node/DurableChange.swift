@@ -13,6 +13,9 @@ public struct DurableChange: Hashable, Sendable {
     /// Whether the peer is drained, if that changed.
     public private(set) var isDrained: Bool?
 
+    /// Whether the peer is paused, if that changed.
+    package private(set) var isPaused: Bool?
+
     /// The span for which the peer's acknowledgements bind it, if that changed.
     package private(set) var promiseSpan: Duration?
 
@@ -35,13 +38,18 @@ public struct DurableChange: Hashable, Sendable {
     /// A change of the span for which the peer's acknowledgements bind it.
     package init(promiseSpan: Duration) { self.promiseSpan = promiseSpan }
 
+    package init(isPaused: Bool) { self.isPaused = isPaused }
+
     /// Whether it changes anything other than the snapshot and the log.
-    package var changesStateRecord: Bool { state != nil || isDrained != nil || promiseSpan != nil }
+    package var changesStateRecord: Bool {
+        state != nil || isDrained != nil || promiseSpan != nil || isPaused != nil
+    }
 
     /// Whether two changes have the same effect, whatever their numbers are.
     public static func == (one: DurableChange, other: DurableChange) -> Bool {
         one.state == other.state && one.snapshot == other.snapshot && one.log == other.log
             && one.isDrained == other.isDrained && one.promiseSpan == other.promiseSpan
+            && one.isPaused == other.isPaused
     }
 
     /// Hashes the effect.
@@ -138,6 +146,7 @@ extension DurableChange {
         (state, snapshot) = (next.state ?? state, next.snapshot ?? snapshot)
         (isDrained, number) = (next.isDrained ?? isDrained, next.number ?? number)
         promiseSpan = next.promiseSpan ?? promiseSpan
+        isPaused = next.isPaused ?? isPaused
         return self
     }
 

@@ -78,10 +78,11 @@ package struct Daemon: ~Copyable {
         // Clean up after the bind: until this peer has the address, the command of an earlier run
         // may still be running. And before the loop: this peer cannot lead until it is done.
         do {
-            try resources.clear(grace: options.guarding.grace, until: signals)
+            try resources.clear(grace: options.guarding.plan.plannedGrace, until: signals)
         } catch {
             throw .system(error)
         }
+        if resources.units != nil, signals.asksToStop() { return 0 }
         let cleanup = options.guarding.cleanUp(in: environment, until: signals)
         guard cleanup != .stopped else { return 0 }
         let (number, lock) = (binding.sockets.descriptors[0], files.storage.lockDescriptor)
@@ -120,7 +121,7 @@ package struct Daemon: ~Copyable {
                 level: options.logLevel(under: configuration), format: options.logFormat),
             storeDoor: storeDoor, network: network)
         machine.gates = GateWatch(
-            options.guarding.units.map { UnitGate($0.name, cluster: configuration.cluster) })
+            options.guarding.units.map(\.name), cluster: configuration.cluster)
         if options.watchesConfiguration {
             machine.reader = SettingsReader(
                 watching: SettingsFiles.Contents(

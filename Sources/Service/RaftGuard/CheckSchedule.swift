@@ -14,7 +14,8 @@ struct CheckSchedule: Hashable, Sendable {
     }
 
     private let plan: CheckPlan
-    private let graceUntil: Instant
+    private var graceUntil: Instant
+    private var isSuspended = false
     private var phase: Phase
     /// When the next check of a machine is due; `nil` if the interval begins at the end of a check.
     private var nextStart: Instant?
@@ -55,6 +56,13 @@ struct CheckSchedule: Hashable, Sendable {
         (graceUntil, nextStart, phase) = (now, now, .waiting(until: now))
     }
 
+    /// Forgets all results, gives a new grace, and starts no check while suspended.
+    mutating func restart(isSuspended: Bool, at now: Instant) {
+        (self.isSuspended, isPassing, failures) = (isSuspended, false, 0)
+        graceUntil = now + plan.grace
+        if case .waiting = phase { phase = .waiting(until: now + plan.interval) }
+    }
+
     /// Ignores the result of a running check, because the guard kills it for another reason.
     mutating func discard(at now: Instant) {
         if isRunning { phase = .killed(next: now + plan.interval) }
@@ -63,7 +71,7 @@ struct CheckSchedule: Hashable, Sendable {
     /// When there is something to do, if no event comes before.
     var deadline: Instant? {
         switch phase {
-        case .waiting(let until): until
+        case .waiting(let until): isSuspended ? nil : until
         case .running(let limit, let nextLook): min(limit, nextLook)
         case .killed(let next): next
         }
@@ -79,7 +87,7 @@ struct CheckSchedule: Hashable, Sendable {
     mutating func advance(at now: Instant) -> Step {
         lookForPause(at: now)
         switch phase {
-        case .waiting(let until) where now >= until:
+        case .waiting(let until) where now >= until && !isSuspended:
             phase = .running(limit: now + plan.timeout, nextLook: now + lookInterval)
             wasPaused = false
             if nextStart != nil { nextStart = now + plan.interval }
@@ -103,13 +111,13 @@ struct CheckSchedule: Hashable, Sendable {
     mutating func finish(_ failure: TaskFailure?, at now: Instant) -> CheckResult? {
         defer { phase = .waiting(until: nextStart ?? now + plan.interval) }
         if case .killed = phase { return nil }
-        guard let failure else { return pass() }
+        guard let failure else { return isSuspended ? nil : pass() }
         lookForPause(at: now)
         return fail(failure, at: now)
     }
 
     private mutating func fail(_ failure: TaskFailure, at now: Instant) -> CheckResult? {
-        guard now >= graceUntil else { return nil }
+        guard now >= graceUntil, !isSuspended else { return nil }
         if wasPaused, excuses < Self.mostExcuses {
             excuses += 1
             return nil

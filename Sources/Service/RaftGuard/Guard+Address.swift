@@ -78,7 +78,8 @@ extension Guard {
         case .running(var run, let checks):
             run.cause = "was ended: \(reason)"
             releaseAddress(&actions)
-            terminate(run, checks, because: .address, killAt: now + plan.grace, at: now, &actions)
+            terminate(
+                run, checks, because: .address, killAt: now + plan.plannedGrace, at: now, &actions)
         case .idle, .terminating, .killing, .cleaning: releaseAddress(&actions)
         }
     }

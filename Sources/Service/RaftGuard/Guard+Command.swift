@@ -118,7 +118,9 @@ extension Guard {
         phase = .terminating(run, because: reason, killAt: killAt)
         switch plan.service {
         case .command: actions.append(plan.stopsMainFirst ? .terminateMain : .terminateAll)
-        case .units: actions += units.stop().map(GuardAction.unit)
+        case .units:
+            actions += units.stop().map(GuardAction.unit)
+            if !run.cause.isEmpty { actions.append(.report(.deactivating)) }
         case .nothing: return kill(run, because: reason, at: now, &actions)
         }
         if checks?.isRunning == true { actions.append(.kill(.check)) }
@@ -167,7 +169,8 @@ extension Guard {
             }
         case .killing(let run, let reason, let next, let pause) where now >= next:
             let longest = GuardPlan.killPauses.upperBound
-            let longer = min(pause * 2, longest)
+            // A spared unit does not linger, so a hand-over waits for it as long as the lease holds.
+            let longer = min(pause * 2, units.isSparing ? longest / 2 : longest)
             phase = .killing(run, because: reason, next: now + longer, pause: longer)
             actions.append(.killAll)
             // Together, the shorter pauses before this one are about as long as the longest.

@@ -12,6 +12,7 @@ extension Guard {
     mutating func checkMachine(_ isOn: Bool, at now: Instant, _ actions: inout [GuardAction]) {
         if machineChecks?.isRunning == true { actions.append(.kill(.check)) }
         machineChecks = isOn ? plan.check.map { CheckSchedule(ofMachine: $0, from: now) } : nil
+        if units.isPaused { restartChecks(at: now) }
     }
 
     mutating func endMachineCheck(

@@ -40,6 +40,7 @@ extension Guard {
         }
         (run.term, run.leaseUntil, run.isStandby, run.isCleanedUp) = (term, until, false, false)
         phase = .running(run, plan.check.map { CheckSchedule($0, from: now) })
+        restartChecks(at: now)
         guard now < until - plan.noticeBeforeEnd else { return }
         guard !plan.holdsAddress else { return takeAddress(at: now, &actions) }
         actions.append(.report(.started(term, process: run.process)))

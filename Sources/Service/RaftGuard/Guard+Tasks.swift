@@ -12,6 +12,7 @@ extension Guard {
             .report(isActivating ? .activating(run.term) : .started(run.term, process: process)))
         let check = run.isStandby || machineChecks != nil ? nil : plan.check
         phase = .running(run, check.map { CheckSchedule($0, from: now) })
+        if check != nil { restartChecks(at: now) }
         change { ($0.nextLook, $0.process) = (now + GuardPlan.lookInterval, process) }
         if let stopBy = run.stopBy { stop(by: stopBy, at: now, &actions) }
     }
@@ -63,6 +64,15 @@ extension Guard {
         case .terminating: if plan.stopsMainFirst { actions.append(.terminateAll) }
         case .idle, .starting, .killing, .cleaning: break
         }
+    }
+
+    /// Begins the checks anew; they run only while all units are active, and not during a pause.
+    mutating func restartChecks(at now: Instant) {
+        let isPaused = units.isPaused
+        machineChecks?.restart(isSuspended: isPaused, at: now)
+        guard case .running(let run, var checks?) = phase else { return }
+        checks.restart(isSuspended: isPaused || plan.service == .units && !units.areActive, at: now)
+        phase = .running(run, checks)
     }
 
     /// Reports a command that a signal has stopped, and reports again when it continues.

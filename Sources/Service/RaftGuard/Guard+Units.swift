@@ -14,11 +14,16 @@ extension Guard {
         switch (units.note(event, at: now), phase) {
         case (.active(let process)?, .running(let run, _)):
             actions.append(.report(.started(run.term, process: process)))
-        case (.activating?, .running(let run, _)): actions.append(.report(.activating(run.term)))
+            restartChecks(at: now)
+        case (.activating?, .running(let run, _)):
+            actions.append(.report(.activating(run.term)))
+            restartChecks(at: now)
         case (.ended(let end)?, .running(var run, let checks)):
             // The other units get their grace, because each is a service of its own.
             (run.exit, run.cause) = (end.exit, end.cause)
-            terminate(run, checks, because: end.reason, killAt: now + plan.grace, at: now, &actions)
+            terminate(
+                run, checks, because: end.reason, killAt: now + plan.plannedGrace, at: now, &actions
+            )
         case (.gone?, .terminating(var run, let reason, _)):
             run.exit = run.exit ?? .status(0)
             kill(run, because: reason, at: now, &actions)

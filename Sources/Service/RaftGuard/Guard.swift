@@ -176,6 +176,9 @@ package struct Guard: Hashable, Sendable {
             repeatBesideStandby(after: term, at: now, &actions)
         case .cleanUp(let term): cleanUp(after: term, isRepeat: true, at: now, &actions)
         case .checkMachine(let isOn): checkMachine(isOn, at: now, &actions)
+        case .pause(let isPaused):
+            units.pause(isPaused, at: now)
+            restartChecks(at: now)
         case .will(let will): self.will = will
         case .quit:
             daemon = .gone(since: now)

@@ -41,6 +41,9 @@ package enum GuardOrder: Hashable, Sendable {
     /// Begin or end to run the check whether or not this peer leads; its failures then end nothing.
     case checkMachine(Bool)
 
+    /// Begin or end a pause, in which the guard runs no check, and neither starts nor misses a unit.
+    case pause(Bool)
+
     /// Send this when the daemon is dead, in place of the previous will; an empty will revokes that
     /// one.
     case will(Will)
@@ -62,6 +65,7 @@ extension GuardOrder: GuardLine {
         case .cleanUp(let term): "clean-up \(term)"
         case .will(let will): (["will"] + will.words).joined(separator: " ")
         case .checkMachine(let isOn): isOn ? "check-on" : "check-off"
+        case .pause(let isPaused): isPaused ? "pause" : "resume"
         case .quit: "quit"
         }
     }
@@ -88,6 +92,8 @@ extension GuardOrder: GuardLine {
         case "will": return Will(&words).map { .will($0) }
         case "check-on": return .checkMachine(true)
         case "check-off": return .checkMachine(false)
+        case "pause": return .pause(true)
+        case "resume": return .pause(false)
         case "quit": return .quit
         case _: return nil
         }

@@ -26,6 +26,9 @@ package struct GuardPlan: Hashable, Sendable {
     /// How long a command may take to end after its check failed.
     package let grace: Duration
 
+    /// How long it may take at any other stop, as long as its lease is renewed.
+    package let plannedGrace: Duration
+
     /// The signal that asks the command to end.
     package let stopSignal: StopSignal
 
@@ -42,7 +45,8 @@ package struct GuardPlan: Hashable, Sendable {
 
     package init(
         hasCleanup: Bool = false, check: CheckPlan? = nil, grace: Duration = .seconds(10),
-        stopSignal: StopSignal = .terminate, stopsMainFirst: Bool = false,
+        plannedGrace: Duration? = nil, stopSignal: StopSignal = .terminate,
+        stopsMainFirst: Bool = false,
         service: Service = .command, holdsAddress: Bool = false,
         electionTimeout: Duration = .milliseconds(300)
     ) {
@@ -52,7 +56,7 @@ package struct GuardPlan: Hashable, Sendable {
         self.holdsAddress = holdsAddress
         self.hasCleanup = hasCleanup
         self.check = check
-        self.grace = grace
+        (self.grace, self.plannedGrace) = (grace, plannedGrace ?? grace)
         self.stopSignal = stopSignal
         self.stopsMainFirst = stopsMainFirst
     }

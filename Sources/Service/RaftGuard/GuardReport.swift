@@ -11,6 +11,9 @@ package enum GuardReport: Hashable, Sendable {
     /// systemd has the order to start the units, or restarts one of them.
     case activating(Term)
 
+    /// The guard stops the units without an order, because one of them or the address is gone.
+    case deactivating
+
     /// This machine has the floating addresses, or no longer; the guard reports each renewal.
     case address(isHeld: Bool)
 
@@ -56,6 +59,7 @@ extension GuardReport: GuardLine {
     package var line: String {
         switch self {
         case .ready: "ready"
+        case .deactivating: "deactivating"
         case .activating(let term): "activating \(term)"
         case .address(let isHeld): isHeld ? "address-held" : "address-released"
         case .started(let term, let process): "started \(term) \(process)"
@@ -87,6 +91,7 @@ extension GuardReport: GuardLine {
     private static func read(_ words: inout Words) -> GuardReport? {
         switch words.next() {
         case "ready": return .ready
+        case "deactivating": return .deactivating
         case "activating": return words.number().map { .activating(Term($0)) }
         case "address-held": return .address(isHeld: true)
         case "address-released": return .address(isHeld: false)

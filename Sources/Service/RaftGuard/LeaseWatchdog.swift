@@ -93,7 +93,7 @@ struct LeaseWatchdog: Hashable, Sendable {
             let limit = now + GuardPlan.longestCleanup + Self.patience
             phase = .cleaning(leaseUntil: limit + Self.margin, limit: limit)
         case (.start, _), (.extend, _), (.stop, _), (.cleanUp, _), (.will, _), (.quit, _),
-            (.standBy, _), (.lead, _), (.checkMachine, _):
+            (.standBy, _), (.lead, _), (.checkMachine, _), (.pause, _):
             break
         }
     }
@@ -114,7 +114,7 @@ struct LeaseWatchdog: Hashable, Sendable {
             phase = .cleaning(
                 leaseUntil: lease, limit: now + GuardPlan.longestCleanup + Self.patience)
         case (.started, _), (.cleaning, _), (.cannotEnd, _), (.lingers, _), (.stopped, _),
-            (.checked, _), (.cleanupFailed, _), (.activating, _):
+            (.checked, _), (.cleanupFailed, _), (.activating, _), (.deactivating, _):
             break
         }
     }

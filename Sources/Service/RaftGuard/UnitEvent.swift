@@ -9,6 +9,8 @@ package enum UnitAction: Hashable, Sendable {
     case shutGate
 
     /// Shut the gate, kill the processes of the units, and report ``UnitEvent/killed(isEmpty:)``.
+    ///
+    /// A unit that was active without a process may finish its `ExecStop=`.
     case kill
 
     /// Send a request to systemd, without waiting for its answer.
@@ -81,6 +83,9 @@ package struct UnitStatus: Hashable, Sendable {
     /// How the last main process ended.
     package var exit = ProcessEnd.status(0)
 
+    /// Whether a kill lets the unit finish its `ExecStop=`.
+    package var isSpared = false
+
     package init(_ name: String, _ state: State, hasJob: Bool = false) {
         (self.name, self.state, self.hasJob) = (name, state, hasJob)
     }
@@ -91,6 +96,7 @@ struct RestartCount: Hashable, Sendable {
     /// systemd's own count, and the same with a restart that is about to happen.
     private var reported: UInt32 = 0, counted: UInt32 = 0
     private var times: [Instant] = []
+    private var wasActive = false
 
     /// This many restarts within this span count as the end of the unit.
     ///
@@ -106,7 +112,9 @@ struct RestartCount: Hashable, Sendable {
         reported = status.restarts
         // systemd 252 counts a restart when it queues the job, and changes the state later.
         let count = status.restarts + (status.state == .awaitingRestart && !status.hasJob ? 1 : 0)
-        times.removeAll { $0 + Self.span < now }
+        // No check notices a start that times out again and again, however long each one takes.
+        if wasActive { times.removeAll { $0 + Self.span < now } }
+        wasActive = status.state == .active
         guard count > counted else { return }
         times += repeatElement(now, count: min(Int(count - counted), Self.limit))
         counted = count

@@ -12,8 +12,7 @@ package struct UnitKeeper: Hashable, Sendable {
         case idle
         /// systemd must accept the start by this instant.
         case starting(limit: Instant)
-        /// The process is the main one of the first unit; `nil` until all units are active.
-        case running(process: UInt32?)
+        case running
         /// A unit has ended by itself, and the owner is about to stop the others.
         case failed
         case stopping
@@ -37,11 +36,17 @@ package struct UnitKeeper: Hashable, Sendable {
     /// When to ask again, if systemd says nothing before.
     private var nextLook: Instant?
     /// When to connect again.
-    private var pauseEnd: Instant?
+    private var nextConnection: Instant?
     private var restarts: [RestartCount] = []
     /// Whether to forget failures; the operator should see one that the keeper has not caused.
     private var resets = true
     private var isFinishing = false
+    /// The main process of the first unit; `nil` unless all units are active.
+    private var process: UInt32?
+    /// Whether only units are left that may finish their `ExecStop=`.
+    private(set) var isSparing = false
+    /// Whether only the operator starts the units, so that their end is no failure.
+    private(set) var isPaused = false
 
     /// How long systemd may take to accept a start.
     static let longestSilence = Duration.seconds(10)
@@ -57,6 +62,8 @@ package struct UnitKeeper: Hashable, Sendable {
     /// Whether nothing of the units runs, as far as this keeper has started or ended them.
     package var isIdle: Bool { phase == .idle }
 
+    var areActive: Bool { process != nil }
+
     /// When the keeper next needs ``advance(at:)``; `nil` if it only waits for systemd.
     package var deadline: Instant? {
         let own: Instant? =
@@ -64,12 +71,19 @@ package struct UnitKeeper: Hashable, Sendable {
             case .starting(let instant), .killing(let instant, _): instant
             case .idle, .running, .failed, .stopping: nil
             }
-        return [own, pauseEnd, nextLook].compactMap(\.self).min()
+        return [own, nextConnection, nextLook].compactMap(\.self).min()
     }
 
     package mutating func start(in term: Term, at now: Instant) -> [UnitAction] {
         (phase, wanted) = (.starting(limit: now + Self.longestSilence), .start)
         return [.openGate(term)]
+    }
+
+    /// Begins a pause, or ends it and starts the units that should run.
+    mutating func pause(_ isPaused: Bool, at now: Instant) {
+        self.isPaused = isPaused
+        guard !isPaused, !isIdle, !isEnding else { return }
+        (phase, wanted) = (.starting(limit: now + Self.longestSilence), .start)
     }
 
     /// Asks systemd to stop the units, even if another program has started them.
@@ -102,17 +116,21 @@ package struct UnitKeeper: Hashable, Sendable {
     /// Returns the actions that are due; call this after each of the other methods.
     package mutating func advance(at now: Instant) -> [UnitAction] {
         guard !isFinishing else {
+            let wasPaused = isPaused
             self = UnitKeeper()
+            isPaused = wasPaused
             return [.finish]
         }
         var actions: [UnitAction] = []
         if case .killing(let next, let areInactive) = phase, now >= next {
-            phase = .killing(next: now + Self.killPause, areInactive: areInactive)
+            let pause = isSparing ? Self.connectionPause : Self.killPause
+            phase = .killing(next: now + pause, areInactive: areInactive)
             actions.append(.kill)
         }
         if nextLook.map({ now >= $0 }) == true { look() }
-        if pauseEnd.map({ now >= $0 }) == true { pauseEnd = nil }
-        if asked == nil, pauseEnd == nil, let request = wanted.take() {
+        if nextConnection.map({ now >= $0 }) == true { nextConnection = nil }
+        if isPaused, wanted == .start { wanted = .watch }
+        if asked == nil, nextConnection == nil, let request = wanted.take() {
             asked = request
             actions.append(.ask(request))
         }
@@ -139,7 +157,7 @@ extension UnitKeeper {
         case .disconnected:
             // `systemctl daemon-reexec` closes the connection, and may lose an order.
             asked = nil
-            pauseEnd = now + Self.connectionPause
+            nextConnection = now + Self.connectionPause
             if case .starting = phase { wanted = .start }
             if isEnding { wanted = .stop(resets: resets) }
             look()
@@ -152,7 +170,9 @@ extension UnitKeeper {
             return .gone
         case .answered(let units, let isShuttingDown):
             switch asked.take() {
-            case .start?, .watch?: return watch(units, isShuttingDown, at: now)
+            // An answer from before the end of a pause is out of date.
+            case .start?, .watch?:
+                return wanted == .start ? nil : watch(units, isShuttingDown, at: now)
             case .stop?, .awaitEnd?: awaitEnd(of: units, at: now)
             case nil: break
             }
@@ -161,7 +181,9 @@ extension UnitKeeper {
     }
 
     private mutating func awaitEnd(of units: [UnitStatus], at now: Instant) {
-        guard units.allSatisfy({ $0.state == .inactive }) else {
+        let left = units.filter { $0.state != .inactive }
+        isSparing = !left.isEmpty && left.allSatisfy(\.isSpared)
+        guard left.isEmpty else {
             return nextLook = now + Self.lookInterval
         }
         // With `KillMode=process`, an inactive unit may still have processes.
@@ -172,19 +194,22 @@ extension UnitKeeper {
         _ units: [UnitStatus], _ isShuttingDown: Bool, at now: Instant
     ) -> News? {
         if case .starting = phase {
-            (phase, restarts) = (.running(process: nil), units.map { _ in RestartCount() })
+            (phase, restarts) = (.running, units.map { _ in RestartCount() })
         }
-        guard case .running(let known) = phase else { return nil }
-        for (index, unit) in zip(restarts.indices, units) {
+        guard phase == .running else { return nil }
+        for (index, unit) in zip(restarts.indices, units) where !isPaused {
             restarts[index].note(unit, at: now)
             let loops = restarts[index].isExceeded
             guard loops || unit.state == .inactive && !unit.hasJob else { continue }
             return fail(unit.end(loops: loops, isShuttingDown, isAlone: units.count == 1))
         }
-        let process = units.allSatisfy { $0.state == .active } ? units.first?.process : nil
-        (phase, nextLook) = (
-            .running(process: process), process == nil ? now + Self.lookInterval : nil
-        )
+        let known = process
+        process = units.allSatisfy { $0.state == .active } ? units.first?.process : nil
+        // systemd reads the files of a stopped unit again for each question, and a pause may be long.
+        let areAtRest = units.allSatisfy {
+            $0.state == .active || $0.state == .inactive && !$0.hasJob
+        }
+        nextLook = areAtRest ? nil : now + Self.lookInterval
         guard process != known else { return nil }
         return process.map { .active(process: $0) } ?? .activating
     }
@@ -202,10 +227,9 @@ extension UnitStatus {
             let cause = "was stopped, because the machine shuts down"
             return CommandEnd(.status(0), because: .shutdown, cause: cause)
         }
-        let span = RestartCount.span.milliseconds / 1_000
         let event =
             loops
-            ? "ended \(RestartCount.limit) times within \(span) s"
+            ? "ended \(RestartCount.limit) times in a row"
             : failure.map { "failed (\($0))" } ?? "has stopped"
         // A unit can fail although its main process has not, as in `ExecStartPre=`.
         let hasFailed = (loops || failure != nil) && exit == .status(0)

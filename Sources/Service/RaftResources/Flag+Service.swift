@@ -27,8 +27,8 @@ extension Flag {
     package static let grace = Flag(
         "--grace", .required("TIME"),
         "how long the command, with everything that it started, may take to exit after the stop "
-            + "signal (default 10s). When the lease runs out, it has a sixth of the election "
-            + "timeout, and at least 50 ms")
+            + "signal (default 10s; a unit has its own time, except after a failed check). When the "
+            + "lease runs out, it has a sixth of the election timeout, and at least 50 ms")
     package static let stopSignal = Flag(
         "--stop-signal", .required("SIGNAL"),
         "the signal that asks the command, and everything that it started, to exit (default "
@@ -59,5 +59,6 @@ extension Flag {
         "how many failures in a row end the command (default 3)")
     package static let checkGrace = Flag(
         "--check-grace", .required("TIME"),
-        "how long after the start of the command failures do not count (default 10s)")
+        "how long failures do not count after the command has started, or a unit has become active "
+            + "(default 10s)")
 }

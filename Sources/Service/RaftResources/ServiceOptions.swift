@@ -17,7 +17,9 @@ package struct ServiceOptions: Hashable, Sendable {
     package let cleanup: String?, check: String?, onChange: String?
     package let checkPlan: CheckPlan
     package let checkScope: CheckScope
-    package let grace: Duration
+
+    /// The time to stop after a failed check, and at a planned stop.
+    package let grace: Duration, plannedGrace: Duration
     package let stopSignal: StopSignal
     package let stopsMainFirst: Bool
 
@@ -63,6 +65,8 @@ package struct ServiceOptions: Hashable, Sendable {
             grace: arguments.time(.checkGrace) ?? defaults.check.grace)
         checkScope = try arguments.choice(.checkOn) ?? .leader
         grace = try arguments.time(.grace) ?? defaults.plan.grace
+        // systemd enforces the unit's own time, which the unit may extend while it stops.
+        plannedGrace = units.isEmpty || arguments.has(.grace) ? grace : .seconds(86_400)
         stopSignal = try arguments.stopSignal() ?? defaults.plan.stopSignal
         stopsMainFirst = arguments.has(.stopMainFirst)
         if let mistake = mistake(in: arguments) { throw arguments.mistake(mistake) }

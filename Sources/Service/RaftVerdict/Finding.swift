@@ -6,14 +6,15 @@ package struct Finding: Hashable, Sendable {
     package enum Code: String, CaseIterable, Sendable {
         case twoHistories, secondCluster, twoLeaders, termsExhausted, nothingToJoin, disksMissing
         case noEligiblePeer, noMajority, noLeader, gateLost, leaderLacksCommand, serviceFails
-        case leaderWarming, serviceNotRunning, strayAddress
+        case leaderWarming, serviceNotRunning, strayAddress, stillStopping
 
         case badFile, reloadRefused, otherTiming, awaitsReload, otherMembers, unreachable
         case otherAddress, outdated, logDamaged, diskReadOnly, diskUnwritable, diskHung, diskFull
         case filesRewritten, storeStalled, storeFull, narrowPath, slowRoundTrip, noLease
         case commandMissing, addressesDiffer, cleanupFailed, noSuccessor, standbysFail
-        case standbysWarming, replyShortened
+        case standbysWarming, replyShortened, ungatedUnit
 
+        case paused
         case tooFar, pathCut, clusterExists, memberHeard, waitsToJoin, membersChanging, needsRestart
         case otherLayout, noVote, catchingUp, networkUnfit, checkFails, cannotStart, failedBefore
         case unchecked, interrupted, successorsDrained, drained, noSpare, storeFilling, sharedHost
@@ -63,7 +64,7 @@ extension Finding.Code {
         switch self {
         case .twoHistories, .secondCluster, .twoLeaders, .termsExhausted, .nothingToJoin,
             .disksMissing, .noEligiblePeer, .noMajority, .noLeader, .gateLost, .leaderLacksCommand,
-            .serviceFails, .leaderWarming, .serviceNotRunning, .strayAddress:
+            .serviceFails, .leaderWarming, .serviceNotRunning, .strayAddress, .stillStopping:
             (.outage, true)
         case .badFile, .reloadRefused, .otherTiming, .awaitsReload, .otherMembers, .unreachable,
             .otherAddress, .outdated, .logDamaged, .diskReadOnly, .diskUnwritable, .diskHung,
@@ -71,8 +72,9 @@ extension Finding.Code {
             .cleanupFailed, .noSuccessor, .standbysFail, .standbysWarming, .replyShortened:
             (.fault, true)
         // A restart makes none of these worse, and is how a new command or address is rolled out.
-        case .filesRewritten, .storeFull, .commandMissing, .addressesDiffer: (.fault, false)
-        case .membersChanging, .unchecked, .successorsDrained, .noSpare: (.warning, true)
+        case .filesRewritten, .storeFull, .commandMissing, .addressesDiffer, .ungatedUnit:
+            (.fault, false)
+        case .membersChanging, .unchecked, .successorsDrained, .noSpare, .paused: (.warning, true)
         case .tooFar, .pathCut, .clusterExists, .memberHeard, .waitsToJoin, .needsRestart,
             .otherLayout, .checkFails,
             .noVote, .catchingUp, .networkUnfit, .cannotStart, .failedBefore, .interrupted,

@@ -21,7 +21,8 @@ extension Finding.Code {
 
     /// For a consequence, the causes that explain it if they are about all of its peers.
     static let causesOnPeer: [Self: [Self]] = [
-        .serviceNotRunning: [.noLease, .cleanupFailed],
+        .serviceNotRunning: [.noLease, .cleanupFailed, .paused],
+        .unchecked: [.paused],
         .unreachable: [.noMajority],
         .replyShortened: [.narrowPath],
         .noLease: [.serviceFails],

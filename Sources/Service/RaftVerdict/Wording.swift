@@ -65,8 +65,24 @@ extension Verdict {
             )
         case .gateLost:
             (
-                "\(names) \(have) lost the gate of a unit, which may run twice",
-                "restore the drop-in with raftctl join, and restart raftd there"
+                "\(names) \(have) lost the gate of a unit, or it does not hold, so the unit may run twice",
+                "renew the drop-in with raftctl join there"
+            )
+        case .ungatedUnit:
+            (
+                "the unit on \(names) only pulls in \(detail), which has no gate and may run twice",
+                "name that unit instead, with raftctl update --unit"
+            )
+        case .stillStopping:
+            (
+                "the service on \(names) has outlived its lease, and may run twice",
+                "if that lasts, \(log)"
+            )
+        case .paused:
+            (
+                "\(names) \(are) paused"
+                    + (finding.severity == .outage ? ", and the service does not run" : ""),
+                "when the work is done, type raftctl resume there"
             )
         case .leaderLacksCommand:
             ("\(names) \(have) no command, so the service runs nowhere", sameCommand)

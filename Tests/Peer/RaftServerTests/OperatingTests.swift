@@ -23,9 +23,9 @@ struct OperatingTests {
         #expect(rig.log.map(\.event) == ["drained", "undrained"])
     }
 
-    @Test("without keys, Drain, Undrain and Vouch are accepted only from loopback")
+    @Test("without keys, Drain, Undrain, Pause and Vouch are accepted only from loopback")
     func steering() {
-        for query in [Query.drain, .undrain, .vouch] {
+        for query in [Query.drain, .undrain, .pause(false), .vouch] {
             var rig = Rig()
             let report = rig.steer(query, from: Self.elsewhere)
             #expect(report?.isAccepted == false)

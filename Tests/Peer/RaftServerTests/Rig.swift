@@ -183,7 +183,8 @@ struct Rig {
         -> TransferReport?
     {
         switch ask(query, from: client) {
-        case .drain(let report)?, .undrain(let report)?, .vouch(let report)?: report
+        case .drain(let report)?, .undrain(let report)?, .pause(let report)?, .vouch(let report)?:
+            report
         case .state?, .transfer?, .leaderChanges?, .metrics?, .store?, .members?, .recover?, nil:
             nil
         }

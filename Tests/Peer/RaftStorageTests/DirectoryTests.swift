@@ -44,6 +44,19 @@ struct DirectoryTests {
         #expect(try incarnation() == [false, false])
     }
 
+    @Test("a pause survives votes and restarts until it is ended")
+    func paused() throws {
+        let files = SimulatedFiles(disk: SimulatedDisk())
+        var found: [Bool] = []
+        for isPaused in [true, nil, false, nil] {
+            var storage = try DataDirectory.open(path, of: owner, in: files)
+            found.append(storage.isPaused)
+            try storage.save(DurableChange(isPaused: isPaused))
+            try storage.save(RaftStorageTests.save(.unlimited, term: UInt64(found.count), vote: 2))
+        }
+        #expect(found == [false, true, true, false])
+    }
+
     @Test("the span of the promises survives votes and restarts")
     func promiseSpan() throws {
         let files = SimulatedFiles(disk: SimulatedDisk())

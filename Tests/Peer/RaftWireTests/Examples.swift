@@ -241,6 +241,7 @@ extension Example {
         answer(
             "Drain", #"{"accepted":true,"leader":null,"term":4}"#,
             .drain(.init(isAccepted: true, leader: nil, term: Term(4)))),
+        query("Pause", #"{"paused":true}"#, .pause(true)),
         query("Undrain", "{}", .undrain),
         answer(
             "Undrain", #"{"accepted":false,"leader":null,"term":4,"reason":"no"}"#,

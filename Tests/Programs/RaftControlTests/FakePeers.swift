@@ -143,6 +143,7 @@ extension FakePeers.World {
                     world.drained.insert(peer)
                     if world.leader == peer { world.elect(nil) }
                 })
+        case .pause: return .pause(change { _ in })
         case .undrain: return .undrain(change { $0.drained.remove(peer) })
         case .vouch, .vouchForFile: return .vouch(change { _ in })
         case .members, .recover: return nil

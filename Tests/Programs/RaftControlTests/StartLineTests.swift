@@ -89,7 +89,8 @@ struct StartLineTests {
         let gates = [UnitGate(try #require(UnitName("nginx")), cluster: "web")]
         #expect(
             try dropIn(["--unit", "nginx"], gates: gates)
-                == ["\(start) --unit nginx"] + UnitGate.supervision + gates.map(\.lastResort))
+                == ["\(start) --unit nginx"] + UnitGate.supervision + gates.map(\.lastResort)
+                + ["TimeoutStopSec=86450", "TimeoutStartSec=86480"])
     }
 
     @Test("systemd waits for a long grace")

@@ -33,11 +33,27 @@ struct TransferTests {
         }
     }
 
-    @Test("it waits while the old leader's command is ending, once more after that, and no longer")
-    func patience() {
-        var patience = EndingPatience()
-        let waits = [false, true, true, false, false].map { patience.waitsAgain(whileEnding: $0) }
-        #expect(waits == [false, true, true, true, false])
+    @Test(
+        "the default timeout follows a slow stop or start, but not its repeats",
+        arguments: [false, true])
+    func patience(hasTimeout: Bool) throws {
+        let words = ["transfer"] + (hasTimeout ? ["--timeout", "1s"] : [])
+        guard case .run(let arguments) = try Raftctl.syntax.parse(words) else {
+            throw CommandError("no command")
+        }
+        var patience = Patience(try CommandContext(arguments, .standard))
+        let start = patience.deadline
+        let looks: [(CommandReport.State, Int)] = [
+            (.stopping, 1), (.stopping, 900), (.starting, 500), (.starting, 1), (.running, 1),
+        ]
+        let deadlines = try looks.enumerated().map { index, look in
+            let view = try servingView {
+                $0[0].command = CommandReport(state: look.0, since: .milliseconds(look.1))
+            }
+            patience.note(view, at: start + .seconds(index))
+            return (patience.deadline - start).components.seconds
+        }
+        #expect(deadlines == (hasTimeout ? [0, 0, 0, 0, 0] : [2, 3, 4, 4, 4]))
     }
 
     @Test("a refusal names the machine to use only if the request was not local")

@@ -28,6 +28,65 @@ import Testing
 
     private var isStopping: Bool { story.time(of: .unit(.shutGate)) != nil }
 
+    private mutating func startsWithCheck() {
+        story = GuardStory(
+            GuardPlan(check: CheckPlan(), plannedGrace: .seconds(500), service: .units))
+        story.ordered(.start(Term(7), leaseUntil: instant(600_000)))
+    }
+
+    /// Lets time pass, in which every check fails at once.
+    private mutating func failsChecks(until end: UInt64) {
+        while story.now < end {
+            story.passes(to: story.now + 1_000)
+            guard story.deeds.last == .init(at: story.now, action: .spawn(.check, Term(7))) else {
+                continue
+            }
+            story.happens(.taskEnded(.check, .status(1)))
+        }
+    }
+
+    @Test(arguments: [false, true])
+    mutating func theGraceOfTheCheckBeginsWheneverTheUnitBecomesActive(isRestart: Bool) {
+        startsWithCheck()
+        if isRestart { sees(.active) }
+        sees(.changing, hasJob: true)
+        failsChecks(until: 40_000)
+        sees(.active)
+        failsChecks(until: 62_000)
+        #expect(story.time(of: .spawn(.check, Term(7))) == 41_000)
+        #expect(story.time(of: .unit(.shutGate)) == 52_000)
+        #expect(story.time(of: .unit(.kill)) == 62_000)
+    }
+
+    @Test mutating func aPausedGuardNeitherChecksNorMissesItsUnitUntilItResumes() {
+        startsWithCheck()
+        sees(.active)
+        story.ordered(.pause(true))
+        failsChecks(until: 20_000)
+        #expect(sees(.inactive) == [.report(.activating(Term(7)))])
+        #expect(story.time(of: .spawn(.check, Term(7))) == nil)
+        // This question is still under way at the end of the pause.
+        story.happens(.unit(.changed))
+        story.ordered(.pause(false))
+        #expect(sees(.inactive) == [.unit(.ask(.start))])
+        sees(.active)
+        failsChecks(until: 35_000)
+        #expect(story.time(of: .unit(.shutGate)) == 32_000)
+    }
+
+    @Test mutating func aPausedGuardKillsAtTheEndOfTheLeaseAndStartsNothingWithTheNext() {
+        story.ordered(.pause(true))
+        story.passes(to: 600_000)
+        #expect(story.time(of: .unit(.kill)) == 599_990)
+        sees(.inactive)
+        story.happens(.unit(.killed(isEmpty: true)))
+        story.happens(.descendantsGone)
+        #expect(
+            story.ordered(.start(Term(8), leaseUntil: instant(700_000))) == [
+                .unit(.openGate(Term(8))), .report(.activating(Term(8))), .unit(.ask(.watch)),
+            ])
+    }
+
     @Test mutating func aRestartByHandIsNoExit() {
         #expect(sees(.inactive, hasJob: true) == [.report(.activating(Term(7)))])
         #expect(!isStopping)
@@ -44,6 +103,25 @@ import Testing
             if !isStopping { sees(.active, restarts: count + 1) }
         }
         #expect(isStopping == isExit)
+    }
+
+    @Test mutating func theThirdStartInARowThatTimesOutIsAnExit() {
+        for count in 0..<3 as Range<UInt32> {
+            #expect(!isStopping)
+            sees(.changing, hasJob: true, restarts: count)
+            story.pauses(to: story.now + 90_000)
+            sees(.awaitingRestart, restarts: count)
+        }
+        #expect(story.time(of: .report(.deactivating)) == 270_000)
+    }
+
+    @Test mutating func aUnitThatFinishesItsStopCommandHoldsTheHandOverUp() {
+        story.ordered(.stop(by: instant(100)))
+        var status = UnitStatus("app.service", .changing, hasJob: true)
+        status.isSpared = true
+        story.happens(.unit(.answered([status])))
+        story.passes(to: 5_000)
+        #expect(story.subject.isBusy && story.time(of: .report(.lingers(Term(7)))) == nil)
     }
 
     @Test mutating func aRestartWhoseJobIsQueuedCountsOnce() {

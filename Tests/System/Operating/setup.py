@@ -87,6 +87,20 @@ def init_checks_first(setup):
     first.ip("neighbour", "flush", "dev", "eth0")
 
 
+def init_refuses_a_job_and_an_umbrella(setup):
+    host = setup.first
+    for name, text in {
+        "report.service": "[Service]\nExecStart=touch /etc/raft/sent\n",
+        "report.timer": "[Timer]\nOnActiveSec=1d\n",
+        "all.service": "[Unit]\nWants=part.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=true\n",
+        "part.service": "[Unit]\nPartOf=all.service\n[Service]\nExecStart=sleep infinity\n",
+    }.items():
+        host.write(f"/etc/systemd/system/{name}", text)
+    host.type("systemctl start report.timer")
+    refuses(host, "raftctl init jobs db1 --unit report", "is a job of report.timer", 78)
+    refuses(host, "raftctl init jobs db1 --unit all", "write --unit part.service instead", 78)
+
+
 def state(host):
     return host.type("find /etc/raft /etc/systemd/system /var/lib/raft/site ! -type d -printf '%p %l\\n' | sort; "
                      "systemctl is-active server worker raftd@site; ip -brief -4 address")
@@ -102,6 +116,7 @@ def a_failed_init_leaves_the_machine_as_it_was(setup):
     said = host.type(f"{SITE} --floating-ip 10.0.1.97 --check-command 'cat /typo' --check-grace 0 --check-failures 1",
                      status=1)
     check("/typo: No such file" in said and state(host) == before, said + state(host))
+    check("worker.service stops with server.service" in said, said)
     host.write("/root/init", f'exec {SITE} --check-command "kill -HUP $$; false"\n')
     said = host.type("sh init", status=1)
     check("interrupted" in said and state(host) == before, said + state(host))
@@ -183,6 +198,8 @@ def leave_keeps_the_data(setup):
     refuses(witness, "raftctl leave other", "no cluster other")
     witness.type("rm -r /etc/raft/* /var/lib/raft/jobs; raftctl init jobs db3 --port 7003 --election-timeout 300ms")
     refuses(witness, "raftctl join", "another history", given=setup.invitation())
+    said = setup.first.type("raftctl leave jobs")
+    check("no other one answers" in said, said)
 
 
 def a_witness_stops_its_copy_of_a_unit(setup):
@@ -197,6 +214,7 @@ def a_witness_stops_its_copy_of_a_unit(setup):
 
 def a_former_unit_ends_with_its_peer(setup):
     first = setup.first
+    refuses(first, "raftctl update app --unit all", "write --unit part.service instead", 78)
     first.type("sed -i 's/--unit app//; /^ExecStart=./s/$/ -- sleep infinity/' /etc/systemd/system/raftd@app*/*.conf")
     joins(first, first.enter("raftctl", "invite", "app").stdout)
     first.type("raftctl --cluster app wait --ready && systemctl is-active app")
@@ -204,7 +222,8 @@ def a_former_unit_ends_with_its_peer(setup):
     wait(lambda: first.enter("systemctl", "is-active", "app").returncode, "systemd ends the unit", 30)
 
 
-STEPS = [init_checks_first, a_failed_init_leaves_the_machine_as_it_was, the_only_member_returns_to_the_plain_service,
+STEPS = [init_checks_first, init_refuses_a_job_and_an_umbrella,
+         a_failed_init_leaves_the_machine_as_it_was, the_only_member_returns_to_the_plain_service,
          init_warns_if_names_depend_on_the_address, a_killed_init_can_be_typed_again, join_checks_first,
          a_witness_runs_nothing_and_passes_the_service_on, join_updates, leave_keeps_the_data,
          a_witness_stops_its_copy_of_a_unit, a_former_unit_ends_with_its_peer]

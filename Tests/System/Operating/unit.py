@@ -26,6 +26,13 @@ UNITS = {
     "looping": "ExecStart=/bin/sh -c 'sleep 0.1; exit 3'\nRestart=always\nStartLimitInterval=0",
     # A start that has passed the gate goes on after a kill.
     "slow": "ExecStartPre=-/bin/sleep 1000\nExecStart=/bin/sleep 1000",
+    "saving": "ExecStart=/bin/sleep 1000\nExecStop=/bin/sh -c 'sleep 1.5; touch /test/saved'",
+    "lenient": "ExecStart=/bin/sleep 1000\nSuccessExitStatus=1",
+    "outside": "Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/touch /test/work\n"
+               "ExecStop=/bin/sh -c 'sleep 1.2; rm /test/work'",
+    "umbrella": "Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n[Unit]\nWants=worker.service",
+    "worker": "ExecStart=/bin/sleep 1000\n[Unit]\nPartOf=umbrella.service",
+    "migrated": "ExecStart=/bin/sleep 1000",
 }
 
 
@@ -169,14 +176,14 @@ def reports_a_lost_gate():
     runs("plain")
     os.remove("/etc/systemd/system/plain.service.d/raft-test.conf")
     wait(lambda: command().get("lacksGate"), "the peer notices")
-    status, output = attempt("raftctl", "--config", CONFIG, "check", "--timeout", "5s")
+    status, output = raftctl("check")
     check(status == 1 and "peer 1 has lost the gate of a unit" in output, output)
 
 
 def gives_up_a_loop():
     hold("looping", flags="--on-exit exit")
     wait(lambda: show("ActiveState") == "failed", "the third restart is an exit")
-    check(show("ExecMainStatus") == "3" and "ended 3 times within 60 s" in log(), "raftd says why")
+    check(show("ExecMainStatus") == "3" and "ended 3 times in a row" in log(), "raftd says why")
     check(is_gone("looping"), "the unit no longer loops")
 
 
@@ -186,6 +193,67 @@ def ends_a_start():
     check(command().get("state") == "starting", "the unit does not count as running")
     strike(peer()[:1], signal.SIGKILL)
     wait(lambda: is_gone("slow"), "the start does not survive the crash of raftd")
+
+
+def raftctl(*words):
+    return attempt("raftctl", "--config", CONFIG, *words, "--timeout", "5s")
+
+
+def outwaits_its_own_limit_for_a_stop():
+    limit = "/run/systemd/system/raftd@test.service.d/limit.conf"
+    write(limit, "[Service]\nTimeoutStopSec=1\n")
+    hold("saving")
+    runs("saving")
+    call("systemctl", "stop", "raftd@test")
+    check(os.path.exists("/test/saved"), "the unit has finished its stop")
+    os.remove(limit)
+
+
+def holds_a_unit_for_which_1_is_a_success():
+    hold("lenient")
+    runs("lenient")
+    path = "/etc/systemd/system/lenient.service.d/raft-test.conf"
+    # systemd 257 skips this condition at a restart.
+    gate = re.sub("ConditionPathExists.*", "", call("cat", path))
+    for text, is_open in ((re.sub(".*254.*", "", gate), True), (gate, None)):
+        write(path, text)
+        call("systemctl", "daemon-reload")
+        wait(lambda is_open=is_open: command().get("lacksGate") == is_open, "the peer knows whether the gate holds")
+    call("systemctl", "stop", "raftd@test")
+    call("systemctl", "start", "lenient")
+    check(is_gone("lenient"), "without the lease, nothing starts it")
+
+
+def lets_a_unit_without_processes_finish_its_stop():
+    hold("outside")
+    for count in (1, 2):
+        start()
+        wait(lambda: command().get("state") == "running", "the unit is active")
+        strike(peer()[:count], signal.SIGSTOP, signal.SIGKILL)
+        wait(lambda: is_gone("outside"), "the unit stops")
+        check(not os.path.exists("/test/work"), "ExecStop= has undone the work")
+        call("systemctl", "stop", "raftd@test")
+
+
+def reports_an_umbrella():
+    hold("umbrella")
+    wait(lambda: "only pulls in worker.service" in raftctl("check")[1], "check names the unit that does the work")
+
+
+def leaves_a_paused_unit_alone():
+    hold("migrated")
+    runs("migrated")
+    check(raftctl("pause")[0] == 0, "the leader pauses")
+    call("systemctl", "stop", "migrated")
+    wait(lambda: command().get("state") == "idle", "the peer notices the stop")
+    call("systemctl", "start", "migrated")
+    check(runs("migrated")["exits"] == 0, "a stop by hand is no exit")
+    call("systemctl", "restart", "raftd@test")
+    wait(lambda: os.path.exists("/run/raft/test/migrated.service.gate"), "the peer has the lease again")
+    status, output = raftctl("check")
+    check(status == 1 and "paused, and the service does not run" in output and is_gone("migrated"), output)
+    check(raftctl("resume")[0] == 0, "the leader resumes")
+    runs("migrated")
 
 
 def inside():
@@ -199,7 +267,9 @@ def inside():
     check(status == 78 and "systemd has no unit absent.service" in output, output)
     try:
         for test in (holds_nginx_and_redis, reports_a_broken_nginx, kills_a_deaf_unit, kills_a_unit_if_its_stop_freezes,
-                     reports_a_lost_gate, gives_up_a_loop, ends_a_start):
+                     reports_a_lost_gate, gives_up_a_loop, ends_a_start, outwaits_its_own_limit_for_a_stop,
+                     holds_a_unit_for_which_1_is_a_success, lets_a_unit_without_processes_finish_its_stop,
+                     reports_an_umbrella, leaves_a_paused_unit_alone):
             test()
             print(f"ok: {test.__name__.replace('_', ' ')}")
     finally:

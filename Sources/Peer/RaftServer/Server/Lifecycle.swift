@@ -64,6 +64,7 @@ extension RaftServer {
         if members.mayBeOutgrown(node, at: turn.now) {
             for peer in node.learners { probe(peer, &turn) }
         }
+        if isPaused { turn.note(.paused) }
         if settings.isDrained {
             step(.willingness(false), &turn)
             turn.note(.drained)
@@ -90,7 +91,7 @@ extension RaftServer {
     }
 
     private func preferredSuccession(at now: Instant) -> Succession? {
-        node.preferredSuccession(at: now, isPreempting: settings.isPreempting)
+        node.preferredSuccession(at: now, isPreempting: settings.isPreempting && !isPaused)
     }
 
     package func canHandOver(at now: Instant) -> Bool {

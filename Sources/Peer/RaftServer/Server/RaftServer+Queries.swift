@@ -43,6 +43,8 @@ extension RaftServer {
         case .drain: bytes = execute(Reply.drain, isAllowed, client, &turn) { $0.drain(true, &$1) }
         case .undrain:
             bytes = execute(Reply.undrain, isAllowed, client, &turn) { $0.drain(false, &$1) }
+        case .pause(let isPaused):
+            bytes = execute(Reply.pause, isAllowed, client, &turn) { $0.pause(isPaused, &$1) }
         case .vouch, .vouchForFile:
             bytes = execute(Reply.vouch, isAllowed, client, &turn) {
                 $0.vouch(query == .vouchForFile, client.sequence, &$1)
@@ -166,10 +168,13 @@ extension RaftServer {
     }
 
     /// Refuses a successor whose check fails, unless it is named and this leader's check fails too.
+    ///
+    /// A successor whose last run has not ended could not start another one.
     private func checkRefusal(to target: NodeID?, at now: Instant) -> String? {
-        guard let successor = target ?? node.successors(at: now).first,
-            node.fitness(of: successor).reason == .check, target == nil || fitness.reason != .check
-        else { return nil }
+        guard let successor = target ?? node.successors(at: now).first else { return nil }
+        let reason = node.fitness(of: successor).reason
+        if reason == .stuck { return "the last run on peer \(successor) has not ended" }
+        guard reason == .check, target == nil || fitness.reason != .check else { return nil }
         return "the check fails on peer \(successor)"
     }
 
@@ -223,6 +228,7 @@ extension RaftServer {
             members.strangers(node, at: now).first, settings.mayBootstrap
         )
         report.isDrained = node.isDrained
+        report.isPaused = isPaused
         report.catchUp = node.catchUp
         (report.isDiskFull, report.isDiskHung) = (disk.isFull, disk.isHung)
         report.diskFault = diskFault

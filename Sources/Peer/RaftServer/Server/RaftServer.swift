@@ -270,6 +270,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         for reply in promises.replies { send(reply, &turn) }
         apply(promises, &turn)
         observe(output.observations, isOrdered: event == nil, &turn)
+        endPauseIfReplaced(&turn)
         return output.proposal
     }
 }

@@ -20,8 +20,9 @@ package struct ServerSettings: Hashable, Sendable {
     /// Whether the peer may found a cluster, or begin a recovery, without an operator.
     package var mayBootstrap = true
 
-    /// Whether the peer is drained, and its memory of the others, as they were last saved.
+    /// Whether the peer is drained or paused, and its memory of the others, as they were last saved.
     package var isDrained: Bool
+    package var isPaused = false
     package var memory = ClusterMemory()
 
     /// For how long the peer's earlier acknowledgements bind it, as saved; `nil` if no span is.

@@ -15,7 +15,7 @@ struct RPC: Sendable {
     /// All RPCs that this version knows.
     static let all: [RPC] = [
         .requestVote, .appendEntries, .probe, .timeoutNow, .getState, .transfer, .drain, .undrain,
-        .vouch, .leaderChanges, .metrics, .store, .getMembers, .setMembers, .recover,
+        .vouch, .leaderChanges, .metrics, .store, .getMembers, .setMembers, .recover, .pause,
     ]
 
     /// The name in a datagram's `rpc`; the RPCs of Figure 2 have the paper's names.

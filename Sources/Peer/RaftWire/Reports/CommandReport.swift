@@ -75,8 +75,11 @@ package struct CommandReport: Hashable, Sendable {
     /// Whether this run has a health check, and has not passed it yet.
     package var isUnchecked = false
 
-    /// Whether a unit has lost its drop-in, so that it could start without the lease.
+    /// Whether a unit has no gate that holds, so that it could start without the lease.
     package var lacksGate = false
+
+    /// A unit without a gate that does the work of one with a gate.
+    package var ungatedUnit: String?
 
     /// The floating addresses, as ``summary(ofAddresses:)`` writes them; `nil` if there are none.
     package var addresses: String?
@@ -133,6 +136,7 @@ extension CommandReport: WireObject {
         mayEscape = try fields.flagIfPresent("mayEscape")
         isUnchecked = try fields.flagIfPresent("unchecked")
         lacksGate = try fields.flagIfPresent("lacksGate")
+        ungatedUnit = try fields.textIfPresent("ungated")
         addresses = try fields.textIfPresent("ips")
         holdsAddresses = try fields.flagIfPresent("hasIPs")
         hasStrayAddress = try fields.flagIfPresent("strayIP")
@@ -157,6 +161,7 @@ extension CommandReport: WireObject {
         fields.writeIfSet(mayEscape, "mayEscape")
         fields.writeIfSet(isUnchecked, "unchecked")
         fields.writeIfSet(lacksGate, "lacksGate")
+        fields.writeIfPresent(ungatedUnit, "ungated")
         fields.writeIfPresent(addresses, "ips")
         fields.writeIfSet(holdsAddresses, "hasIPs")
         fields.writeIfSet(hasStrayAddress, "strayIP")

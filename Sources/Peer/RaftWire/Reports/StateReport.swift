@@ -115,6 +115,7 @@ package struct StateReport: Hashable, Sendable {
     package var key: String?
 
     package var isDrained = false
+    package var isPaused = false
 
     /// Whether the peer's disk has no room for new log entries.
     package var isDiskFull = false
@@ -197,6 +198,7 @@ extension StateReport: Report {
         saysLeaseHeld = try fields.flagIfPresent("holdsLease")
         electionTimer = try fields.millisecondsIfPresent("electionTimer")
         isDrained = try fields.flagIfPresent("drained")
+        isPaused = try fields.flagIfPresent("paused")
         isDiskFull = try fields.flagIfPresent("diskFull")
         isDiskHung = try fields.flagIfPresent("diskHung")
         diskFault = try fields.textIfPresent("diskFault").flatMap(DiskFault.init)
@@ -254,6 +256,7 @@ extension StateReport: Report {
         try fields.writeIfPresent(configuration)
         fields.writeIfPresent(key, "key")
         fields.writeIfSet(isDrained, "drained")
+        fields.writeIfSet(isPaused, "paused")
         fields.writeIfSet(isDiskFull, "diskFull")
         fields.writeIfSet(isDiskHung, "diskHung")
         fields.writeIfPresent(diskFault?.rawValue, "diskFault")

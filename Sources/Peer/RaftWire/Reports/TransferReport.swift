@@ -1,7 +1,6 @@
 package import Raft
 
-/// The outcome of a request to hand over, to drain or undrain a peer, or to vouch for it: the reply
-/// to Transfer, Drain, Undrain and Vouch.
+/// The outcome of a request that steers a peer, such as Transfer, Drain or Pause.
 package struct TransferReport: Hashable, Sendable {
     /// Whether a transfer began, or the peer is in the requested state.
     package var isAccepted: Bool
@@ -33,6 +32,9 @@ extension RPC {
 
     static let drain = RPC("Drain", Reply.drain, changesSomething: true) { _ in .drain }
     static let undrain = RPC("Undrain", Reply.undrain, changesSomething: true) { _ in .undrain }
+    static let pause = RPC(
+        "Pause", Reply.pause, changesSomething: true
+    ) { fields throws(WireError) in .pause(try fields.flag("paused")) }
     static let vouch = RPC(
         "Vouch", Reply.vouch, changesSomething: true
     ) { fields throws(WireError) in try fields.flagIfPresent("file") ? .vouchForFile : .vouch }

@@ -117,7 +117,7 @@ extension CommandContext {
         try awaitSuccessor(of: ids, client)
         let context = restarted
         for id in ids where try context.demand(.drain, of: id, client).leader == id {
-            _ = try context.successor(of: id, client) { !ids.contains($0.leader) }
+            _ = try context.successor(client) { !ids.contains($0.leader) }
         }
         let (found, view) = try client.leader(until: .now + timeout) {
             $1.obstacle(toLosing: ids) == nil
@@ -141,10 +141,12 @@ extension CommandContext {
     /// Waits until the service works on another machine, or has failed on all of them.
     private func awaitService(without ids: [NodeID], _ client: ClusterClient) throws -> ClusterView
     {
-        let limit = Instant.now + waitingByDefault(.seconds(30)).timeout + CommandReport.trial
+        var patience = Patience(waitingByDefault(.seconds(30)).restarted)
         var firstExits: [NodeID: UInt64] = [:]
         while true {
             let view = try client.view(until: .now + .milliseconds(500)) { $0.isComplete }
+            patience.note(view)
+            let limit = patience.deadline + CommandReport.trial
             // After two failures on one peer, all have had their turn, or the service does not move.
             for peer in view.reports {
                 guard let exits = peer.command?.exits else { continue }

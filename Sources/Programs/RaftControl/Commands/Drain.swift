@@ -35,7 +35,7 @@ extension Command {
         let machines = Machines(client.configuration)
         let drained = "\(machines.names([id])) is drained"
         guard report.leader == id else { return try context.say(drained, report, machines) }
-        guard let found = try context.successor(of: id, client, where: { $0.leader != id }) else {
+        guard let found = try context.successor(client, where: { $0.leader != id }) else {
             throw CommandError(
                 "\(drained), and leads on until it can hand over: no other peer took "
                     + "over within \(context.elapsed.inWords); see raftctl state")

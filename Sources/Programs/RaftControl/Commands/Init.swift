@@ -66,6 +66,7 @@ extension Command {
         try machine.undoInit { try machine.setDataAside(context.console) }
         if let objection = machine.traces.objectionToInit { throw CommandError(objection) }
         let (plan, id) = try founding.plan(on: machine)
+        try plan.expectSuitableUnits()
         if let taken = plan.service.options.addresses.first(where: \.isLeasedHere) {
             throw CommandError(
                 "this machine has \(taken.host) already, from another cluster or DHCP")

@@ -38,8 +38,10 @@ extension Command {
         let grace = Instant.now + .seconds(1)
         // New machines that have just founded a cluster hear an older one within two of its rounds.
         var quietFrom = Instant.now
-        while isWaiting, .now < context.deadline {
+        var patience = Patience(context, while: [.stopping])
+        while isWaiting, .now < patience.deadline {
             if !status.waitingFor.isEmpty {
+                if .now > grace { patience.note(try client.leader(until: .now + round / 4).view) }
                 quietFrom = .now
             } else if !(status.hasSilentPeer && .now < grace),
                 !status.mayBeNew || .now >= quietFrom + .milliseconds(500)

@@ -10,18 +10,11 @@ extension CommandContext {
     /// Waits for the successor of a peer that was asked to hand off.
     ///
     /// Without `--timeout`, it waits for as long as the peer's command takes to end.
-    func successor(
-        of id: NodeID, _ client: ClusterClient, where isWanted: (Leadership) -> Bool
-    ) throws -> Leadership? {
-        var (deadline, patience) = (deadline, EndingPatience())
-        while true {
-            let (found, view) = try client.leader(until: deadline) { found, _ in isWanted(found) }
-            let isEnding = view.report(of: id)?.command?.state == .stopping
-            guard found == nil, !arguments.has(.timeout),
-                patience.waitsAgain(whileEnding: isEnding)
-            else { return found }
-            deadline = .now + timeout
-        }
+    func successor(_ client: ClusterClient, where isWanted: (Leadership) -> Bool) throws
+        -> Leadership?
+    {
+        var patience = Patience(self, while: [.stopping])
+        return try patience.leader(of: client) { found, _ in isWanted(found) }.leadership
     }
 
     /// Sends a peer a request for a change, once, and returns the reply.
@@ -57,18 +50,6 @@ extension ClusterClient {
     func refusal(_ report: TransferReport, of id: NodeID, _ words: String) -> CommandError {
         let host = configuration.peer(id)?.address.host ?? "-"
         return CommandError("peer \(id) \(words): \(report.refusal(at: host))")
-    }
-}
-
-/// Decides how long to wait for a successor while the leader's command is ending.
-struct EndingPatience {
-    private var wasEnding = false
-
-    /// Whether to wait again after the time is up: while the command is ending, and once more for
-    /// the election after that.
-    mutating func waitsAgain(whileEnding isEnding: Bool) -> Bool {
-        defer { wasEnding = isEnding }
-        return isEnding || wasEnding
     }
 }
 

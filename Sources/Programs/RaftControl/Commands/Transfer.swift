@@ -59,7 +59,7 @@ extension CommandContext {
         guard report.isAccepted || !stillLeads else {
             throw client.refusal(report, of: old.leader, "does not hand over")
         }
-        guard let new = try successor(of: old.leader, client, where: { $0.term > old.term }) else {
+        guard let new = try successor(client, where: { $0.term > old.term }) else {
             throw CommandError(
                 "peer \(old.leader) was asked to hand over term \(old.term), but no later leader "
                     + "was agreed on within \(elapsed.inWords); see raftctl state")

@@ -89,6 +89,7 @@ extension CommandContext {
         {
             _ = try UDPSocket(boundTo: .wildcard(.ipv4, port: port))
         }
+        try plan.expectSuitableUnits(besides: old.service.withRealNames.options.units)
         try plan.expectFreeAddresses(besides: old.service, view)
         let trial = try machine.tryCheck(
             of: service, after: old.service, view.report(of: pending.id))

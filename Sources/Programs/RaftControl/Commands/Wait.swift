@@ -31,7 +31,7 @@ extension Command {
                 With --ready it returns when the service runs and the cluster can lose any one peer:
                 every member answers, votes and has the log, the members are not changing, and every
                 standby is ready. Otherwise it prints what is missing. Use it between two steps of a
-                rolling restart.
+                rolling restart. Without --timeout, it also waits as long as a unit stops or starts.
                 """,
             flags: [.termAfter, .not, .here, .ready],
             examples: [
@@ -51,8 +51,9 @@ extension Command {
         let own = try context.id(.here, client)
         let isHere = context.arguments.has(.here)
         let local = try isHere ? context.peersHere(client, named: own, by: "--here ID") : nil
+        var patience = Patience(context, while: [.stopping])
         while true {
-            let (leadership, view) = try client.leader(until: context.deadline) { found, view in
+            let (leadership, view) = try patience.leader(of: client) { found, view in
                 guard found.leader != other, term.map({ found.term > Term($0) }) ?? true else {
                     return false
                 }
@@ -66,7 +67,7 @@ extension Command {
                     isHere ? "this machine's peer does not lead after" : "no new leader within"
                 throw CommandError("\(wanted) \(context.timeout.inWords): \(view.verdict)")
             }
-            guard try !isHere || client.hasLease(leadership.leader, until: context.deadline) else {
+            guard try !isHere || client.hasLease(leadership.leader, until: patience.deadline) else {
                 continue
             }
             try context.write(leadership, client)
@@ -82,8 +83,13 @@ extension CommandContext {
                 "--ready is about the whole cluster, so it excludes \(other.name)")
         }
         let client = try connect()
+        var patience = Patience(self)
+        var deadline: Instant { patience.deadline }
         func examine(until limit: Instant) throws -> ClusterView {
-            try client.examine(until: limit, patience: timeout, isGood: \.verdict.isReady).view
+            try client.examine(until: limit, patience: timeout) {
+                patience.note($0)
+                return $0.verdict.isReady
+            }.view
         }
         var view: ClusterView
         // A good view can age in the moment between the end of an examination and its result.

@@ -12,7 +12,7 @@ package enum Raftctl {
     static let commands: [Command] =
         [.initialize, .invite, .join, .update, .leave]
         + [.state, .leader, .wait, .transfer, .drain, .undrain, .members, .recover, .vouch]
-        + [.watch, .history, .metrics] + storeCommands
+        + [.pause, .resume, .watch, .history, .metrics] + storeCommands
         + [.lead, .check, .serve, .keygen, .completions]
 
     /// The commands whose errors are JSON objects under `--json`.

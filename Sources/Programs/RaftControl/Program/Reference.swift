@@ -50,7 +50,7 @@ extension Raftctl {
               history
             bootstrap
               false if its file says so, otherwise missing
-            drained, diskFull, diskHung
+            drained, paused, diskFull, diskHung
               true, or missing
             diskFault
               readOnly, unwritable, rewritten or damaged, or missing
@@ -78,7 +78,7 @@ extension Raftctl {
             strayFloatingIP
               in command: true if another program has given this machine a floating address
             lacksGate, mayEscape
-              in command: true if a unit has lost its drop-in; if raftd has CAP_SETUID without
+              in command: true if a unit has no gate that holds; if raftd has CAP_SETUID without
               CAP_KILL
             unchecked, failedCheck
               in command: true until this run has passed its health check; if that ended the last run

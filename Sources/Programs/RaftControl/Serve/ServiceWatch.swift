@@ -51,7 +51,7 @@ struct ServiceWatch {
     /// Whether the service is away only for a failover that is not overdue.
     private func isMoving(_ verdict: Verdict, at now: Instant) -> Bool {
         let outages = Set(verdict.detected.filter { $0.severity == .outage }.map(\.code))
-        return !outages.isEmpty
+        return !outages.isEmpty && verdict.first(of: [.paused]) == nil
             && outages.isSubset(of: [.noLeader, .serviceNotRunning, .leaderWarming])
             && now - (lastSeen ?? rememberedEnd ?? firstLook ?? now) <= Self.patience
     }
@@ -72,7 +72,9 @@ struct ServiceWatch {
         } else if isMoving(verdict, at: now) {
             headline.text = "\(service) moves to \(machine)"
         } else if verdict.first(of: [.serviceNotRunning, .leaderLacksCommand]) != nil {
-            headline = down(verdict, "\(machine) leads, and does not run it")
+            headline = down(
+                verdict,
+                "\(machine) \(leader.isPaused ? "is paused" : "leads, and does not run it")")
         } else {
             (lastSeen, headline.since) = (now, since)
             if since != nil {

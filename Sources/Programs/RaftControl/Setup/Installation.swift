@@ -118,6 +118,16 @@ final class Installation {
 
         /// The warnings of the check, a sentence each.
         let doubts: [String]
+
+        /// Refuses a unit that no lease can hold, unless the cluster has it already.
+        func expectSuitableUnits(besides old: [UnitName] = []) throws {
+            for unit in units where !old.contains(unit) {
+                guard let objection = try InstalledUnit(unit).rules.objection(among: units) else {
+                    continue
+                }
+                throw CommandError(objection, status: .badConfiguration)
+            }
+        }
     }
 
     /// Checks that this machine can run a peer with these files, and changes nothing.

@@ -127,8 +127,8 @@ struct Service: Equatable {
 
     /// The unit allows 60 s: 10 s of grace, and 50 s for a clean-up and for hooks that hang.
     private var timeouts: [String] {
-        guard options.grace > .seconds(10) else { return [] }
-        let seconds = options.grace.components.seconds + 50
+        guard options.plannedGrace > .seconds(10) else { return [] }
+        let seconds = options.plannedGrace.components.seconds + 50
         // At its start, `raftd` stops a unit that runs already.
         return ["TimeoutStopSec=\(seconds)"]
             + (needsRoot ? ["TimeoutStartSec=\(seconds + 30)"] : [])

@@ -115,6 +115,9 @@ struct Traces {
                 "It was the only member, so the cluster has stopped. For the plain service, add --undo."
         }
         let gone = members.filter { $0 == owner || view != nil && view?.report(of: $0) == nil }
+        guard gone != members else {
+            return "It still counts as a member, and no other one answers."
+        }
         let update = "On another machine, type raftctl update \(name) with the machines that stay"
         guard gone.count * 2 < members.count else {
             return

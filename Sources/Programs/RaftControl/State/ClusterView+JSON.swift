@@ -72,6 +72,7 @@ extension StateReport {
         }
         if !mayBootstrap { json.write(false, "bootstrap") }
         if isDrained { json.write(true, "drained") }
+        if isPaused { json.write(true, "paused") }
         if isDiskFull { json.write(true, "diskFull") }
         if isDiskHung { json.write(true, "diskHung") }
         if let diskFault { json.write(diskFault.rawValue, "diskFault") }

@@ -75,12 +75,12 @@ extension Verdict {
         .unreachable: "unreachable", .logDamaged: "log damaged", .diskReadOnly: "disk read-only",
         .diskUnwritable: "cannot write", .diskHung: "disk hung", .diskFull: "disk full",
         .filesRewritten: "files rewritten", .tooFar: "too far", .noVote: "no vote yet",
-        .catchingUp: "catching up", .drained: "drained",
+        .catchingUp: "catching up", .drained: "drained", .paused: "paused",
     ]
 
     private static let failures: [Finding.Code: String] = [
         .serviceFails: "failing", .cleanupFailed: "clean-up failed", .failedBefore: "failed",
-        .checkFails: "failing",
+        .checkFails: "failing", .stillStopping: "stopping",
         .cannotStart: "cannot start", .networkUnfit: "cannot start",
     ]
 

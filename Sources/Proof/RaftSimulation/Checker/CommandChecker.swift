@@ -72,7 +72,7 @@ struct CommandChecker: Sendable {
         case .stop:
             stopped.insert(index)
             return []
-        case .cleanUp, .will, .quit, .checkMachine: return []
+        case .cleanUp, .will, .quit, .checkMachine, .pause: return []
         }
         // An order that the disk delayed past the end of its lease promises nothing.
         guard until > now else { return [] }

@@ -19,8 +19,8 @@ struct HealthChecker: Sendable {
     /// How many of the present failures span a pause; the guard may ignore five of them.
     private var pausedFailures: UInt32 = 0
 
-    /// Whether the service is a unit, whose checks begin before it is active.
-    private var isUnit = false
+    /// No failure counts during a pause.
+    private var isPaused = false
 
     /// How late a running guard is allowed to be.
     private static let patience = Duration.milliseconds(100)
@@ -52,7 +52,9 @@ struct HealthChecker: Sendable {
             guard check?.isKilled != true else { break }
             if end == .status(0) { run?.failures = 0 } else { fail(at: now, plan) }
             return lateness(at: now, plan)
-        case .begun, .clockAdvanced, .order, .daemonDied, .spawned, .spawnFailed, .taskEnded,
+        case .begun: isPaused = false
+        case .order(.pause(let isOn)): (isPaused, run) = (isOn, run.map { _ in (now, 0) })
+        case .clockAdvanced, .order, .daemonDied, .spawned, .spawnFailed, .taskEnded,
             .descendantsGone, .killRefused, .looked, .addressHeld, .addressRefused,
             .addressDisturbed, .unit:
             break
@@ -74,10 +76,14 @@ struct HealthChecker: Sendable {
         case .report(.ended(_, let end)) where end.reason == .check && !hasFailed:
             return ["its command is stopped before enough checks in a row have failed"]
         case .unit(.openGate):
-            (run, check, hasFailed, isUnit) = ((now, 0), nil, false, true)
+            hasFailed = false
             return []
-        case .report(.started(let term, _)) where !isUnit:
-            // The checks of a standby begin with its lease.
+        case .unit(.ask(.start)) where isPaused: return ["it starts its unit during a pause"]
+        case .report(.activating):
+            run = nil
+            return []
+        case .report(.started(let term, _)):
+            // The checks of a standby begin with its lease, and those of a unit when it is active.
             run = term == .zero ? nil : (now, 0)
             return []
         case .spawn, .spawnStandby, .kill, .look, .report, .send, .closeSocket, .exit, .unit,
@@ -87,7 +93,7 @@ struct HealthChecker: Sendable {
     }
 
     private mutating func fail(at now: Instant, _ plan: CheckPlan) {
-        guard let (since, failures) = run, now >= since + plan.grace else { return }
+        guard let (since, failures) = run, now >= since + plan.grace, !isPaused else { return }
         run?.failures += 1
         pausedFailures = (failures > 0 ? pausedFailures : 0) + (check?.isExcused == true ? 1 : 0)
         hasFailed = failures + 1 >= plan.failures

@@ -88,6 +88,7 @@ extension SimulatedCluster {
             isPreempting: settings.preempts, isDrained: disk.isDrained, keys: keys)
         (server.peers, server.mayBootstrap) = (file.peers, file.mayBootstrap)
         (server.disk, server.record) = (disk.id, disk.record)
+        server.isPaused = disk.isPaused
         server.memory = disk.memory
         server.promiseSpan = disk.promiseSpan
         server.logDamage = disk.isLogDamaged ? "a bit has flipped" : nil

@@ -59,17 +59,20 @@ extension SimulatedCluster {
         if toGuard { write(.unit(event), toGuardOf: index) } else { say(.unit(event), to: index) }
     }
 
-    private mutating func answer(_ request: UnitRequest, at index: Int) -> UnitEvent {
+    mutating func answer(_ request: UnitRequest, at index: Int) -> UnitEvent {
         if suffers(.commandEnd), chance.processes.oneIn(32) { return .disconnected }
+        if request == .start { peers[index].unit.restarts = 0 }
         switch (request, peers[index].unit.state) {
-        case (.start, .inactive):
-            peers[index].unit.restarts = 0
-            startUnit(at: index)
+        case (.start, .inactive): startUnit(at: index)
         case (.stop, .active), (.stop, .changing), (.stop, .awaitingRestart):
-            // A unit that ignores SIGTERM ends only by a kill.
+            // A unit that ignores SIGTERM ends only by a kill, at the latest after its own time.
             let isDeaf = suffers(.commandEnd) && chance.processes.oneIn(4)
             enter(.changing, at: index) { cluster in
                 if !isDeaf { cluster.endProcesses(at: index) }
+                let job = cluster.peers[index].unit.job
+                cluster.plan(after: 3_000_000) {
+                    if $0.peers[index].unit.job == job { $0.endProcesses(at: index) }
+                }
                 cluster.awaitEmptyUnit(at: index)
             }
         case (.start, _), (.stop, .inactive), (.watch, _), (.awaitEnd, _): break

@@ -69,7 +69,7 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
     /// The leader-change hook is slow, hangs, or fails to start; only runs with this kind have a
     /// hook.
     case hook
-    /// A peer is drained or undrained.
+    /// A peer is drained or undrained; one with a unit or an address is also paused or resumed.
     case drain
     /// A machine restarts with an old `cluster.json` that has fewer peers or a different timing.
     case staleConfiguration = "stale-configuration"

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftGuard
 internal import RaftServer
 internal import RaftWire
 internal import RaftService
@@ -47,6 +48,8 @@ extension Operator {
         case .stranger where isRunning: strangerWrites(to: victim)
         case .adversary where settings.hasKeys: strikeWithAdversary()
         case .reload where isRunning: askToReadFiles(victim)
+        case .drain where isRunning && cluster.guardPlan.service != .command && chance.oneIn(2):
+            workOnService(at: cluster.leader ?? victim)
         case .drain where isRunning: cluster.ask(chance.oneIn(2) ? .drain : .undrain, at: victim)
         case .staleConfiguration: return bringStaleConfiguration(to: victim)
         case .timingChange: return changeTiming()

@@ -136,11 +136,13 @@ extension Operator {
         return able.shuffled(using: &chance).prefix(count).sorted()
     }
 
-    /// Returns a peer to normal, restarting it if it is stopping, drained or misconfigured.
+    /// Returns a peer to normal, restarting it if it is stopping, drained, paused or misconfigured.
     private mutating func heal(_ index: Int) {
         cluster.peers[index].crashPoint = nil
         let hasOwnFile = peers[index].file != settings.file(of: index)
-        if hasOwnFile || peers[index].server.peer.isStopping || peers[index].node.isDrained {
+        if hasOwnFile || peers[index].server.peer.isStopping || peers[index].node.isDrained
+            || peers[index].server.peer.isPaused
+        {
             cluster.crash(index, .process)
         }
         // Two peers in trouble wait for each other. Their files must be untouched then, so that
@@ -158,6 +160,7 @@ extension Operator {
         }
         cluster.peers[index].file = settings.file(of: index)
         cluster.peers[index].disk.isDrained = false
+        cluster.peers[index].disk.isPaused = false
         cluster.checker.priorities.isDrained[index] = false
         calmCommand(of: index)
         if let incarnation = peers[index].guardian?.incarnation {

@@ -22,6 +22,16 @@ extension Operator {
         return true
     }
 
+    /// Pauses or resumes a peer, and then stops and starts its unit by hand, whoever leads by then.
+    mutating func workOnService(at index: Int) {
+        cluster.ask(.pause(!chance.oneIn(3)), at: index)
+        for request in [UnitRequest.stop(resets: false), .start, .start] {
+            cluster.plan(after: randomSpan()) {
+                if $0.isFaulty { _ = $0.answer(request, at: index) }
+            }
+        }
+    }
+
     mutating func query(_ victim: Int) {
         let query = chance.pick([Query.state, .lease, .leaderChanges(after: 0), .metrics(after: 0)])
         let client = SocketAddress(.ipv4(0xC0A8_0000 | UInt32(chance.below(256))), port: 40_000)

@@ -13,8 +13,8 @@ struct SimulatedDisk: Hashable, Sendable {
     /// The log after it.
     private(set) var log = Log()
 
-    /// Whether the peer is drained, and the span of its promises; saved together with the state.
-    var isDrained = false
+    /// Whether the peer is drained or paused, and the span of its promises; saved together with the state.
+    var isDrained = false, isPaused = false
     var promiseSpan: Duration?
 
     /// The peer's memory of the other peers; stored in a separate file that is not flushed.
@@ -42,6 +42,7 @@ struct SimulatedDisk: Hashable, Sendable {
         guard extent != .nothing else { return }
         if let state = change.state { self.state = state }
         isDrained = change.isDrained ?? isDrained
+        isPaused = change.isPaused ?? isPaused
         promiseSpan = change.promiseSpan ?? promiseSpan
         guard extent == .everything else { return }
         if isLogDamaged, change.log != nil { (snapshot, log, isLogDamaged) = (nil, Log(), false) }

@@ -92,7 +92,7 @@ struct LocalMachine: DaemonHost, ~Copyable {
         let now = now
         if let contents = reader.advance(files, at: now) { inputs += reload(contents) }
         if doors.isReady(network.descriptor) { inputs += network.look() }
-        inputs += gates.look(at: now)
+        if let news = gates.look(at: now) { inputs.append(news) }
         watchdog.advance(at: now)
         if guardDoor.deadline.map({ now >= $0 }) == true || doors.isReady(guardDoor.descriptor) {
             inputs += guardDoor.advance(sparing: hook.process)

@@ -1,5 +1,6 @@
 internal import RaftPOSIX
 internal import Raft
+internal import RaftHost
 internal import RaftResources
 internal import RaftService
 
@@ -32,22 +33,33 @@ struct NetworkWatch {
     }
 }
 
-/// Tells the server whether a unit has lost the drop-in of its gate, as after `systemctl revert`.
+/// Tells the server whether a unit could start without the lease, as after `systemctl revert`.
 struct GateWatch {
     private let paths: [String]
-    private var isLost = false
+    private var times: [Int?] = []
     private var next = Instant.zero
+    private var questions: Jobs<Bool, ServiceInput>
 
-    /// Watches the drop-ins that have their usual names.
-    init(_ gates: [UnitGate] = []) { paths = gates.map(\.dropInPath).filter(WholeFile.exists) }
+    /// Watches the drop-ins that have their usual names, and a directory that each reload changes.
+    init(_ units: [UnitName] = [], cluster: String = "") {
+        let gates = units.map { UnitGate($0, cluster: cluster) }
+        paths =
+            units.isEmpty ? [] : ["/run/systemd"] + gates.map(\.dropInPath).filter(WholeFile.exists)
+        // systemd may take seconds to answer.
+        questions = Jobs { isRemoved in
+            let rules = units.map { try? InstalledUnit($0).rules }
+            return .gateChanged(
+                isLost: isRemoved || zip(rules, gates).contains { $0?.isHeld(by: $1) == false },
+                ungatedUnit: rules.compactMap { $0?.workers(besides: units).first }.first)
+        }
+    }
 
-    /// Looks once a second at most; it has no deadline, because only a client needs the result.
-    mutating func look(at now: Instant) -> [ServiceInput] {
-        guard !paths.isEmpty, now >= next else { return [] }
-        next = now + .seconds(1)
-        guard isLost == paths.allSatisfy(WholeFile.exists) else { return [] }
-        isLost.toggle()
-        return [.gateChanged(isLost: isLost)]
+    /// Looks five times a second at most; it has no deadline, because only a client needs the result.
+    mutating func look(at now: Instant) -> ServiceInput? {
+        guard !paths.isEmpty, now >= next else { return nil }
+        let before = times
+        (next, times) = (now + .milliseconds(200), paths.map(WholeFile.modificationTime))
+        return times == before ? questions.next() : questions.start(times.contains(nil))
     }
 }
 

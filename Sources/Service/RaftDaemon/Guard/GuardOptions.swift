@@ -26,6 +26,9 @@ package struct GuardOptions: Hashable, Sendable {
     /// How long the command and its descendants may take to end before they are killed.
     package var grace = Duration.seconds(10)
 
+    /// The same for a planned stop; `nil` if it is no longer.
+    package var plannedGrace: Duration?
+
     /// The signal that asks the command to end.
     package var stopSignal = StopSignal.terminate
 
@@ -45,7 +48,8 @@ package struct GuardOptions: Hashable, Sendable {
     package var plan: GuardPlan {
         GuardPlan(
             hasCleanup: cleanup != nil, check: check == nil ? nil : checkPlan, grace: grace,
-            stopSignal: stopSignal, stopsMainFirst: stopsMainFirst, service: service,
+            plannedGrace: plannedGrace, stopSignal: stopSignal, stopsMainFirst: stopsMainFirst,
+            service: service,
             holdsAddress: !addresses.isEmpty, electionTimeout: electionTimeout)
     }
 
@@ -70,7 +74,8 @@ extension GuardOptions {
         self.init(
             command: service.command, addresses: service.addresses, cleanup: service.cleanup,
             check: service.check, checkPlan: service.checkPlan, grace: service.grace,
-            stopSignal: service.stopSignal, stopsMainFirst: service.stopsMainFirst)
+            plannedGrace: service.plannedGrace, stopSignal: service.stopSignal,
+            stopsMainFirst: service.stopsMainFirst)
     }
 }
 
@@ -125,22 +130,24 @@ extension GuardOptions {
             + ["\(stopSignal)", stopsMainFirst ? "main-first" : "-"]
             + [addresses.map(\.description).joined(separator: " ")]
             + [units.map { "\($0.name) \($0.controlGroup)" }.joined(separator: "\n")]
-            + ["\(electionTimeout.microseconds)"] + command
+            + ["\(electionTimeout.microseconds)", plannedGrace.map { "\($0.microseconds)" } ?? "-"]
+            + command
     }
 
     /// Reads the arguments of a guard; `nil` if these are not.
     init?(_ arguments: [String]) {
-        guard arguments.count >= 14, arguments[0] == Self.flag else { return nil }
+        guard arguments.count >= 15, arguments[0] == Self.flag else { return nil }
         let spans = arguments[1...4].compactMap { Int64($0).map { Duration.microseconds($0) } }
         guard spans.count == 4, let failures = UInt32(arguments[5]),
             let stopSignal = StopSignal(arguments[9]), let timeout = Int64(arguments[13])
         else { return nil }
         self.init(
-            command: Array(arguments[14...]), cleanup: Self.value(of: "cleanup ", in: arguments[7]),
+            command: Array(arguments[15...]), cleanup: Self.value(of: "cleanup ", in: arguments[7]),
             check: Self.value(of: "check ", in: arguments[8]),
             checkPlan: CheckPlan(
                 interval: spans[1], timeout: spans[2], failures: failures, grace: spans[3]),
             grace: spans[0], stopSignal: stopSignal, stopsMainFirst: arguments[10] == "main-first")
+        plannedGrace = Int64(arguments[14]).map { .microseconds($0) }
         electionTimeout = .microseconds(timeout)
         addresses = arguments[11].split(separator: " ").compactMap { FloatingAddress(String($0)) }
         units = arguments[12].split(separator: "\n").compactMap { line in

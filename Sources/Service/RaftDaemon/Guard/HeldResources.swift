@@ -1,6 +1,7 @@
 internal import RaftPOSIX
 internal import Raft
 internal import RaftGuard
+internal import RaftService
 package import RaftResources
 
 /// The floating addresses and the units of a peer, as one of its two processes reaches them.
@@ -29,13 +30,14 @@ package struct HeldResources {
     /// Removes the addresses and ends the units that this machine has without a lease.
     ///
     /// A unit that an earlier run has abandoned is killed. Any other one gets its grace, because it
-    /// may be a server whose data is not saved yet.
+    /// may be a server whose data is not saved yet. If the peer has to stop, systemd finishes alone.
     ///
     /// - Throws: `SystemError`, if the units do not end.
     func clear(grace: Duration, until signals: borrowing SignalPipe) throws(SystemError) {
         addresses?.release()
         guard let units else { return }
         let killAt = Instant.now + (units.wereAbandoned ? .zero : grace)
+        ServiceManager.notify(ServiceNotification.needs(grace).text)
         var keeper = UnitKeeper()
         var events = keeper.stop().flatMap(units.perform)
         while !keeper.isIdle {
@@ -43,11 +45,14 @@ package struct HeldResources {
             guard now < killAt + Self.patience else {
                 throw SystemError(call: "stop", subject: "the unit", number: .timedOut)
             }
-            var actions = now >= killAt || signals.asksToStop() ? keeper.kill(at: now) : []
+            if now < killAt, signals.asksToStop() { return }
+            var actions = now >= killAt ? keeper.kill(at: now) : []
             for event in events + units.receive() { _ = keeper.note(event, at: now) }
             actions += keeper.advance(at: now)
             events = actions.flatMap(units.perform)
-            Poll.pause(for: .milliseconds(1))
+            guard events.isEmpty, !keeper.isIdle else { continue }
+            let next = (now + .milliseconds(50)).orEarlier(keeper.deadline)
+            _ = try Poll.wait(for: units.descriptor.map { [$0] } ?? [], until: next)
         }
     }
 }

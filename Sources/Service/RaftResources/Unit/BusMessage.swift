@@ -1,5 +1,5 @@
 /// A value in a message of D-Bus; a variant is the value that it contains.
-enum BusValue: Hashable {
+enum BusValue: Hashable, Sendable {
     case number(UInt64)
     case text(String)
     /// An array or a structure.

@@ -10,15 +10,15 @@ package struct InstalledUnit: Hashable, Sendable {
     /// The directory of its control group, which exists only while the unit runs.
     package let controlGroup: String
 
-    /// The arguments of each `ExecCondition=`.
-    private var conditions: [[String]] = []
+    /// Its settings; empty if another process has found the unit.
+    package private(set) var rules: UnitRules
 
     /// How long systemd may take to answer, as during a reload.
     private static let patience = Duration.seconds(25)
 
     /// A unit that another process has found.
     package init(_ name: UnitName, controlGroup: String) {
-        (self.name, self.controlGroup) = (name, controlGroup)
+        (self.name, self.controlGroup, rules) = (name, controlGroup, UnitRules(name, .list([])))
     }
 
     /// Asks systemd for a unit.
@@ -37,8 +37,7 @@ package struct InstalledUnit: Hashable, Sendable {
         let replies = try ResourceProblem.calling(for: "systemd does not answer") {
             () throws(SystemError) in
             let calls: [BusCall] = [
-                .list([given]), .property("ControlGroup"), .property("Slice", of: given),
-                .property("ExecCondition", of: given),
+                .list([given]), .property("ControlGroup"), .properties(of: given),
             ]
             return try SystemdConnection().ask(calls, until: .now + Self.patience).map {
                 $0.body[0]
@@ -53,13 +52,9 @@ package struct InstalledUnit: Hashable, Sendable {
                 "--unit needs cgroup.kill, which is missing or read-only here: use Linux 5.14 or "
                     + "later with cgroup v2, and no ProtectControlGroups= in the unit of raftd")
         }
-        self.init(name, controlGroup: top + Self.group(of: name, in: replies[2].text))
-        conditions = replies[3].list.map { $0[1].list.map(\.text) }
-    }
-
-    /// Whether systemd has loaded the drop-in of this gate.
-    package func has(_ gate: UnitGate) -> Bool {
-        conditions.contains { $0.dropFirst() == ["-e", gate.path] }
+        let rules = UnitRules(name, replies[2])
+        self.init(name, controlGroup: top + Self.group(of: name, in: rules["Slice"].text))
+        self.rules = rules
     }
 
     private static func problem(of unit: UnitName, inState state: String) -> ResourceProblem {

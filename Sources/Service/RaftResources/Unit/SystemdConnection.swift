@@ -92,6 +92,13 @@ extension BusCall {
             arguments: [.list(units.map { .text("\($0)") })])
     }
 
+    /// Asks for all properties of a unit.
+    static func properties(of unit: UnitName) -> BusCall {
+        BusCall(
+            path: unit.objectPath, interface: "org.freedesktop.DBus.Properties", member: "GetAll",
+            arguments: [.text("")])
+    }
+
     /// Asks for a property of a service, or of systemd itself.
     static func property(_ name: String, of unit: UnitName? = nil) -> BusCall {
         BusCall(

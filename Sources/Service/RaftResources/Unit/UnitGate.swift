@@ -38,16 +38,27 @@ package struct UnitGate: Hashable, Sendable {
     /// The file with the variables of the unit, which exists until the unit has ended.
     var environmentPath: String { "\(directory)/\(unit.description.plain).env" }
 
+    /// The file that exists while the unit is active without a process, and during the stop after that.
+    ///
+    /// Only `ExecStop=` can end the work of such a unit, so nothing kills it.
+    var exitedPath: String { "\(directory)/\(unit.description.plain).exited" }
+
+    /// The script of the second condition, for a unit whose `SuccessExitStatus=` includes 1.
+    var script: String { "test -e \(path) || exit 254" }
+
     package var dropInPath: String { "/etc/systemd/system/\(unit).d/raft-\(cluster).conf" }
 
     /// The text of the drop-in.
     ///
-    /// systemd skips `ConditionPathExists=` at a restart. The `+` lifts the unit's sandbox, which
-    /// may forbid every other program.
+    /// `ConditionPathExists=` spares a follower the unit's `ExecStopPost=`, but systemd skips it at a
+    /// restart. The `+` lifts the unit's sandbox, which may forbid every other program.
     package var dropIn: String {
         """
+        [Unit]
+        ConditionPathExists=\(path)
         [Service]
         ExecCondition=+/usr/bin/test -e \(path)
+        ExecCondition=+/bin/sh -c '\(script)'
         EnvironmentFile=-\(environmentPath)
 
         """
@@ -62,7 +73,8 @@ package struct UnitGate: Hashable, Sendable {
             .joined(separator: "\\\\")
         let script =
             #"[ -e \#(environmentPath) ] || exit 0; rm -f \#(path); "#
-            + #"systemctl stop --no-block -- "$$0"; systemctl kill --signal=KILL -- "$$0""#
+            + #"systemctl stop --no-block -- "$$0"; "#
+            + #"[ -e \#(exitedPath) ] || systemctl kill --signal=KILL -- "$$0""#
         return "ExecStopPost=-+/bin/sh -c '\(script)' \(name)"
     }
 }

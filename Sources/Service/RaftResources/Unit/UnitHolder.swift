@@ -14,6 +14,9 @@ package final class UnitHolder {
     /// The control group of each unit; a reload of systemd may move it to another slice.
     private var groups: [String]
 
+    /// The units that systemd has last called `active (exited)`.
+    private var exited: [Int] = []
+
     private var connection: SystemdConnection?
 
     /// The calls of the request that is under way, and their replies so far.
@@ -41,6 +44,7 @@ package final class UnitHolder {
         case .shutGate: _ = shutGates()
         case .kill:
             let areShut = shutGates()
+            let groups = zip(groups, gates).filter { !WholeFile.exists($1.exitedPath) }.map(\.0)
             return [.killed(isEmpty: groups.map(Self.kill).allSatisfy(\.self) && areShut)]
         case .ask(let request): return ask(request)
         case .finish:
@@ -61,16 +65,29 @@ package final class UnitHolder {
 
     /// Returns whether all gates are shut.
     private func shutGates() -> Bool {
-        gates.map { try? WholeFile.remove($0.path) }.allSatisfy { $0 != nil }
+        // systemd does not say when the last process of such a unit ends.
+        for index in exited where WholeFile.exists(gates[index].path) && Self.isEmpty(groups[index])
+        {
+            spare(true, gates[index])
+        }
+        return gates.map { try? WholeFile.remove($0.path) }.allSatisfy { $0 != nil }
+    }
+
+    private func spare(_ isSpared: Bool, _ gate: UnitGate) {
+        try? isSpared ? WholeFile.write("", to: gate.exitedPath) : WholeFile.remove(gate.exitedPath)
     }
 
     /// Kills the processes of a control group, and returns whether none was left.
     private static func kill(_ group: String) -> Bool {
+        guard !isEmpty(group) else { return true }
+        try? WholeFile.write("1", to: "\(group)/cgroup.kill")
+        return false
+    }
+
+    private static func isEmpty(_ group: String) -> Bool {
         do throws(SystemError) {
-            let events = try WholeFile.read("\(group)/cgroup.events", atMost: 256)
-            if events.starts(with: "populated 0".utf8) { return true }
-            try WholeFile.write("1", to: "\(group)/cgroup.kill")
-            return false
+            return try WholeFile.read("\(group)/cgroup.events", atMost: 256)
+                .starts(with: "populated 0".utf8)
         } catch {
             return error.number == .notFound || error.number == .noSuchDevice
         }
@@ -137,6 +154,20 @@ extension UnitHolder {
         return (isAnswered ? takeAnswer() : []) + (hasChanged ? [.changed] : [])
     }
 
+    /// Notes which units a kill must spare; a stop or a reload leaves that as it was.
+    private func noteExited(_ entries: [BusValue]) {
+        exited = entries.indices.filter { entries[$0][4].text == "exited" }
+        for (index, entry) in entries.enumerated() {
+            if !exited.contains(index) {
+                if !["deactivating", "reloading"].contains(entry[3].text) {
+                    spare(false, gates[index])
+                }
+            } else if entry[7].number == 0, WholeFile.exists(gates[index].path) {
+                spare(Self.isEmpty(groups[index]), gates[index])
+            }
+        }
+    }
+
     private func takeAnswer() -> [UnitEvent] {
         let answers = Array(zip(calls, replies))
         (calls, replies) = ([], [])
@@ -152,8 +183,11 @@ extension UnitHolder {
             let group = value(.property("ControlGroup", of: unit)).text
             if !group.isEmpty { groups[index] = InstalledUnit.hierarchy + group }
         }
-        let statuses = zip(units, entries).map { unit, entry in
-            UnitStatus(unit, entry) { value(.property($0, of: unit)) }
+        noteExited(entries)
+        let statuses = zip(gates, entries).map { gate, entry in
+            var status = UnitStatus(gate.unit, entry) { value(.property($0, of: gate.unit)) }
+            status.isSpared = WholeFile.exists(gate.exitedPath)
+            return status
         }
         let isShuttingDown = value(.property("SystemState")).text == "stopping"
         let refusal = answers.first { $0.member == "StartUnit" && $1.kind == .error }

@@ -14,7 +14,8 @@ struct CommandRun: Hashable, Sendable {
     var hasAsked = false, isCalledSlow = false
     /// Whether the guard has asked the command to end, because its check has failed too often.
     var hasFailedCheck = false
-    var hasPassedCheck = false
+    /// Whether the check has ever passed, and whether it has since the last restart or pause.
+    var hasPassedCheck = false, isChecked = false
     var leaseUntil: Instant
     var stage = Stage.starting
     var process: UInt32?
@@ -82,7 +83,10 @@ struct CommandRun: Hashable, Sendable {
         "something of it is still there" + (reason.isEmpty ? "" : ": \(reason)")
     }
 
-    /// Notes that the command has ended, and that its clean-up runs.
+    /// Notes that a unit is not active, so that it has to pass its check again.
+    mutating func awaitStart() { (process, checkFailure, isChecked) = (nil, nil, false) }
+
+    /// Notes that the command has ended, and that its clean-up runs or its other units stop.
     mutating func cleanUp() { (process, isCleaningUp) = (nil, true) }
 
     /// Sets the limit for the end; of two limits, the earlier one counts.

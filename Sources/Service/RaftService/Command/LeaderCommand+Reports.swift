@@ -17,13 +17,16 @@ extension LeaderCommand {
             return finishLost(&turn)
         case .activating(run?.term):
             if run?.isStopping == false { enter(.starting, at: turn.now) }
-            run?.process = nil
+            run?.awaitStart()
         case .address(let isHeld): noteAddress(isHeld: isHeld, &turn)
         case .started(run?.term, let process): noteStart(process, &turn)
         case .cannotStart(run?.term, let number, let reason):
             return fail(.refused(errno: number, because: reason), in: run?.term ?? .zero, &turn)
-        case .cleaning(run?.term): run?.cleanUp()
-        case .ended(run?.term, let end): return finish(end, settings.exitPolicy, &turn)
+        case .cleaning(run?.term), .deactivating: run?.cleanUp()
+        case .ended(run?.term, let end):
+            // The guard may have begun this end just before the pause.
+            let stays = isPaused && (settings.plan.service == .units || end.reason == .check)
+            return finish(end, stays ? .restart : settings.exitPolicy, &turn)
         case .lingers(run?.term, let reason): giveUp(because: reason, &turn)
         case .stopped(let process): noteStop(of: process, &turn)
         // That was another run.
@@ -32,6 +35,7 @@ extension LeaderCommand {
             let reason = number == 1 ? "it has other rights than raftd" : "system error \(number)"
             survivor = "process \(process) cannot be ended: \(reason)"
             turn.note(.commandCannotEnd(settings.name, process, reason))
+        case .checked where isPaused: break
         case .checked(let result) where settings.checkScope == .all: noteMachine(result, &turn)
         case .checked(let result): check(result, &turn)
         case .cleanupFailed(let failure): failCleanup(LogLine.text(failure), &turn)
@@ -44,7 +48,7 @@ extension LeaderCommand {
     ///
     /// If there is a clean-up, the command has ended when the next guard is ready.
     mutating func loseGuard(_ turn: inout ServiceTurn) -> CommandAttempts.Consequence? {
-        (guarding, machineCheck) = (.awaited, nil)
+        (guarding, machineCheck, isGuardPaused) = (.awaited, nil, false)
         failedCleanup?.end(at: turn.now)
         turn.note(.guardLost(running: run == nil ? nil : settings.name))
         noteAddress(isHeld: false, &turn)
@@ -128,7 +132,9 @@ extension LeaderCommand {
         let isFailing = result != .passing
         if isFailing != wasFailing { enter(.running(isFailingCheck: isFailing), at: now) }
         run?.checkFailure = result.failure
-        if !isFailing { run?.hasPassedCheck = true }
+        guard !isFailing else { return }
+        run?.hasPassedCheck = true
+        run?.isChecked = true
     }
 
     mutating func fail(_ failure: StartFailure, in term: Term, _ turn: inout ServiceTurn)

@@ -104,7 +104,7 @@ extension LeaderCommand {
     /// How soon the command would work if this peer led.
     func readiness<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> Fitness.Readiness {
         guard settings.checkScope == .leader else {
-            return machineCheck?.result == .passing ? .ready : .warming
+            return isPaused || machineCheck?.result == .passing ? .ready : .warming
         }
         guard settings.isStandby else { return .cold }
         guard let run, !peer.shunsLeadership(at: now) else { return .warming }

@@ -36,6 +36,10 @@ struct LeaderCommand: Hashable, Sendable {
     var addressSeen: Instant?
     /// Whether a unit could start without the lease.
     var lacksGate = false
+    /// A unit without a gate that does the work of one with a gate.
+    var ungatedUnit: String?
+    /// Whether the peer is paused, and whether the present guard has been told so.
+    var isPaused = false, isGuardPaused = false
     /// When this peer may next hand over because it has no socket.
     private var nextSocketResignation = Instant.zero
 
@@ -145,6 +149,10 @@ extension LeaderCommand {
         {
             self.run?.leaseUntil = turn.now + lease
             turn.actions.guardOrders.append(.extend(until: turn.now + lease))
+        } else if turn.now >= run.leaseUntil, settings.plan.service == .units {
+            // A unit that finishes its `ExecStop=` outlasts its guard, which would report that.
+            let limit = turn.now + settings.plan.longestEnd
+            self.run?.expectEnd(by: limit)
         }
         return nil
     }
@@ -171,7 +179,7 @@ extension LeaderCommand {
 
     /// Asks the command to end, within its grace.
     mutating func stop(_ turn: inout ServiceTurn) {
-        stop(by: turn.now + settings.plan.grace, &turn)
+        stop(by: turn.now + settings.plan.plannedGrace, &turn)
     }
 
     /// Asks the command to end, and has it killed if it still runs at `limit`.
@@ -181,6 +189,20 @@ extension LeaderCommand {
         let end = max(turn.now, limit) + settings.plan.longestEnd
         self.run?.expectEnd(by: end)
         turn.actions.guardOrders.append(.stop(by: limit))
+    }
+
+    /// Follows the pause of the peer, whose beginning and end make earlier results of the check void.
+    mutating func pause(_ isPaused: Bool, _ turn: inout ServiceTurn) {
+        if isPaused != self.isPaused {
+            self.isPaused = isPaused
+            if run?.state == .failingCheck { enter(.running(isFailingCheck: false), at: turn.now) }
+            run?.checkFailure = nil
+            run?.isChecked = false
+            machineCheck?.result = nil
+        }
+        guard guarding == .ready, isPaused != isGuardPaused else { return }
+        isGuardPaused = isPaused
+        turn.actions.guardOrders.append(.pause(isPaused))
     }
 
     /// Stops the command if it has no socket, and resigns for that.
@@ -196,13 +218,17 @@ extension LeaderCommand {
     }
 
     mutating func giveUpWaiting(_ turn: inout ServiceTurn) {
-        if let limit = run?.limit, turn.now >= limit { giveUp(&turn) }
+        if let limit = run?.limit, turn.now >= limit {
+            giveUp(
+                because: settings.plan.service == .units ? "systemd has not stopped it yet" : "",
+                &turn)
+        }
         if failedCleanup?.giveUpWaiting(at: turn.now) == true {
             turn.note(.commandLingers("the clean-up", ""))
         }
     }
 
-    mutating func giveUp(because reason: String = "", _ turn: inout ServiceTurn) {
+    mutating func giveUp(because reason: String, _ turn: inout ServiceTurn) {
         guard !isStuck else { return }
         run?.giveUp(because: reason)
         turn.note(.commandLingers(settings.name, reason))
@@ -220,15 +246,17 @@ extension LeaderCommand {
         (report.cleanup, report.failedCheck) = (failedCleanup?.problem, attempts.hasFailedCheck)
         interruptions.add(to: &report, node.timing, at: now)
         (report.mayEscape, report.lacksGate) = (settings.mayEscape, lacksGate)
+        report.ungatedUnit = ungatedUnit.map { String($0.prefix(64)) }
         switch phase {
         case .idle:
             guard case .impossible(let failure) = guarding else { break }
             (report.state, report.reason) = (.cannotStart, "\(failure)")
         case .ordered(let run):
             (report.state, report.process) = (run.state, run.process.map { UInt64($0) })
+            if isPaused, run.state == .starting { report.state = .idle }
             report.reason =
                 run.trouble ?? survivor ?? socketProblem.map { "it has no socket: \($0)" }
-            report.isUnchecked = settings.plan.check != nil && !run.isStandby && !run.hasPassedCheck
+            report.isUnchecked = settings.plan.check != nil && !run.isStandby && !run.isChecked
             report.failures = attempts.failures(despiteRunOf: now - run.ordered)
         case .backingOff:
             (report.state, report.nextTry) = (.backingOff, nextTry)

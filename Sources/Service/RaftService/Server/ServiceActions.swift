@@ -49,11 +49,14 @@ package enum ServiceNotification: Hashable, Sendable {
     case ready
     case status(String)
     case stopping
+    /// The start or the stop of `raftd` waits this long for units, whatever its own unit allows.
+    case needs(Duration)
 
     package var text: String {
         switch self {
         case .ready: "READY=1"
         case .status(let status): "STATUS=\(status)"
+        case .needs(let span): "EXTEND_TIMEOUT_USEC=\((span + .seconds(50)).microseconds)"
         // A stop disarms the watchdog until its next sign of life, and a unit may still run.
         case .stopping: "STOPPING=1\nWATCHDOG=1"
         }

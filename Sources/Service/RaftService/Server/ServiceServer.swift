@@ -72,7 +72,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         command?.interruptions.follow(peer.node, at: turn.now)
         command?.giveUpWaiting(&turn)
         align(&turn)
-        if command?.socketProblem != nil, peer.wantsWork, peer.work != .stuck,
+        if command?.socketProblem != nil, peer.wantsWork, peer.work != .stuck, !peer.isPaused,
             peer.canHandOver(at: turn.now)
         {
             accept(command?.resignWithoutSocket(&turn), &turn)
@@ -134,7 +134,9 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         case .socketRestored: command?.noteSocket(problem: nil, &turn)
         case .networkChanged(let problem): command?.noteNetwork(problem: problem, &turn)
         case .addressChanged(let isPresent): command?.addressSeen = isPresent ? turn.now : nil
-        case .gateChanged(let isLost): command?.lacksGate = isLost
+        case .gateChanged(let isLost, let unit):
+            command?.lacksGate = isLost
+            command?.ungatedUnit = unit
         case .hookEnded: notifier?.end()
         case .hookFailed(let reason):
             notifier?.end()
@@ -147,6 +149,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         if !peer.wantsWork, let run = command?.run, !run.isStopping, !run.isStandby {
             command?.stop(&turn)
         }
+        command?.pause(peer.isPaused, &turn)
         peer.work = command?.work ?? .ended
         peer.fitness = fitness(at: turn.now)
         guard !turn.peer.changes.isEmpty else { return }

@@ -1,3 +1,4 @@
+internal import RaftGuard
 internal import Raft
 internal import RaftServer
 
@@ -43,6 +44,9 @@ extension ServiceServer {
     mutating func leave(status: Int32, _ turn: inout ServiceTurn) {
         shutdown = Shutdown(status: status)
         turn.actions.notifications.append(.stopping)
+        if let plan = command?.settings.plan, plan.service == .units {
+            turn.actions.notifications.append(.needs(plan.plannedGrace))
+        }
         peer.leave(&turn.peer)
         command?.departure = .orderly
     }

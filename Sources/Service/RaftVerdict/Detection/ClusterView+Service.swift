@@ -9,6 +9,10 @@ extension ClusterView {
         let parts: [[Finding]] = [
             onLeader, withoutCommand, withoutSuccessor.filter { $0.code != .commandMissing },
             find(.gateLost) { $0.command?.lacksGate == true },
+            find(.ungatedUnit, by: \.command?.ungatedUnit), find(.paused, where: \.isPaused),
+            find(.stillStopping) {
+                $0.id != leader && $0.command?.state == .stopping && $0.command?.failing == .stuck
+            },
             find(.cleanupFailed, by: \.command?.cleanup),
             find(.checkFails) { $0.id != leader && $0.failsCheck },
             find(.cannotStart) { peer -> String? in

@@ -69,6 +69,13 @@ package enum WholeFile {
         unsafe access(path.systemString, F_OK) == 0
     }
 
+    /// A number that changes whenever the file or directory does; `nil` if there is none.
+    package static func modificationTime(of path: String) -> Int? {
+        var status = stat()
+        guard unsafe stat(path.systemString, &status) == 0 else { return nil }
+        return status.st_mtim.tv_sec &* 1_000_000_000 &+ status.st_mtim.tv_nsec
+    }
+
     /// Whether this process may write to the file or directory at this path.
     package static func isWritable(_ path: String) -> Bool {
         unsafe access(path.systemString, W_OK) == 0

@@ -1,0 +1,64 @@
+internal import RaftCommandLine
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+internal import RaftPOSIX
+internal import RaftVerdict
+internal import RaftWire
+
+extension Command {
+    static let pause = Command(
+        syntax: CommandSyntax(
+            "pause", "leave the service to the operator until resume",
+            explanation: """
+                Type this on the leader's machine; elsewhere it exits with 1. The leader then runs no
+                health check, ignores preempt, and keeps its address. You can stop and start its unit by
+                hand. The peer never starts the unit, even after a restart, until raftctl resume or until
+                another peer has led.
+
+                The lease holds as ever, and transfer and drain work. This needs the rights of drain.
+                """,
+            examples: ["raftctl pause && systemctl stop app && migrate && raftctl resume"])
+    ) { context in
+        try context.console.write(lines: [
+            "\(context.pause(true)) is paused until raftctl resume.",
+            "If this machine dies or is cut off, another one takes over and starts the service. To "
+                + "prevent that, drain the others.",
+        ])
+        return .done
+    }
+
+    static let resume = Command(
+        syntax: CommandSyntax(
+            "resume", "end a pause",
+            explanation: """
+                Takes back raftctl pause on this machine. The leader starts its unit if that is stopped,
+                and the health check gets a new grace. Exits with 1 unless this machine leads.
+                """,
+            examples: ["raftctl resume && raftctl wait --ready"])
+    ) { context in
+        try context.console.write("\(context.pause(false)) is in charge of the service again.\n")
+        return .done
+    }
+}
+
+extension CommandContext {
+    /// Begins or ends the pause of the leader, which must be on this machine, and returns its name.
+    fileprivate func pause(_ isPaused: Bool) throws -> String {
+        let client = try connect()
+        let context = waitingByDefault(.seconds(2))
+            .allowing(electionTimeouts: 2, of: client.configuration.timing)
+        let (found, view) = try client.leader(until: context.deadline)
+        guard let leader = found?.leader else { throw CommandError(context.verdict(on: view)) }
+        let name = view.machines.names([leader])
+        guard (try? restarted.peersHere(client, named: nil, by: ""))?.contains(leader) == true
+        else {
+            let host = client.configuration.peer(leader)?.address.host ?? name
+            throw CommandError(
+                "the leader is on \(host), "
+                    + (isPaused ? "so type this there" : "which is in charge of the service"))
+        }
+        _ = try context.restarted.demand(.pause(isPaused), of: leader, client)
+        return name
+    }
+}

@@ -1,0 +1,76 @@
+import Raft
+import RaftGuard
+import RaftWire
+import Testing
+
+@testable import RaftServer
+@testable import RaftService
+
+@Suite struct PauseTests {
+    private func peer(_ change: (inout ServerSettings) -> Void = { _ in }) -> Rig {
+        var settings = Rig.settings(peers: Rig.peers(1, 5, 1))
+        change(&settings)
+        let plan = GuardPlan(plannedGrace: .seconds(900), service: .units)
+        return Rig(settings, command: CommandSettings(name: "app", exitPolicy: .resign, plan: plan))
+    }
+
+    private func paused(isPreempting: Bool = false) -> Rig {
+        var rig = peer { $0.isPreempting = isPreempting }
+        rig.lead()
+        rig.take(.guardReport(.started(Term(5), process: 812)))
+        #expect(rig.steer(.pause(true))?.isAccepted == true)
+        return rig
+    }
+
+    @Test func aPauseIsSavedAndToldToTheGuardOnce() {
+        var rig = paused()
+        for isPaused in [true, false, false] {
+            #expect(rig.steer(.pause(isPaused))?.isAccepted == true)
+        }
+        #expect(rig.saved.compactMap(\.isPaused) == [true, false])
+        #expect(rig.orders.suffix(2) == [.pause(true), .pause(false)])
+    }
+
+    @Test func aPauseEndsWhenAnotherPeerLeadsAndAFollowerRefusesBothRequests() {
+        var rig = peer { $0.isPaused = true }
+        #expect(rig.state()?.isPaused == true)
+        rig.heartbeat()
+        #expect(rig.saved.compactMap(\.isPaused) == [false])
+        for isPaused in [true, false] {
+            #expect(rig.steer(.pause(isPaused))?.reason == "it does not lead")
+        }
+    }
+
+    @Test func everyNewGuardHearsOfThePauseBeforeItsFirstStart() {
+        var rig = peer { $0.isPaused = true }
+        rig.lead()
+        #expect(rig.state()?.command?.state == .idle)
+        rig.take([.guardGone, .guardReport(.ready)])
+        rig.leadOn(for: .milliseconds(300))
+        let verbs = rig.orders.map { $0.line.prefix { $0 != " " } }
+        #expect(verbs.filter { $0 != "extend" } == ["pause", "start", "pause", "start"])
+    }
+
+    @Test func anExitJustBeforeThePauseMovesNothing() {
+        var rig = paused()
+        rig.take(.guardReport(.ended(Term(5), CommandEnd(.status(1), because: .itself))))
+        #expect(rig.server.node.lease(at: rig.now) != nil)
+    }
+
+    @Test func aPausedLeaderIsNotPreempted() {
+        var rig = paused(isPreempting: true)
+        rig.leadOn(for: .seconds(32))
+        #expect(rig.server.peer.wantsWork)
+        _ = rig.steer(.pause(false))
+        #expect(rig.orders.last == .stop(by: rig.now + .seconds(900)))
+    }
+
+    @Test func aDrainDuringAPauseGivesTheUnitItsOwnTimeUnderARenewedLease() {
+        var rig = paused()
+        _ = rig.steer()
+        #expect(rig.orders.last == .stop(by: rig.now + .seconds(900)))
+        rig.leadOn(for: .seconds(15))
+        #expect(rig.server.peer.work == .running && rig.server.commandUntil > rig.now)
+        #expect(rig.steer(.pause(true))?.reason == "it is stopping or handing over")
+    }
+}
