@@ -2,7 +2,6 @@ import RaftCommandLine
 import RaftResources
 import Raft
 import RaftDaemon
-import RaftServer
 
 extension Flag {
     static let configuration = Flag(

@@ -1,8 +1,6 @@
 import RaftCommandLine
 import RaftPOSIX
-import RaftConfiguration
 import RaftDaemon
-import RaftGuard
 import RaftStorage
 
 /// Checks things that root can see, but `raftd@.service` cannot: the unit runs as the user `raft`.

@@ -1,5 +1,4 @@
 import RaftPOSIX
-import Raft
 import RaftConfiguration
 import RaftDaemon
 import RaftResources

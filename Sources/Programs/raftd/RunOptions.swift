@@ -5,9 +5,7 @@ import RaftPOSIX
 import Raft
 import RaftConfiguration
 import RaftDaemon
-import RaftGuard
 import RaftHost
-import RaftServer
 
 /// The peer to run, its cluster, and how to run it.
 struct RunOptions {

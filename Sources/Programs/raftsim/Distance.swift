@@ -1,5 +1,4 @@
 import RaftCommandLine
-import RaftPOSIX
 import RaftSimulation
 
 /// `raftsim distance`: how long a cluster is without a leader, by the distance of its peers.

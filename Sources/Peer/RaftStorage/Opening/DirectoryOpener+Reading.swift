@@ -1,5 +1,4 @@
 import RaftPOSIX
-import Raft
 
 extension DirectoryOpener {
     /// Reads the directory, and makes sure that everything it read is on the disk.
