@@ -18,12 +18,10 @@ struct StateFile<Handle: File> {
         _ state: DurableState, isDrained: Bool, promiseSpan: Duration? = nil,
         isPaused: Bool? = nil, newDisk: UInt64? = nil, log: LogExtent
     ) throws(SystemError) {
-        var next = StateRevision(
-            sequence: newest.sequence + 1, state: state, isDrained: isDrained, logEnd: log.end)
-        next.promiseSpan = promiseSpan ?? newest.promiseSpan
-        next.isPaused = isPaused ?? newest.isPaused
-        next.logSize = log.size
-        next.disk = newest.disk ?? newDisk
+        let next = StateRevision(
+            sequence: newest.sequence + 1, state: state, isDrained: isDrained,
+            isPaused: isPaused ?? newest.isPaused, promiseSpan: promiseSpan ?? newest.promiseSpan,
+            logEnd: log.end, logSize: log.size, disk: newest.disk ?? newDisk)
         let (slot, offset) = (image.slot(with: next), StateImage.offset(of: next))
         if offset + slot.count < StateImage.size {
             try handle.write(slot, at: offset)
@@ -48,7 +46,7 @@ struct StateRevision: Hashable {
     var sequence: UInt64
 
     let state: DurableState
-    let isDrained: Bool
+    var isDrained = false
     var isPaused = false
 
     /// For how long the peer's acknowledgements bind it; `nil` if that is unknown.
@@ -66,13 +64,6 @@ struct StateRevision: Hashable {
     var disk: UInt64?
 
     var log: LogExtent { LogExtent(end: logEnd, size: max(logEnd, logSize)) }
-
-    init(sequence: UInt64, state: DurableState, isDrained: Bool = false, logEnd: Int) {
-        self.sequence = sequence
-        self.state = state
-        self.isDrained = isDrained
-        self.logEnd = logEnd
-    }
 
     func encoded(for owner: Owner) -> [UInt8] {
         var bytes = FileHeader(kind: .state, owner: owner).encoded
@@ -96,7 +87,9 @@ struct StateRevision: Hashable {
         }
         return bytes
     }
+}
 
+extension StateRevision {
     /// Reads a copy; `nil` if it is damaged, or has a number that no peer can have written.
     init?(copy: ArraySlice<UInt8>) {
         let additions = [0, 12].map { copy.dropFirst(Self.originalSize + $0).prefix(12) }
