@@ -17,14 +17,6 @@ package struct MembersReport: Hashable, Sendable {
     package let record: MembershipRecord?
 
     package let stranger: Stranger?
-
-    package init(
-        _ id: NodeID, file: ConfigurationDigest, waitingFor: String?, record: MembershipRecord?,
-        stranger: Stranger? = nil
-    ) {
-        self.stranger = stranger
-        (self.id, self.file, self.waitingFor, self.record) = (id, file, waitingFor, record)
-    }
 }
 
 // The file is only a list of peers to begin with.
@@ -45,7 +37,7 @@ extension ClusterClient {
                 if case .members(.piece(let piece)) = received.reply { piece.data } else { [] }
             }
             return MembersReport(
-                peer.id, file: file, waitingFor: reason, record: MembershipRecord(bytes: bytes),
+                id: peer.id, file: file, waitingFor: reason, record: MembershipRecord(bytes: bytes),
                 stranger: stranger)
         }
     }
