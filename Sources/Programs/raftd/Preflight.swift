@@ -147,11 +147,10 @@ struct Preflight {
         guard memory.doubt(about: membership) != nil,
             !ClusterConfiguration.hasRecord(in: run.options.directory)
         else { return }
-        func list(_ ids: [NodeID]) -> String { ids.map(\.description).joined(separator: ", ") }
         checklist.add(
             .doubtful,
-            "\(run.path.printable) names peers \(list(membership.members)), but this peer last knew a "
-                + "leader of peers \(list(memory.members)): if the file is old, replace it")
+            "\(run.path.printable) names peers \(membership.members.listed), but this peer last knew a "
+                + "leader of peers \(memory.members.listed): if the file is old, replace it")
     }
 
     /// Checks whether the lease is long enough for a command: a short lease ends the command before

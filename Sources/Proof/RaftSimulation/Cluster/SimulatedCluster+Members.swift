@@ -90,7 +90,6 @@ extension MembershipRecord {
     /// The ids, such as `1, 2, 3 and also 1, 2, 3, 4` for a joint consensus.
     fileprivate var summary: String {
         let halves = phase == .joint ? [ids, nextIDs] : [ids]
-        return halves.map { $0.map(\.description).joined(separator: ", ") }.joined(
-            separator: " and also ")
+        return halves.map(\.listed).joined(separator: " and also ")
     }
 }
