@@ -125,8 +125,3 @@ struct ServiceWatch {
             since: since)
     }
 }
-
-extension CommandReport {
-    /// The floating addresses, if this peer's machine has them.
-    fileprivate var heldAddresses: String? { holdsAddresses ? addresses?.printable : nil }
-}

@@ -82,15 +82,15 @@ struct WebService {
     mutating func answerAtOnce(at now: Instant) -> Bool {
         for (number, request) in server.waiting {
             guard let host = request.host, !hosts.contains(host) else { continue }
-            respond(.misdirected(host), to: number, at: now)
+            server.respond(.misdirected(host), to: number, at: now)
         }
         var hasNewWatcher = false
         for (number, path) in waiting where need(for: path) == nil {
             switch path {
-            case "/": respond(page, to: number, at: now)
-            case "*": respond(Response(.ok), to: number, at: now)
+            case "/": server.respond(page, to: number, at: now)
+            case "*": server.respond(Response(.ok), to: number, at: now)
             case "/events": if beginWatching(number, at: now) { hasNewWatcher = true }
-            default: respond(Response(.notFound), to: number, at: now)
+            default: server.respond(Response(.notFound), to: number, at: now)
             }
         }
         return hasNewWatcher
@@ -112,14 +112,10 @@ struct WebService {
         return true
     }
 
-    private mutating func respond(_ response: Response, to number: Int, at now: Instant) {
-        server.respond(response, to: number, at: now)
-    }
-
     /// Answers all requests for a path.
     mutating func respond(_ response: Response, to path: String, at now: Instant) {
         for request in waiting where request.path == path {
-            respond(response, to: request.number, at: now)
+            server.respond(response, to: request.number, at: now)
         }
     }
 }

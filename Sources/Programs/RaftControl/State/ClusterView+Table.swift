@@ -70,7 +70,7 @@ private struct StateColumn: Sendable {
             Self(title: "STORE", isTold: { $0.store != nil }) { "\($0.store?.text ?? "-")" },
             Self(title: "KEY", isTold: { $0.key != nil }) { "\($0.key?.printable ?? "-")" },
             Self(title: "FLOATING IP", isTold: { $0.command?.addresses != nil }) {
-                "\($0.command.flatMap { $0.holdsAddresses ? $0.addresses?.printable : nil } ?? "-")"
+                "\($0.command?.heldAddresses ?? "-")"
             },
             Self(title: "COMMAND", isTold: { $0.command != nil }) {
                 .init($0.command?.text ?? "-", verdict.activity(of: $0).colour)
@@ -102,6 +102,9 @@ extension StoreReport {
 }
 
 extension CommandReport {
+    /// The floating addresses, if this peer's machine has them.
+    var heldAddresses: String? { holdsAddresses ? addresses?.printable : nil }
+
     fileprivate var text: String {
         let next = nextTry.map { ", next try in \($0.inWords)" } ?? ""
         return textOfRun + next + (cleanup.map { "; the clean-up \($0.printable)" } ?? "")
