@@ -51,7 +51,7 @@ struct DirectoryTests {
         for isPaused in [true, nil, false, nil] {
             var storage = try DataDirectory.open(path, of: owner, in: files)
             found.append(storage.isPaused)
-            try storage.save(DurableChange(isPaused: isPaused))
+            if let isPaused { try storage.save(DurableChange(isPaused: isPaused)) }
             try storage.save(RaftStorageTests.save(.unlimited, term: UInt64(found.count), vote: 2))
         }
         #expect(found == [false, true, true, false])

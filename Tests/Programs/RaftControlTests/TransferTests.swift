@@ -1,3 +1,4 @@
+import RaftCommandLine
 import Raft
 import RaftClient
 import RaftWire

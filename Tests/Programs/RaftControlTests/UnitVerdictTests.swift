@@ -1,3 +1,4 @@
+import Raft
 import RaftVerdict
 import RaftWire
 import Testing

@@ -34,7 +34,7 @@ import Testing
     @Test func aPauseEndsWhenAnotherPeerLeadsAndAFollowerRefusesBothRequests() {
         var rig = peer { $0.isPaused = true }
         #expect(rig.state()?.isPaused == true)
-        rig.heartbeat()
+        rig.heartbeat(from: 2)
         #expect(rig.saved.compactMap(\.isPaused) == [false])
         for isPaused in [true, false] {
             #expect(rig.steer(.pause(isPaused))?.reason == "it does not lead")
