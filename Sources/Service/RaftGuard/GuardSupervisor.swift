@@ -74,6 +74,8 @@ package struct GuardSupervisor: Hashable, Sendable {
         /// Remove the floating addresses in the guard's place.
         case releaseAddress
         case unit(UnitAction)
+        /// Tell the server that a unit of a lost guard finishes its `ExecStop=`.
+        case reportDeactivating
         /// Tell the server that the guard and its command are gone.
         case reportGone
         /// Tell the server that no guard can be started.
@@ -124,7 +126,10 @@ package struct GuardSupervisor: Hashable, Sendable {
 
     private mutating func react(to input: Input, at now: Instant) -> [Action] {
         switch input {
-        case .unit(let event): return units.note(event, at: now) == .gone ? [.clear] : []
+        case .unit(let event):
+            let wasSparing = units.isSparing
+            if units.note(event, at: now) == .gone { return [.clear] }
+            return units.isSparing && !wasSparing ? [.reportDeactivating] : []
         case .clockAdvanced: return advance(at: now)
         case .order(let order): return give(order, at: now)
         case .report(let report):

@@ -30,6 +30,8 @@ UNITS = {
     "lenient": "ExecStart=/bin/sleep 1000\nSuccessExitStatus=1",
     "outside": "Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/touch /test/work\n"
                "ExecStop=/bin/sh -c 'sleep 1.2; rm /test/work'",
+    "lingering": "Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n"
+                 "ExecStop=/bin/sh -c 'until [ -e /test/go ]; do sleep 0.1; done'",
     "umbrella": "Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n[Unit]\nWants=worker.service",
     "worker": "ExecStart=/bin/sleep 1000\n[Unit]\nPartOf=umbrella.service",
     "migrated": "ExecStart=/bin/sleep 1000",
@@ -235,6 +237,15 @@ def lets_a_unit_without_processes_finish_its_stop():
         call("systemctl", "stop", "raftd@test")
 
 
+def reports_the_stop_of_such_a_unit_after_a_lost_guard():
+    hold("lingering")
+    wait(lambda: command().get("state") == "running", "the unit is active")
+    strike(peer()[1:], signal.SIGKILL)
+    wait(lambda: command().get("state") == "stopping", "the peer knows that the unit stops")
+    write("/test/go", "")
+    wait(lambda: command().get("state") == "running", "the unit is active again")
+
+
 def reports_an_umbrella():
     hold("umbrella")
     wait(lambda: "only pulls in worker.service" in raftctl("check")[1], "check names the unit that does the work")
@@ -269,7 +280,8 @@ def inside():
         for test in (holds_nginx_and_redis, reports_a_broken_nginx, kills_a_deaf_unit, kills_a_unit_if_its_stop_freezes,
                      reports_a_lost_gate, gives_up_a_loop, ends_a_start, outwaits_its_own_limit_for_a_stop,
                      holds_a_unit_for_which_1_is_a_success, lets_a_unit_without_processes_finish_its_stop,
-                     reports_an_umbrella, leaves_a_paused_unit_alone):
+                     reports_the_stop_of_such_a_unit_after_a_lost_guard, reports_an_umbrella,
+                     leaves_a_paused_unit_alone):
             test()
             print(f"ok: {test.__name__.replace('_', ' ')}")
     finally:

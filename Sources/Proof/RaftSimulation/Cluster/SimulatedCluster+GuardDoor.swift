@@ -48,6 +48,7 @@ extension SimulatedCluster {
                 case .releaseAddress: removeAddress(at: index)
                 case .unit(let action):
                     inputs += perform(action, at: index, byGuard: false).map { .unit($0) }
+                case .reportDeactivating: news.append(.guardReport(.deactivating))
                 case .reportGone: news.append(.guardGone)
                 case .reportProblem(let reason): news.append(.guardFailed(reason))
                 }

@@ -132,6 +132,7 @@ struct GuardDoor: ~Copyable {
                 case .releaseAddress: resources.addresses?.release()
                 case .unit(let action):
                     unhandled += resources.units?.perform(action).map { .unit($0) } ?? []
+                case .reportDeactivating: news.append(.guardReport(.deactivating))
                 case .reportGone: news.append(.guardGone)
                 case .reportProblem(let reason): news.append(.guardFailed(reason))
                 }
