@@ -187,6 +187,12 @@ extension LogLine {
         LogLine(.info, "undrained", [], "is no longer drained: it may lead again")
     }
 
+    static var paused: LogLine {
+        LogLine(.info, "paused", [], "is paused: it leaves the service alone until raftctl resume")
+    }
+
+    static var resumed: LogLine { LogLine(.info, "resumed", [], "is no longer paused") }
+
     static func givesWay(_ succession: Succession, at node: RaftNode) -> LogLine {
         let reason =
             switch succession.reason {

@@ -32,11 +32,3 @@ extension RaftServer {
         turn.note(isPaused ? .paused : .resumed)
     }
 }
-
-extension LogLine {
-    static var paused: LogLine {
-        LogLine(.info, "paused", [], "is paused: it leaves the service alone until raftctl resume")
-    }
-
-    static var resumed: LogLine { LogLine(.info, "resumed", [], "is no longer paused") }
-}
