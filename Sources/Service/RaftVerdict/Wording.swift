@@ -90,7 +90,7 @@ extension Verdict {
         case .leaderWarming:
             ("the service does not work yet, because its standby on \(names) is warming", "wait")
         case .serviceNotRunning:
-            ("the service does not run on \(names) at present", "if that lasts, \(log)")
+            ("the service \(detail) on \(names) at present", "if that lasts, \(log)")
         // The configuration words these with their next step, as for `raftd --check`.
         case .badFile, .unsignedWithoutKeys, .evenNumber: (detail, "")
         case .reloadRefused:

@@ -212,11 +212,16 @@ struct CommandTests {
     func longEnd() throws {
         try with { peers in
             peers.change {
-                ($0.handsOver, $0.command) = (false, CommandReport(state: .stopping, since: .zero))
+                ($0.handsOver, $0.command) = (
+                    false, CommandReport(state: .stopping, since: .seconds(1))
+                )
             }
             Thread.detachNewThread {
                 // This is longer than the usual timeout.
-                Poll.pause(for: .milliseconds(1_200))
+                for _ in 1...12 {
+                    Poll.pause(for: .milliseconds(100))
+                    peers.change { $0.command?.since += .milliseconds(100) }
+                }
                 peers.change { ($0.leader, $0.term) = (3, 5) }
             }
             #expect(peers.run("transfer").text.hasPrefix("peer 3 leads term 5; peer 1 handed over"))

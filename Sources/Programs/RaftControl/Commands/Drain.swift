@@ -2,6 +2,7 @@ internal import RaftCommandLine
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
+internal import RaftConfiguration
 internal import RaftVerdict
 internal import RaftWire
 
@@ -30,6 +31,7 @@ extension Command {
             ])
     ) { context in
         let client = try context.connect()
+        let context = context.allowing(electionTimeouts: 1, of: client.configuration.timing)
         let id = try context.peer(client)
         let report = try context.demand(.drain, of: id, client)
         let machines = Machines(client.configuration)

@@ -2,6 +2,7 @@ internal import RaftCommandLine
 internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
+internal import RaftConfiguration
 internal import RaftVerdict
 internal import RaftWire
 
@@ -25,6 +26,7 @@ extension Command {
             flags: [.to], examples: ["raftctl transfer --to 3", "raftctl transfer --to db2"])
     ) { context in
         let client = try context.connect()
+        let context = context.allowing(electionTimeouts: 1, of: client.configuration.timing)
         let target = try context.id(.to, client)
         let (found, view) = try client.leader(until: context.deadline)
         guard let old = found else {

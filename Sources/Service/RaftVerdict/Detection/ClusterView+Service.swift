@@ -66,7 +66,10 @@ extension ClusterView {
             return [Finding(.serviceFails, [leader.id], detail: words)]
         }
         if command.waiting == .warming { return [Finding(.leaderWarming, [leader.id])] }
-        if command.state != .running { return [Finding(.serviceNotRunning, [leader.id])] }
+        if command.state != .running {
+            let words = command.state == .stopping ? "is stopping" : "does not run"
+            return [Finding(.serviceNotRunning, [leader.id], detail: words)]
+        }
         return command.isUnchecked ? [Finding(.unchecked, [leader.id])] : []
     }
 
