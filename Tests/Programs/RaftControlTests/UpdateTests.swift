@@ -67,6 +67,7 @@ struct UpdateTests {
         arguments: [
             ("--witness db3; db1 db2 db3 db4", [1, 1, 0, 1], false),
             ("--witness db3; --without witness --witness db2", [1, 0, 1], false),
+            ("--witness db3 --prefer db2; db1; db1 db2 db3", [1, 2, 0], true),
             ("--prefer db2; --prefer db3", [1, 2, 3], true),
             ("--witness db1 --prefer db2; --prefer db3; --without prefer", [0, 1, 1], false),
         ])
@@ -100,6 +101,7 @@ struct UpdateTests {
         "what is given replaces what was there, and init's choices follow",
         arguments: [
             ("--unit a --unit b --grace 5; --unit c", "--unit c --on-exit resign --grace 5"),
+            ("--unit a.service; --unit a", "--unit a.service --on-exit resign"),
             ("--unit a; -- app --x", "--on-exit resign -- app --x"),
             ("--on-exit restart -- app; --unit a", "--unit a --on-exit restart"),
             ("-- app; --without command", ""), ("-- app; --without on-exit; -- b", "-- b"),
@@ -127,6 +129,7 @@ struct UpdateTests {
             "--witness db3 --prefer db2 --port 7002 --election-timeout 1500ms --on-exit resign -- app"
         #expect(try files(life).phrases.joined(separator: " ") == "db1 db2 db3 \(life)")
         #expect(try files("\(life); db3 db2 db1 --force \(life)") == files(life))
+        #expect(try files("--prefer db2; db1").phrases == ["db1", "--election-timeout 3s"])
     }
 
     @Test(
@@ -163,6 +166,13 @@ struct UpdateTests {
             file: file(files("; \(words)").configuration), outdated: outdated.map { NodeID($0) })
         return ["invite web | ", "--cluster web ", "raftctl ", "ssh ", "systemctl ", " raftd@web"]
             .reduce(rollout.commands.joined(separator: "; ")) { $0.replacing($1, with: "") }
+    }
+
+    @Test("with a member down, no command waits for all")
+    func oneDown() throws {
+        #expect(
+            try commands("", outdated: [1, 2, 3], [.leads(1), .follows(1, 1), .nothing])
+                == "db2 join; db3 join; db2 restart && wait; restart && wait")
     }
 
     @Test("for a new service, the leader restarts last")

@@ -82,11 +82,7 @@ extension Command {
             try machine.install(plan)
             reservation.release()
             try signals.expectNone()
-            let running = try machine.running(with: plan.units.map(\.description))
-            if !running.isEmpty {
-                context.console.note("waiting for \(running.listed(with: "and")) to stop")
-            }
-            try machine.restart()
+            try machine.restart(plan, context.console)
             try context.awaitService(plan, of: id, machine, signals)
         }
         for gate in machine.formerGates(after: plan) {

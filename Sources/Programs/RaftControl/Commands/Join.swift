@@ -36,7 +36,8 @@ extension Command {
         var context = given.waitingByDefault(.seconds(10))
         context.configurationPath = SetupPaths(name: invitation.name).configuration
         let view = try? context.connect().view(until: .now + .milliseconds(300))
-        let outcome = try Installation(invitation.name, for: "join").take(invitation, view)
+        let outcome = try Installation(invitation.name, for: "join")
+            .take(invitation, view, context.console)
         let done = outcome.sentences.map(\.printable)
         if !context.isJSON { try context.console.write(lines: done) }
         let waits = try context.restarted.awaitCluster().map {
@@ -49,14 +50,16 @@ extension Command {
 
 extension Installation {
     /// Installs an invitation, and starts or reloads the peer.
-    fileprivate func take(_ invitation: Invitation, _ view: ClusterView?) throws -> JoinOutcome {
+    fileprivate func take(_ invitation: Invitation, _ view: ClusterView?, _ console: Console) throws
+        -> JoinOutcome
+    {
         if let objection = traces.objection(to: invitation) { throw CommandError(objection) }
         let plan = try plan(invitation.files)
         var note = SetupNote(taking: invitation)
         (note.digest, note.service) = (plan.files.digest, plan.files.service.words)
         var outcome = try apply(plan, note, view)
         if !outcome.hasReloaded {
-            try restart()
+            try restart(plan, console)
             outcome.isChanged = true
         }
         note.unfinished = nil

@@ -87,7 +87,7 @@ extension CommandContext {
             let used = before.peer(pending.id)?.address.port,
             port != used, !pending.restartKeys.contains("peers")
         {
-            _ = try UDPSocket(boundTo: .wildcard(.ipv4, port: port))
+            try machine.expectUsable(port)
         }
         try plan.expectSuitableUnits(besides: old.service.withRealNames.options.units)
         try plan.expectFreeAddresses(besides: old.service, view)
@@ -112,6 +112,9 @@ extension CommandContext {
             + outcome.warnings).map(\.printable)
         if !outcome.hasReloaded {
             lines.append("The peer is stopped here; type systemctl start raftd@\(rollout.name)")
+        }
+        lines += rollout.silent.map {
+            "\($0) does not answer, so a restart can cost the majority. When it is back, invite it."
         }
         if !rollout.lost.isEmpty {
             lines.append(
@@ -146,6 +149,15 @@ extension Installation.Plan {
 }
 
 extension Installation {
+    /// The peer has fewer rights than this process.
+    fileprivate func expectUsable(_ port: UInt16) throws {
+        _ = try UDPSocket(boundTo: .wildcard(.ipv4, port: port))
+        let first = try UInt16(shell("cat /proc/sys/net/ipv4/ip_unprivileged_port_start")) ?? 1_024
+        let rights = try property("CapabilityBoundingSet").split(separator: " ")
+        guard port < first, !rights.contains("cap_net_bind_service") else { return }
+        throw CommandError("the peer may not use a port below \(first)", status: .badConfiguration)
+    }
+
     /// Runs a new health check, which must pass if its service runs here, and returns what to say.
     func tryCheck(of service: Service, after old: Service, _ report: StateReport?)
         throws -> [String]
@@ -153,7 +165,8 @@ extension Installation {
         let new = service.options
         guard let check = new.check, check != old.options.check else { return [] }
         let scope = [service.checkInWords].compactMap(\.self)
-        guard let report, [.running, .failingCheck].contains(report.command?.state),
+        guard let report, let state = report.command?.state,
+            new.checkScope == .all || [.running, .failingCheck].contains(state),
             let process = try process(), let running = Service(process)?.options,
             (running.command.first, running.units) == (new.command.first, new.units),
             !new.addresses.contains(where: { $0.isNamed(in: check) && !$0.isHere })

@@ -254,8 +254,10 @@ final class Installation {
             .map { "\($0)/\(unit)" }.filter(WholeFile.exists)
     }
 
-    /// Starts the peer, or starts it again.
-    func restart() throws {
+    /// Starts the peer, or starts it again; it stops the units first.
+    func restart(_ plan: Plan, _ console: Console) throws {
+        let running = try running(with: plan.units.map(\.description))
+        if !running.isEmpty { console.note("waiting for \(running.listed(with: "and")) to stop") }
         guard try !SystemProgram("systemctl", ["restart", paths.unit]).hasSucceeded else { return }
         throw CommandError(
             "the peer does not start; see journalctl -u \(paths.unit), and then type this again")

@@ -93,7 +93,6 @@ struct Layout {
         guard Set(new) != Set(peers) else { return }
         peers = new
         let gone = known.filter { !new.map(\.id).contains($0.id) }
-            .map { JSONValue(id: $0.id ?? 0, address: $0["address"]?.text ?? "") }
         json[Self.former] = gone.isEmpty ? nil : .list(gone)
     }
 
@@ -102,7 +101,7 @@ struct Layout {
         let recorded =
             record?.members.map { JSONValue(id: $0.id.number, address: $0.address) } ?? []
         var ids: Set<UInt64?> = [nil]
-        return (peers + recorded + (json[Self.former]?.elements ?? []))
+        return (peers + (json[Self.former]?.elements ?? []) + recorded)
             .filter { ids.insert($0.id).inserted }
     }
 
@@ -144,7 +143,7 @@ struct Layout {
 
     /// The machines and flags that `init` would take for this file, for a shell.
     var phrases: [String] {
-        let highest = peers.filter { $0.priority == peers.map(\.priority).max() }
+        let highest = peers.filter { $0.priority > 1 && $0.priority == peers.map(\.priority).max() }
         let preferred = json["preempt"] == .bool(true) && highest.count == 1 ? highest : []
         let ports = Set(peers.compactMap(\.address?.port))
         return [

@@ -27,6 +27,13 @@ struct Rollout {
         return view.members.filter { !(listed + running).contains($0) }
     }
 
+    /// The other members that stay and do not answer; the cluster is not ready without them.
+    var silent: [String] {
+        view.members.filter { $0 != own && listed.contains($0) && !running.contains($0) }.map(host)
+    }
+
+    private var wait: String { "\(raftctl) wait\(silent.isEmpty ? " --ready" : "")" }
+
     var commands: [String] {
         let leaving = running.filter { !listed.contains($0) }
         let invitations = (listed + leaving).filter { $0 != own }
@@ -46,8 +53,8 @@ struct Rollout {
                 restartsForTiming(running.filter(view.members.contains), of: view.members.count)
                     + members
             }
-        let isAwaited = steps.last?.hasSuffix("--ready") == true
-        return invitations + steps + (isAwaited ? [] : ["\(raftctl) wait --ready"])
+        let isAwaited = steps.last?.hasSuffix(wait) == true
+        return invitations + steps + (isAwaited ? [] : [wait])
             + leaving.map { on($0, "raftctl leave \(name)") }
     }
 
@@ -58,7 +65,7 @@ struct Rollout {
     private func restartsInTurn(_ ids: [NodeID]) -> [String] {
         let leader = view.leaderReport?.id
         return (ids.filter { $0 != leader } + ids.filter { $0 == leader })
-            .map { "\(restart($0)) && \(raftctl) wait --ready" }
+            .map { "\(restart($0)) && \(wait)" }
     }
 
     /// The leader's restart completes the majority with the new timing.

@@ -28,7 +28,13 @@ struct Service: Equatable {
             arguments.words(for: [$0]) != options.choice(of: $0)
                 && !($0.name == Flag.checkOn.name && given.removes(.checkCommand))
         }
-        let words = arguments.words(for: kept) + given.words(for: ServiceOptions.flags) + command
+        // A unit has the same name with and without `.service`.
+        let isRespelt =
+            given.has(.unit) && given.values(.unit).map { UnitName($0) } == options.units
+        let replacing = ServiceOptions.flags.flatMap {
+            (isRespelt && $0.name == Flag.unit.name ? arguments : given).words(for: [$0])
+        }
+        let words = arguments.words(for: kept) + replacing + command
         do throws(UsageError) {
             let new = try Service(words).options
             for old in options.addresses

@@ -94,7 +94,7 @@ struct Traces {
                 + "update \(name) with the machines that stay, and the commands that it prints. Then type "
                 + "raftctl leave \(name) --undo on each removed machine, and last on the only member. "
                 + "If the others have left already, type raftctl leave \(name), move \(paths.data) "
-                + "away, and type this again"
+                + "away, type this again, and enable the unit on one machine"
         }
         guard !isForced, let lost = record?.members.filter({ $0.part == .lost }), !lost.isEmpty
         else { return nil }

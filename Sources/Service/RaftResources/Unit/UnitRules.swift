@@ -46,13 +46,16 @@ package struct UnitRules: Hashable, Sendable {
         guard isOneshot, remains else { return [] }
         let (wanted, parts) = (units("Wants", "Requires", "BindsTo"), units("ConsistsOf"))
         let all = ["ExecStartPre", "ExecStart", "ExecStartPost", "ExecStop"].flatMap(commands)
-        let doesNothing = all.allSatisfy { $0.first?.split(separator: "/").last == "true" }
+        let doesNothing = all.allSatisfy {
+            ["true", "echo"].contains($0.first?.split(separator: "/").last)
+        }
         let workers = doesNothing && parts.isEmpty ? wanted : parts.filter(wanted.contains)
         return workers.filter { !held.map(\.description).contains($0) }
     }
 
     /// Why the unit cannot be a part of a service with these units; `nil` if it can.
     package func objection(among held: [UnitName]) -> String? {
+        if name.description.hasPrefix("raftd@") { return "\(name) is a peer, and not a service" }
         if case let workers = workers(besides: held), !workers.isEmpty {
             return
                 "\(name) only pulls in \(workers.listed(with: "and")), which would run on any machine: "
@@ -63,6 +66,7 @@ package struct UnitRules: Hashable, Sendable {
             return
                 "\(name) is a job\(timer.map { " of \($0)" } ?? ""), which the leader would repeat "
                 + "without end: see \"Run a job once a night\" in the manual"
+                + (isOneshot ? "" : "; if it is a server, stop and disable the timer")
         }
         guard succeeds(with: 1), succeeds(with: 254) else { return nil }
         return "no gate can hold \(name): remove 1 or 254 from its SuccessExitStatus="
@@ -79,7 +83,7 @@ package struct UnitRules: Hashable, Sendable {
             !usual.contains($0)
         }
         return companions.map {
-            "\($0) stops with \(name), but does not move with it: give raftctl update "
+            "\($0) stops with \(name), but does not follow the lease: give raftctl update the flags "
                 + "\(Self.flags(held.map(\.description) + companions))"
         }
             + mounts.map {
