@@ -14,7 +14,7 @@ extension Command {
                 Type this on the leader's machine; elsewhere it exits with 1. The leader then runs no
                 health check, ignores preempt, and keeps its address. You can stop and start its unit by
                 hand. The peer never starts the unit, even after a restart, until raftctl resume or until
-                another peer has led.
+                it sees another leader.
 
                 The lease holds as ever, and transfer and drain work. This needs the rights of drain.
                 """,
@@ -22,8 +22,8 @@ extension Command {
     ) { context in
         try context.console.write(lines: [
             "\(context.pause(true)) is paused until raftctl resume.",
-            "If this machine dies or is cut off, another one takes over and starts the service. To "
-                + "prevent that, drain the others.",
+            "If this machine dies or is cut off, or its raftd stops, another one takes over and starts "
+                + "the service. To prevent that, drain the others, and undrain them afterwards.",
         ])
         return .done
     }
@@ -37,7 +37,7 @@ extension Command {
                 """,
             examples: ["raftctl resume && raftctl wait --ready"])
     ) { context in
-        try context.console.write("\(context.pause(false)) is in charge of the service again.\n")
+        try context.console.write("\(context.pause(false)) is no longer paused.\n")
         return .done
     }
 }
