@@ -3,13 +3,15 @@ import Testing
 @testable import RaftResources
 
 struct UnitRulesTests {
-    private static let app = UnitName("app")!
+    private let app: UnitName
     private static let stop = BusValue.list([.list([.text("/stop"), texts("/stop")])])
+
+    init() throws { app = try #require(UnitName("app")) }
 
     private static func texts(_ texts: String...) -> BusValue { .list(texts.map(BusValue.text)) }
 
     private func rules(_ properties: [String: BusValue]) -> UnitRules {
-        UnitRules(Self.app, .list(properties.map { .list([.text($0), $1]) }))
+        UnitRules(app, .list(properties.map { .list([.text($0), $1]) }))
     }
 
     @Test("a timer's job is refused, and a server that a timer starts late is not")
@@ -27,8 +29,8 @@ struct UnitRulesTests {
             "Wants": Self.texts("work.service", "log.service"),
             "ConsistsOf": Self.texts("work.service"),
         ])
-        #expect(rules.workers(besides: [Self.app]) == ["work.service"])
-        #expect(rules.doubts(among: [Self.app, try #require(UnitName("work"))]) == [])
+        #expect(rules.workers(besides: [app]) == ["work.service"])
+        #expect(rules.doubts(among: [app, try #require(UnitName("work"))]) == [])
     }
 
     @Test("a unit that no gate can hold is refused", arguments: [[1], [254], [1, 254]])
@@ -43,7 +45,7 @@ struct UnitRulesTests {
             "RequiredBy": Self.texts("worker.service", "multi-user.target"),
             "Requires": Self.texts("-.mount", "tmp.mount", "srv-data.mount"),
             "RemainAfterExit": .number(1), "ExecStop": Self.stop,
-        ]).doubts(among: [Self.app])
+        ]).doubts(among: [app])
         try #require(doubts.count == 3)
         #expect(doubts[0].hasSuffix("--unit app.service --unit worker.service"))
         #expect(doubts[1].hasPrefix("app.service asks for srv-data.mount"))
