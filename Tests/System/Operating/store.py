@@ -149,6 +149,7 @@ def lose_a_majority(cluster):
         shutil.rmtree(cluster.path(f"data-{id}"))
     cluster.stop(left)
     last = int(lines(cluster, "items")[-1].split()[-1])
+    count = len(lines(cluster, "items"))
     rescue(cluster, left)
     shutil.rmtree(cluster.path(f"data-{left}"))
     cluster.configure(cluster="store-test-2")
@@ -161,7 +162,6 @@ def lose_a_majority(cluster):
         cluster.peers[id].terminate()
         cluster.peers[id].wait(30)
         cluster.start_peer(id)
-    count = len(lines(cluster, "items"))
     wait(lambda: len(lines(cluster, "items")) > count, "the service runs again")
     check(int(lines(cluster, "items")[count].split()[-1]) in (last, last + 1), "it goes on after its last item")
 
