@@ -42,7 +42,7 @@ extension RunOptions {
     }
 
     /// The gate of the unit, if systemd has not loaded its drop-in.
-    func missingGate(of unit: InstalledUnit) -> UnitGate? {
+    private func missingGate(of unit: InstalledUnit) -> UnitGate? {
         let gate = UnitGate(unit.name, cluster: configuration.cluster)
         return unit.rules.has(gate) ? nil : gate
     }

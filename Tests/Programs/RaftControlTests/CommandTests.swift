@@ -217,8 +217,8 @@ struct CommandTests {
                 )
             }
             Thread.detachNewThread {
-                // This is longer than the usual timeout.
-                for _ in 1...12 {
+                // This takes longer than the timeout and its first extension together.
+                for _ in 1...30 {
                     Poll.pause(for: .milliseconds(100))
                     peers.change { $0.command?.since += .milliseconds(100) }
                 }

@@ -16,6 +16,11 @@ import Testing
         #expect(!verdict.isReady && verdict.passesCheck == (state == .running))
     }
 
+    @Test func aPlannedStopIsCalledAStop() throws {
+        let verdict = try servingView { $0[0].command?.state = .stopping }.verdict
+        #expect("\(verdict)".contains("the service is stopping on"))
+    }
+
     @Test func aFollowerThatStillStopsItsUnitFailsTheCheck() throws {
         let verdict = try servingView {
             $0[1].command?.state = .stopping

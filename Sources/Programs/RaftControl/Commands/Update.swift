@@ -149,10 +149,11 @@ extension Installation.Plan {
 }
 
 extension Installation {
-    /// The peer has fewer rights than this process.
+    /// Refuses a port that is busy, or that root can bind but the peer cannot.
     fileprivate func expectUsable(_ port: UInt16) throws {
         _ = try UDPSocket(boundTo: .wildcard(.ipv4, port: port))
-        let first = try UInt16(shell("cat /proc/sys/net/ipv4/ip_unprivileged_port_start")) ?? 1_024
+        let setting = try text(of: "/proc/sys/net/ipv4/ip_unprivileged_port_start")
+        let first = UInt16(setting.dropLast()) ?? 1_024
         let rights = try property("CapabilityBoundingSet").split(separator: " ")
         guard port < first, !rights.contains("cap_net_bind_service") else { return }
         throw CommandError("the peer may not use a port below \(first)", status: .badConfiguration)

@@ -121,7 +121,7 @@ extension Flag {
     static let timeout = Flag(
         "--timeout", .required("TIME"),
         "how long to wait for the peers, such as 5s; a number alone is in milliseconds (default "
-            + "500ms)")
+            + "500ms; longer for commands that wait for an election or the service)")
     static let json = Flag("--json", "print JSON, for programs")
 }
 

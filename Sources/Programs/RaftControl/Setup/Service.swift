@@ -29,10 +29,10 @@ struct Service: Equatable {
                 && !($0.name == Flag.checkOn.name && given.removes(.checkCommand))
         }
         // A unit has the same name with and without `.service`.
-        let isRespelt =
+        let hasSameUnits =
             given.has(.unit) && given.values(.unit).map { UnitName($0) } == options.units
         let replacing = ServiceOptions.flags.flatMap {
-            (isRespelt && $0.name == Flag.unit.name ? arguments : given).words(for: [$0])
+            (hasSameUnits && $0.name == Flag.unit.name ? arguments : given).words(for: [$0])
         }
         let words = arguments.words(for: kept) + replacing + command
         do throws(UsageError) {

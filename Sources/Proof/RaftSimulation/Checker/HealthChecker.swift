@@ -19,7 +19,7 @@ struct HealthChecker: Sendable {
     /// How many of the present failures span a pause; the guard may ignore five of them.
     private var pausedFailures: UInt32 = 0
 
-    /// No failure counts during a pause.
+    /// Whether `raftctl pause` is in effect, in which case no failure counts.
     private var isPaused = false
 
     /// How late a running guard is allowed to be.

@@ -22,7 +22,9 @@ extension Operator {
         return true
     }
 
-    /// Pauses or resumes a peer, and then stops and starts its unit by hand, whoever leads by then.
+    /// Pauses or resumes a peer, and later stops and starts its unit by hand.
+    ///
+    /// The peer may have lost its lease by then, so this also tests the gate.
     mutating func workOnService(at index: Int) {
         cluster.ask(.pause(!chance.oneIn(3)), at: index)
         for request in [UnitRequest.stop(resets: false), .start, .start] {

@@ -43,7 +43,7 @@ package struct UnitGate: Hashable, Sendable {
     /// Only `ExecStop=` can end the work of such a unit, so nothing kills it.
     var exitedPath: String { "\(directory)/\(unit.description.plain).exited" }
 
-    /// The script of the second condition, for a unit whose `SuccessExitStatus=` includes 1.
+    /// The second condition exits with 254, because some units count status 1 as a success.
     var script: String { "test -e \(path) || exit 254" }
 
     package var dropInPath: String { "/etc/systemd/system/\(unit).d/raft-\(cluster).conf" }

@@ -150,7 +150,7 @@ extension LeaderCommand {
             self.run?.leaseUntil = turn.now + lease
             turn.actions.guardOrders.append(.extend(until: turn.now + lease))
         } else if turn.now >= run.leaseUntil, settings.plan.service == .units {
-            // A unit that finishes its `ExecStop=` outlasts its guard, which would report that.
+            // A long `ExecStop=` outlasts the guard, so no report says that the unit lingers.
             let limit = turn.now + settings.plan.longestEnd
             self.run?.expectEnd(by: limit)
         }
@@ -191,7 +191,7 @@ extension LeaderCommand {
         turn.actions.guardOrders.append(.stop(by: limit))
     }
 
-    /// Follows the pause of the peer, whose beginning and end make earlier results of the check void.
+    /// Tells the guard when a pause begins or ends, and forgets the earlier results of the check.
     mutating func pause(_ isPaused: Bool, _ turn: inout ServiceTurn) {
         if isPaused != self.isPaused {
             self.isPaused = isPaused
