@@ -101,12 +101,12 @@ class HAProxy(threading.Thread):
             if found:
                 self.notices.append((time.monotonic(), *found.groups()))
 
-    def found(self, name, since):
-        """Waits until it has found this server to be up after a moment, and returns the time."""
+    def found(self, name, wanted, since):
+        """Waits until it has found this server to be UP or DOWN after a moment, and returns the time."""
         def notice():
             return next((at for at, server, state in self.notices
-                         if (server, state) == (name, "UP") and at > since), None)
-        return wait(notice, f"HAProxy finds {name}")
+                         if (server, state) == (name, wanted) and at > since), None)
+        return wait(notice, f"HAProxy finds {name} {wanted}")
 
 
 class Requests(threading.Thread):
@@ -193,10 +193,11 @@ def fails_over(cluster, haproxy, front, services):
         leader, term = wait_for_service(front, after_term=term)
         check(leader != dead, f"peer {dead} is dead and answers")
         failover = max(serving.after(begin), leading.after(begin))
-        up = haproxy.found(f"db{leader}", begin)
+        up = haproxy.found(f"db{leader}", "UP", begin)
+        down = haproxy.found(f"db{dead}", "DOWN", begin)
         time.sleep(0.2)
         requests.stop()
-        gaps.append(judge(requests, begin, failover, up, (leader, term)))
+        gaps.append(judge(requests, begin, failover, up, down, (leader, term)))
         print(f"kill -9 of {dead}: {leader} leads and serves in term {term} after {failover:.0f} ms,"
               f" and a request succeeds {gaps[-1]:.0f} ms after that")
         cluster.start_peer(dead)
@@ -205,7 +206,7 @@ def fails_over(cluster, haproxy, front, services):
           f" {max(gaps):.0f} ms after the failover; a check is made every {INTERVAL} ms")
 
 
-def judge(requests, begin, failover, up, new):
+def judge(requests, begin, failover, up, down, new):
     """How long after the failover the first request succeeded: no longer than until the next check, and a
     fixed allowance."""
     found = 1000 * (up - begin) - failover
@@ -213,9 +214,9 @@ def judge(requests, begin, failover, up, new):
     check(found <= bound, f"HAProxy finds the service {found:.0f} ms after the failover, not {bound:.0f}")
     ended = sorted(one for one in requests.ended if one[2] == new)
     first = min(1000 * (end - begin) for _, end, _ in ended) - failover
-    settled = max(up, begin + failover / 1000)
+    settled = max(up, down, begin + failover / 1000)
     check(first <= bound, f"a request succeeds {first:.0f} ms after the failover, not {bound:.0f}")
-    # Once HAProxy has found the service, every request succeeds.
+    # Once HAProxy has checked both servers, every request succeeds. `shutdown-sessions` ends those to the dead one.
     failed = [one for one in requests.ended if one[0] > settled and one[2] != new]
     check(not failed, f"requests after HAProxy has found the service: {failed}")
     return first
