@@ -13,9 +13,7 @@ struct CommandAttempts: Hashable, Sendable {
     private(set) var standbyExits: UInt64 = 0
     private(set) var wasStandby = false
 
-    /// How many runs in a row have failed, and how long a run must last to end that series.
-    private var failures: UInt64 = 0
-    private var probation = Duration.zero
+    var failures = RunFailures()
 
     /// The last exit status, as a shell reports it.
     private(set) var lastStatus: UInt32?
@@ -26,36 +24,11 @@ struct CommandAttempts: Hashable, Sendable {
     /// Advice on how to start the command, if its last end suggests any.
     private(set) var advice: String?
 
-    private(set) var pauseEnd = Instant.zero
-
-    /// The last failure, until the service has worked on this machine.
-    private(set) var failure: Fitness.Failure?
-
-    /// Until when no leader should hand over to this peer for its priority alone.
-    private(set) var unpreferredUntil = Instant.zero
-
-    /// Each pause is twice as long as the last, until a run was long enough to be healthy.
-    private var nextPause = CommandAttempts.pauses.lowerBound
-
     /// The leadership that renewed its lease too late: once is an accident, but twice is not.
     private var lateTerm: Term?
 
     /// Why the last start failed; each reason is logged once.
     private var loggedFailure: StartFailure?
-
-    /// The pauses before the command restarts, or its clean-up is repeated: the first and the longest.
-    static let pauses = Duration.milliseconds(100)...Duration.seconds(10)
-
-    /// How long this peer does not preempt after a resignation, as a multiple of the pause
-    /// before a restart: from 10 s to 1,000 s.
-    private static let resignation = 100
-
-    /// After a run of this length, the next pause is the shortest again.
-    private static let healthyAfter = Duration.seconds(60)
-
-    /// A command no longer counts as failing once it has run for twice as long as the last time,
-    /// within these limits.
-    private static let probations = Duration.seconds(5)...healthyAfter
 
     /// The peer's reaction if its command has ended by itself, or cannot be started.
     enum Consequence: Hashable, Sendable {
@@ -76,12 +49,10 @@ struct CommandAttempts: Hashable, Sendable {
     ) -> Consequence? {
         let length = turn.now - run.ordered
         let isChecked = settings.plan.check == nil || run.hasPassedCheck || run.isStandby
-        if length >= Self.healthyAfter, isChecked {
-            (nextPause, failures) = (Self.pauses.lowerBound, 0)
-        }
+        if isChecked { failures.reset(afterRunOf: length) }
         let exitsBefore = exits
         let next = run.isStopping ? nil : consequence(of: end, in: run.term, policy, at: turn.now)
-        count(runOf: length, hasFailed: exits > exitsBefore)
+        failures.count(runOf: length, hasFailed: exits > exitsBefore)
         wasStandby = run.isStandby
         if wasStandby { standbyExits += exits - exitsBefore }
         lateTerm = end.reason == .lease ? run.term : nil
@@ -96,21 +67,6 @@ struct CommandAttempts: Hashable, Sendable {
         return next
     }
 
-    private mutating func count(runOf length: Duration, hasFailed: Bool) {
-        if hasFailed {
-            failures += 1
-            probation = min(max(length * 2, Self.probations.lowerBound), Self.probations.upperBound)
-        } else if length >= probation {
-            failures = 0
-        }
-    }
-
-    /// How often in a row the command has failed; `nil` unless it keeps failing, although its
-    /// present run has lasted this long.
-    func failures(despiteRunOf length: Duration) -> UInt64? {
-        failures > 1 && length < probation ? failures : nil
-    }
-
     private mutating func consequence(
         of end: CommandEnd, in term: Term, _ policy: CommandSettings.ExitPolicy, at now: Instant
     ) -> Consequence? {
@@ -123,8 +79,8 @@ struct CommandAttempts: Hashable, Sendable {
             return pause(.resign, after: .init(.run, in: term), status: 0, at: now)
         case .lease where lateTerm == term:
             // The network is to blame and not the command, so the pause does not grow.
-            pauseEnd = now + Self.pauses.lowerBound
-            return .restart(after: Self.pauses.lowerBound)
+            failures.pauseEnd = now + RunFailures.pauses.lowerBound
+            return .restart(after: RunFailures.pauses.lowerBound)
         case .lease, .ordered: return nil
         }
     }
@@ -144,33 +100,22 @@ struct CommandAttempts: Hashable, Sendable {
         _ policy: CommandSettings.ExitPolicy, after failure: Fitness.Failure, status: UInt32,
         at now: Instant
     ) -> Consequence {
-        let pause = nextPause
-        pauseEnd = now + pause
-        nextPause = min(pause * 2, Self.pauses.upperBound)
-        // A standby that fails without a lease is only warming.
-        if failure.term != .zero {
-            let handsOver = policy == .resign || failure.reason == .start
-            note(failure, unpreferredUntil: handsOver ? now + pause * Self.resignation : .zero)
-        }
+        failures.pause(
+            after: failure, handsOver: policy == .resign || failure.reason == .start, at: now)
         return switch policy {
-        case .restart: .restart(after: pause)
+        case .restart: .restart(after: failures.pauseEnd - now)
         case .resign: .resign
         case .exit: .exit(status: Int32(clamping: status))
         }
     }
 
-    mutating func note(_ failure: Fitness.Failure, unpreferredUntil end: Instant = .zero) {
-        (self.failure, unpreferredUntil) = (failure, max(unpreferredUntil, end))
-    }
-
     /// Forgets the last failure if this run, which has lasted this long, shows that the service works.
     mutating func note(_ run: CommandRun, runningFor span: Duration) {
         let works =
-            settings.plan.check == nil ? span >= Self.probations.lowerBound : run.hasPassedCheck
-        if works || failure?.reason == .start { failure = nil }
+            settings.plan.check == nil
+            ? span >= RunFailures.probations.lowerBound : run.hasPassedCheck
+        if works || failures.last?.reason == .start { failures.last = nil }
     }
-
-    mutating func endPause() { (pauseEnd, nextPause) = (.zero, Self.pauses.lowerBound) }
 }
 
 extension CommandEnd {

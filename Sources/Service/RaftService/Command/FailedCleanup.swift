@@ -14,7 +14,7 @@ struct FailedCleanup: Hashable, Sendable {
     var problem: String
 
     private var attempt: Attempt
-    private var pause = CommandAttempts.pauses.lowerBound
+    private var pause = RunFailures.pauses.lowerBound
 
     /// The last occasion that has had its attempt.
     private var tried: Occasion?
@@ -69,7 +69,7 @@ struct FailedCleanup: Hashable, Sendable {
     /// Notes that an attempt has ended without success.
     mutating func end(at now: Instant) {
         guard isUnderWay else { return }
-        pause = min(pause * 2, CommandAttempts.pauses.upperBound)
+        pause = min(pause * 2, RunFailures.pauses.upperBound)
         attempt = .due(now + pause)
     }
 

@@ -13,8 +13,9 @@ extension LeaderCommand {
     }
 
     func fitness<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> Fitness {
-        var fitness = inability ?? Fitness(readiness(on: peer, at: now), failure: attempts.failure)
-        fitness.hasFailedLately = now < attempts.unpreferredUntil
+        var fitness =
+            inability ?? Fitness(readiness(on: peer, at: now), failure: attempts.failures.last)
+        fitness.hasFailedLately = now < attempts.failures.unpreferredUntil
         return fitness
     }
 
@@ -59,6 +60,6 @@ extension LeaderCommand {
 extension ServiceServer {
     /// How long no leader should hand over to this peer for its priority alone.
     package func unpreferred(at now: Instant) -> Duration {
-        max(.zero, (command?.attempts.unpreferredUntil ?? .zero) - now)
+        max(.zero, (command?.attempts.failures.unpreferredUntil ?? .zero) - now)
     }
 }

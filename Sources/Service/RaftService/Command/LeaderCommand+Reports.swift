@@ -11,7 +11,7 @@ extension LeaderCommand {
         withdrawLease(after: report)
         switch report {
         case .ready:
-            if case .impossible = guarding { attempts.endPause() }
+            if case .impossible = guarding { attempts.failures.endPause() }
             if case .cannotStart(.unguarded) = phase { enter(.idle, at: turn.now) }
             guarding = .ready
             return finishLost(&turn)
@@ -71,7 +71,7 @@ extension LeaderCommand {
     /// Notes why the program cannot be started; clients see that until a start is tried.
     mutating func noteMissing(_ problem: String, _ turn: inout ServiceTurn) {
         turn.note(.commandMissing(settings.name, problem))
-        if !settings.isStandby { attempts.note(.init(.start)) }
+        if !settings.isStandby { attempts.failures.note(.init(.start)) }
         if phase == .idle {
             enter(.cannotStart(.refused(errno: 0, because: problem)), at: turn.now)
         }

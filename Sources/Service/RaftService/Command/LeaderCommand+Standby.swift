@@ -38,7 +38,9 @@ extension LeaderCommand {
     }
 
     private mutating func startStandby(_ turn: inout ServiceTurn) {
-        guard turn.now >= attempts.pauseEnd, failedCleanup?.isUnderWay != true else { return }
+        guard turn.now >= attempts.failures.pauseEnd, failedCleanup?.isUnderWay != true else {
+            return
+        }
         switch guarding {
         case .awaited: break
         case .impossible(let failure): _ = fail(failure, in: .zero, &turn)
@@ -123,7 +125,9 @@ extension LeaderCommand {
             return report
         }
         report.standby = fitness(on: peer, at: now).readiness == .ready ? .ready : .warming
-        if run == nil, phase != .idle { report.nextTry = max(.zero, attempts.pauseEnd - now) }
+        if run == nil, phase != .idle {
+            report.nextTry = max(.zero, attempts.failures.pauseEnd - now)
+        }
         switch phase {
         case .backingOff where !attempts.wasStandby: return report
         case .backingOff:

@@ -111,8 +111,8 @@ struct LeaderCommand: Hashable, Sendable {
     ///
     /// A standby starts on every peer, and needs no lease for that.
     private func earliestStart(of node: RaftNode) -> Instant? {
-        guard !settings.isStandby || run != nil else { return attempts.pauseEnd }
-        return node.leaseFreeFrom.map { max(attempts.pauseEnd, $0) }
+        guard !settings.isStandby || run != nil else { return attempts.failures.pauseEnd }
+        return node.leaseFreeFrom.map { max(attempts.failures.pauseEnd, $0) }
     }
 
     /// What is left of the lease, if that is enough for the command to begin its work.
@@ -161,7 +161,8 @@ extension LeaderCommand {
     private mutating func start(
         _ node: RaftNode, _ turn: inout ServiceTurn
     ) -> CommandAttempts.Consequence? {
-        guard turn.now >= attempts.pauseEnd, let lease = leaseForStart(of: node, at: turn.now)
+        guard turn.now >= attempts.failures.pauseEnd,
+            let lease = leaseForStart(of: node, at: turn.now)
         else { return nil }
         switch guarding {
         case .awaited: return nil
@@ -213,7 +214,7 @@ extension LeaderCommand {
         }
         nextSocketResignation = turn.now + Self.socketResignation
         stop(&turn)
-        attempts.note(.init(.run, in: run.term), unpreferredUntil: nextSocketResignation)
+        attempts.failures.note(.init(.run, in: run.term), unpreferredUntil: nextSocketResignation)
         return .resign
     }
 
@@ -257,7 +258,7 @@ extension LeaderCommand {
             report.reason =
                 run.trouble ?? survivor ?? socketProblem.map { "it has no socket: \($0)" }
             report.isUnchecked = settings.plan.check != nil && !run.isStandby && !run.isChecked
-            report.failures = attempts.failures(despiteRunOf: now - run.ordered)
+            report.failures = attempts.failures.inRow(despiteRunOf: now - run.ordered)
         case .backingOff:
             (report.state, report.nextTry) = (.backingOff, nextTry)
             report.reason = survivor ?? attempts.advice
