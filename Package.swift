@@ -82,8 +82,7 @@ let package = Package(
             "RaftServer", "RaftStorage", "RaftWire"),
         module(
             "Peer/RaftPeer", "Raft", "RaftAuthentication", "RaftConfiguration", "RaftHost",
-            "RaftPOSIX", "RaftServer",
-            "RaftStorage"),
+            "RaftJSON", "RaftPOSIX", "RaftServer", "RaftStorage"),
         module("Service/RaftGuard", "Raft"),
         module("Service/RaftResources", "Raft", "RaftCommandLine", "RaftGuard", "RaftPOSIX"),
         module("Service/RaftStore", "Raft", "RaftJSON"),
@@ -161,7 +160,7 @@ let package = Package(
         tests(of: "Peer/RaftStorage", "Raft", "RaftPOSIX", "RaftStorage"),
         tests(
             of: "Peer/RaftPeer", "Raft", "RaftClient", "RaftPOSIX", "RaftPeer", "RaftTesting",
-            "RaftWire"),
+            "RaftVerdict", "RaftWire"),
         tests(of: "Service/RaftGuard", "Raft", "RaftGuard"),
         tests(
             of: "Service/RaftResources", "RaftCommandLine", "RaftGuard", "RaftPOSIX",

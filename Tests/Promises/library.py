@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Builds the counter of RaftPeer.md in a package elsewhere, and runs it in three processes.
+"""Builds the examples of RaftPeer.md in a package elsewhere, and runs the counter in three processes.
 
 usage: library.py RAFTCTL [COUNTER]
        library.py --build COUNTER    (only builds it, for a later run)
@@ -8,6 +8,7 @@ That package depends on the last commit of this one by its git URL. It also depe
 have common names, and uses Observation.
 """
 
+import glob
 import json
 import os
 import re
@@ -46,6 +47,20 @@ import RaftPeer
 @Observable final class Model { var term = Term(0) }
 """
 
+WORK = "import RaftPeer\nfunc work(_ term: Term) async throws {}\n"
+
+# What the page uses of swift-service-lifecycle and swift-log, so that the test needs no network.
+LIFECYCLE = """
+protocol Service: Sendable { func run() async throws }
+func cancelWhenGracefulShutdown(_ operation: @Sendable @escaping () async throws -> Void) async rethrows {}
+enum UnixSignal { case sigterm }
+struct Logger { let label: String }
+struct ServiceGroup {
+    let services: [any Service], gracefulShutdownSignals: [UnixSignal], logger: Logger
+    func run() async throws {}
+}
+"""
+
 
 def write(path, text):
     os.makedirs(os.path.dirname(path), exist_ok=True)
@@ -56,7 +71,7 @@ def write(path, text):
 def build(place):
     """Returns the path of the program."""
     with open(f"{TOP}/Sources/Peer/RaftPeer/RaftPeer.docc/RaftPeer.md", encoding="utf-8") as file:
-        program = re.search(r"```swift\n(.*?)```", file.read(), re.DOTALL)[1]
+        election, group, program, jobs = re.findall(r"```swift\n(.*?)```", file.read(), re.DOTALL)
     check(program.count("\n") <= 30, "the counter has more than 30 lines")
     # The last part of the URL is the name of the package.
     subprocess.run(["git", "clone", "--quiet", "--bare", TOP, f"{place}/raft.git"], check=True)
@@ -70,7 +85,14 @@ def build(place):
     subprocess.run(
         ["swift", "build", "--quiet", "-debug-info-format", "none", "--disable-dependency-cache",
          "--disable-index-store", "--package-path", f"{place}/counter", "--product", "counter"], check=True)
-    return f"{place}/counter/.build/debug/counter"
+    built = f"{place}/counter/.build/debug"
+    maps = [word for one in glob.glob(f"{built}/CRaft*.build/module.modulemap")
+            for word in ("-Xcc", f"-fmodule-map-file={one}")]
+    for example in (election, re.sub("import (Logging|ServiceLifecycle)", "", group) + LIFECYCLE, jobs):
+        write(f"{place}/main.swift", WORK + example)
+        subprocess.run(["swiftc", "-c", "-swift-version", "6", "-warnings-as-errors", "-I", f"{built}/Modules", *maps,
+                        "main.swift"], cwd=place, check=True)
+    return f"{built}/counter"
 
 
 class Counters(Cluster):

@@ -1,5 +1,5 @@
 package import Raft
-internal import RaftAuthentication
+package import RaftAuthentication
 package import RaftConfiguration
 internal import RaftPOSIX
 package import RaftServer
@@ -15,20 +15,19 @@ package struct PeerFiles: ~Copyable {
     private let record: MembershipRecord?
     package var storage: Storage
 
-    /// Reads the keys, locks the data directory, and reads the peer's state.
+    /// Locks the data directory, and reads the peer's state.
     ///
     /// - Parameters:
     ///   - id: The peer, which is one of those in the configuration.
     ///   - configuration: Its cluster.
     ///   - directory: The path of the data directory, which is created if it is missing.
-    ///   - keyFile: The path of the key file; `nil` if the cluster has no keys.
+    ///   - keys: The keys of the cluster, if it has any.
     ///   - patience: How long to wait if another process has locked the directory.
     /// - Throws: the first problem that keeps the peer from starting.
     package init(
-        _ id: NodeID, of configuration: ClusterConfiguration, directory: String, keyFile: String?,
+        _ id: NodeID, of configuration: ClusterConfiguration, directory: String, keys: KeyRing?,
         patience: Duration
     ) throws(HostFailure) {
-        let keys = try Self.readKeys(keyFile, configuration.unsigned)
         let owner = Owner(cluster: configuration.cluster, id: id)
         let storage = try Self.open(directory, owner, patience)
         let record = storage.record.flatMap(MembershipRecord.init)
@@ -44,7 +43,7 @@ package struct PeerFiles: ~Copyable {
         self.record = record
         self.id = id
         self.configuration = configuration
-        self.keys = keys
+        self.keys = keys.map { KeySettings($0, unsigned: configuration.unsigned) }
         self.storage = storage
     }
 
@@ -86,12 +85,10 @@ package struct PeerFiles: ~Copyable {
         return try PeerDoors(binding.sockets, storage, watching: addresses)
     }
 
-    private static func readKeys(
-        _ path: String?, _ unsigned: UnsignedPolicy
-    ) throws(HostFailure) -> KeySettings? {
+    package static func keys(in path: String?) throws(HostFailure) -> KeyRing? {
         guard let path else { return nil }
         do throws(ConfigurationError) {
-            return KeySettings(try KeyFile.load(path), unsigned: unsigned)
+            return try KeyFile.load(path)
         } catch {
             throw .keys(error)
         }

@@ -20,6 +20,9 @@ struct Callers {
     /// The jobs for the state machine, until the end of the turn.
     private var jobs: [Job] = []
 
+    /// Whether the loop may end before the answer to another proposal, which stays in the backlog.
+    var hasLeft = false
+
     /// Why the peer has to end.
     private(set) var failure: PeerError?
 
@@ -104,7 +107,7 @@ struct Callers {
 
     private mutating func admit() -> [Input] {
         var inputs: [Input] = []
-        while proposedBytes < Self.room.bytes, let proposal = backlog.popFirst() {
+        while !hasLeft, proposedBytes < Self.room.bytes, let proposal = backlog.popFirst() {
             guard let command = proposal.takeCommand() else { continue }
             let bytes = command.count + Self.room.entryBytes
             lastTicket += 1

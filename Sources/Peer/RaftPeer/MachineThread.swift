@@ -32,8 +32,9 @@ final class MachineThread: Sendable {
         var worker: Worker?
         var jobs: ArraySlice<Job> = []
 
-        /// The readers that accept an old state, and so wait only for the present job.
-        var localReaders: [@Sendable (any StateMachine) -> Void] = []
+        /// The readers that accept an old state, and so go before the jobs.
+        var localReaders: ArraySlice<@Sendable (any StateMachine) -> Void> = []
+        var activity: MachineActivity? = MachineActivity()
         var isReleased = false
     }
 
@@ -56,6 +57,9 @@ final class MachineThread: Sendable {
         state.withLock { $0.isReleased = true }
         wakeup.ring()
     }
+
+    /// Where the thread is; `nil` if it is idle.
+    var activity: MachineActivity? { state.withLock { $0.activity } }
 
     func add(_ jobs: [Job]) {
         state.withLock { $0.jobs += jobs }
@@ -87,23 +91,36 @@ final class MachineThread: Sendable {
 
         /// Whether the state machine has refused a snapshot, so that no later job fits its state.
         var isLost = false
+        var activity = MachineActivity()
+
+        /// How much more time the local readers have had than the jobs, since a job began to wait.
+        var readersAhead = Duration.zero
 
         /// Does the next piece of work, or waits for one; false if none can come.
         mutating func work(on state: Locked<State>, _ wakeup: Wakeup) -> Bool {
             if let snapshot = saved.take() { restore(snapshot, from: "in the data directory") }
-            let (readers, job, isReleased) = state.withLock { state in
-                defer {
-                    state.localReaders = []
-                    state.jobs.releaseRemoved()
-                }
-                return (state.localReaders, state.jobs.popFirst(), state.isReleased)
+            activity.call += 1
+            let (reader, job, isReleased) = state.withLock { state in
+                if state.jobs.isEmpty { readersAhead = .zero }
+                let reader = readersAhead < .milliseconds(10) ? state.localReaders.popFirst() : nil
+                let job = reader == nil ? state.jobs.popFirst() : nil
+                state.localReaders.releaseRemoved()
+                state.jobs.releaseRemoved()
+                state.activity = reader == nil && job == nil ? nil : activity
+                return (reader, job, state.isReleased)
             }
-            for reader in readers { reader(machine) }
-            guard let job else {
-                if !isReleased { wakeup.wait() }
-                return !isReleased
+            if let reader {
+                let start = Instant.now
+                reader(machine)
+                readersAhead += Instant.now - start
+            } else if let job {
+                let start = readersAhead > .zero ? Instant.now : nil
+                if isLost { job.drop() } else { perform(job) }
+                if let start { readersAhead = max(.zero, readersAhead - (Instant.now - start)) }
+            } else {
+                if isReleased { return false }
+                wakeup.wait()
             }
-            if isLost { job.drop() } else { perform(job) }
             return true
         }
 
@@ -111,12 +128,19 @@ final class MachineThread: Sendable {
             switch job {
             case .server(.apply(let command, let position), let caller):
                 let response = machine.apply(command, at: position)
+                activity.lastApplied = position.index
                 caller?.resolve(.success(response))
             case .server(.restore(let snapshot), _): restore(snapshot, from: "of the leader")
             case .server(.takeSnapshot(let last), _):
                 let snapshot = Snapshot(last: last, data: machine.snapshot())
+                // Restoring every snapshot would double its time and memory.
+                if snapshot.data.isEmpty, type(of: machine).init(snapshot: []) == nil {
+                    return tell(.input(.snapshotRefused(snapshot)))
+                }
                 tell(.input(.peer(.event(.snapshotTaken(snapshot)))))
-            case .server(.report(let progress), _): tell(.input(.reached(progress)))
+            case .server(.report(let progress), _):
+                activity.lastApplied = progress.position.index
+                tell(.input(.reached(progress)))
             case .read(let reader): reader(.success(machine))
             case .call(let body): body()
             }
@@ -124,6 +148,7 @@ final class MachineThread: Sendable {
 
         private mutating func restore(_ snapshot: Snapshot, from origin: String) {
             if let restored = type(of: machine).init(snapshot: snapshot.data) {
+                activity.lastApplied = snapshot.last.index
                 return machine = restored
             }
             isLost = true

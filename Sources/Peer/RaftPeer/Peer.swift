@@ -35,11 +35,10 @@ public final class Peer<Machine: StateMachine>: Sendable {
     ///   - keyFile: The path of the key file; by default, the `keyFile` of the configuration.
     ///   - log: Receives the lines of the peer's log, on the peer's thread. It must not block.
     /// - Throws: ``PeerError/failed(_:)``, if a file cannot be used, or `listen` is no address.
-    public init(
+    public convenience init(
         _ machine: Machine, configuration: String, id: NodeID, dataDirectory: String,
         listen: String? = nil, keyFile: String? = nil, log: (@Sendable (String) -> Void)? = nil
     ) throws {
-        listening = try listen.map(Self.address)
         let cluster = try PeerError.describing {
             let file = try ClusterConfiguration.load(configuration)
             return file.includingOwner(of: dataDirectory)?.file ?? file
@@ -47,17 +46,28 @@ public final class Peer<Machine: StateMachine>: Sendable {
         guard cluster.peer(id) != nil else {
             throw PeerError.failed("\(configuration) has no peer with the id \(id)")
         }
+        let keyFile = keyFile ?? cluster.keyFile
+        try self.init(machine, cluster, at: configuration, id: id, listen, keyFile: keyFile, log) {
+            try PeerFiles(
+                id, of: cluster, directory: dataDirectory, keys: PeerFiles.keys(in: keyFile),
+                patience: .zero)
+        }
+    }
+
+    init(
+        _ machine: Machine, _ cluster: ClusterConfiguration, at configuration: String, id: NodeID,
+        _ listen: String?, keyFile: String?, _ log: PeerThread.Log?, open: () throws -> PeerFiles
+    ) throws {
+        listening = try listen.map(Self.address)
         self.log = log
         readFiles = {
             let file = try ClusterConfiguration.load(configuration)
-            let keys = try (keyFile ?? cluster.keyFile).map { try KeyFile.load($0) }
+            let keys = try keyFile.map { try KeyFile.load($0) }
             return ReloadedFiles(
                 configuration: file, change: cluster.change(to: file, for: id), keys: keys)
         }
         (mailbox, self.machine) = try PeerError.describing {
-            let files = try PeerFiles(
-                id, of: cluster, directory: dataDirectory, keyFile: keyFile ?? cluster.keyFile,
-                patience: .zero)
+            let files = try open()
             let snapshot = files.storage.snapshot
             let mailbox = try Mailbox(files)
             // The directory must be free as soon as this peer is released.
@@ -84,6 +94,41 @@ public final class Peer<Machine: StateMachine>: Sendable {
     ///   ``PeerError/stopped``.
     public func run() async throws {
         try mailbox.start()
+        try await runThread()
+    }
+
+    /// Runs the peer like ``run()``, and the work in each leadership like ``lead(_:)``.
+    ///
+    /// If the work throws without being cancelled, the peer logs that and hands over. Without a
+    /// successor, it tries again after a pause that grows from 0.1 s to 10 s. If the work returns, the
+    /// peer leads on. This call ends only after the work.
+    public func run(leading work: @escaping @Sendable (Term) async throws -> Void) async throws {
+        try mailbox.start()
+        _ = mailbox.post(.input(.workExpected))
+        try await withThrowingDiscardingTaskGroup { group in
+            group.addTask { try await self.repeatInEachLeadership(work) }
+            group.addTask { try await self.runThread() }
+        }
+    }
+
+    private func repeatInEachLeadership(_ work: @escaping @Sendable (Term) async throws -> Void)
+        async throws
+    {
+        do {
+            while !Task.isCancelled {
+                let finished: Term? = try await lead { [mailbox] term in
+                    var failure: String?
+                    do { try await work(term) } catch { failure = "\(error)" }
+                    guard !Task.isCancelled else { return nil }
+                    _ = mailbox.post(.input(.workFinished(error: failure)))
+                    return failure == nil ? term : nil
+                }
+                for await status in statuses where status.term != finished { break }
+            }
+        } catch PeerError.stopped, is CancellationError {}
+    }
+
+    private func runThread() async throws {
         let (end, mailbox) = (Promise<Void>(), mailbox)
         do {
             try SystemThread.startWithoutSignals { [machine, listening, log] in
@@ -146,7 +191,8 @@ public final class Peer<Machine: StateMachine>: Sendable {
     /// Reads this peer's copy of the state machine, which may be old.
     ///
     /// It works on any peer, even before and after ``run()``. It waits for the command or the
-    /// snapshot that the state machine is busy with, but not for the commands after that.
+    /// snapshot that the state machine is busy with, but not for the commands after that. While
+    /// commands wait, slow readers get half of the thread's time.
     public func readLocally<Value: Sendable>(
         _ body: @escaping @Sendable (Machine) -> Value
     ) async -> Value {
@@ -209,4 +255,9 @@ public final class Peer<Machine: StateMachine>: Sendable {
             if isKept { return (leadership, term) }
         }
     }
+}
+
+extension Peer: CustomReflectable {
+    /// Shows the status alone, because `dump` and `#expect` crash on a noncopyable value.
+    public var customMirror: Mirror { Mirror(self, children: ["status": mailbox.status]) }
 }

@@ -70,5 +70,8 @@ public enum PeerError: Error, Hashable, CustomStringConvertible {
 
 extension String {
     /// This advice for the operator of `raftd`, with the library's argument in place of the flag.
-    var forLibrary: String { replacing("--listen", with: "the argument listen:") }
+    var forLibrary: String {
+        replacing("--listen", with: "the argument listen:").replacing(
+            "RAFT_TERM", with: "the fencing token RAFT_TERM")
+    }
 }

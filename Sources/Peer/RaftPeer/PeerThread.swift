@@ -19,6 +19,7 @@ struct PeerThread: Host, ~Copyable {
     /// The level in use, and the level of the file that was read last.
     private var logLevel, wantedLogLevel: LogLevel
     private var callers = Callers()
+    private var nextSample = Instant.zero
 
     /// Runs a peer until it is asked to stop, frees its port and directory, and closes the mailbox.
     static func run(
@@ -49,6 +50,7 @@ struct PeerThread: Host, ~Copyable {
         var (settings, generator) = (files.settings, SystemGenerator())
         settings.timing.leaseNotice = Timing.stopTime(
             at: settings.timing.electionTimeout.lowerBound)
+        settings.givesTokens = true
         var loop = EventLoop(
             EmbeddedServer(
                 RaftServer(
@@ -93,7 +95,12 @@ struct PeerThread: Host, ~Copyable {
     {
         defer { write(doors.takeLines()) }
         var inputs = doors.takeResults().map(Composition.input)
+        if now >= nextSample {
+            nextSample = now + .milliseconds(50)
+            inputs.append(.sampled(machine.activity))
+        }
         guard doors.isReady(mailbox.descriptor) else { return inputs }
+        callers.hasLeft = server.peer.hasLeft
         for var request in mailbox.takeRequests() {
             if case .reload(let files) = request { request = .reload(follow(files)) }
             inputs += callers.take(request)
@@ -129,6 +136,7 @@ struct PeerThread: Host, ~Copyable {
                 term: node.durable.term, leader: node.leader, isLeader: node.isLeader,
                 isCaughtUp: server.peer.hasCaughtUp, isRemoved: server.peer.node.isRemoved,
                 isSnapshotTooLarge: server.peer.isSnapshotTooLarge))
+        callers.hasLeft = server.peer.hasLeft
         return results + callers.serve(actions)
     }
 

@@ -204,6 +204,8 @@ let logEvents: [ProgramSyntax.Section] = [
           The path to a peer drops batched datagrams, so they leave one by one. Fields: other.
         signalReceived (info)
           The peer has received a signal. Fields: signal.
+        snapshotEmpty (error)
+          A RaftPeer cannot restore its empty snapshot, so the log keeps growing.
         snapshotTooLarge (error)
           The snapshot is too large to send, so the log keeps growing. Fields: bytes.
         snapshotUnreadable (error)
@@ -218,6 +220,10 @@ let logEvents: [ProgramSyntax.Section] = [
           The standby has still not asked to lead. Fields: command, warmingMicroseconds.
         standbyStarted (info)
           The command has started as a standby. Fields: command, pid.
+        stateMachineBlocked (error)
+          One call on the state machine of a RaftPeer has lasted for 10 s.
+        stateMachineResumed (info)
+          That call has returned.
         stopped (info)
           The peer has shut down.
         storeFull (error)
@@ -260,7 +266,9 @@ let logEvents: [ProgramSyntax.Section] = [
         votingRightsVouched (info)
           The peer may vote, because the operator vouches for it.
         warmingHandOver (info)
-          The leader is not ready, and hands over to a peer whose standby is. Fields: other.
+          The leader is not ready, and hands over to a peer that is. Fields: other.
+        workFailed (error)
+          The work of a RaftPeer has thrown an error. Fields: term, detail.
         workLingers (error)
           The work of a RaftPeer ignores its cancellation, and the peer hands over anyway.
         """#),

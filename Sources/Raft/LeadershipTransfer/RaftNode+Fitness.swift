@@ -9,11 +9,13 @@ extension RaftNode {
     ///
     /// After a hand-over, the new leader waits first, so that the leadership does not go round
     /// while the service fails everywhere.
-    package func warmSuccessor(at now: Instant) -> NodeID? {
+    package func warmSuccessor(at now: Instant, orCold: Bool = false) -> NodeID? {
         guard fitness.readiness == .warming, let leader = role.leader,
             leader.cause != .leadershipTransfer || now >= leader.since + Self.warmingPause
         else { return nil }
-        return fittestSuccessor(at: now) { $1.readiness == .ready }
+        return fittestSuccessor(at: now) {
+            $1.readiness == .ready || orCold && $1.rank == .sound(.cold)
+        }
     }
 
     /// The fittest of the suitable successors that can be expected to get the whole log.

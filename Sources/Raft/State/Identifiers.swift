@@ -13,6 +13,12 @@ public struct NodeID: Hashable, Comparable, Sendable, CustomStringConvertible {
     public var description: String { "\(number)" }
 }
 
+extension NodeID: ExpressibleByIntegerLiteral {
+    /// The id with this number; `map(NodeID.init)` still means the other initializer.
+    @_disfavoredOverload
+    public init(integerLiteral number: UInt64) { self.number = number }
+}
+
 /// A term: Raft's logical clock (§5.1). "Terms are numbered with consecutive integers."
 public struct Term: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The number, which grows by one from term to term.

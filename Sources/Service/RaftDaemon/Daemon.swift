@@ -39,7 +39,8 @@ package struct Daemon: ~Copyable {
         }
         // After a kill, the old guard keeps the lock until the command has ended.
         let files = try PeerFiles(
-            id, of: configuration, directory: options.directory, keyFile: options.keyFile,
+            id, of: configuration, directory: options.directory,
+            keys: PeerFiles.keys(in: options.keyFile),
             patience: .seconds(2))
         self.files = files
         self.options = options

@@ -12,9 +12,9 @@ package struct Finding: Hashable, Sendable {
         case otherAddress, outdated, logDamaged, diskReadOnly, diskUnwritable, diskHung, diskFull
         case filesRewritten, storeStalled, storeFull, narrowPath, slowRoundTrip, noLease
         case commandMissing, addressesDiffer, cleanupFailed, noSuccessor, standbysFail
-        case standbysWarming, replyShortened, ungatedUnit
+        case standbysWarming, replyShortened, ungatedUnit, stateMachineBlocked, snapshotFails
 
-        case paused
+        case paused, stateMachineWarming
         case tooFar, pathCut, clusterExists, memberHeard, waitsToJoin, membersChanging, needsRestart
         case otherLayout, noVote, catchingUp, networkUnfit, checkFails, cannotStart, failedBefore
         case unchecked, interrupted, successorsDrained, drained, noSpare, storeFilling, sharedHost
@@ -68,13 +68,16 @@ extension Finding.Code {
             (.outage, true)
         case .badFile, .reloadRefused, .otherTiming, .awaitsReload, .otherMembers, .unreachable,
             .otherAddress, .outdated, .logDamaged, .diskReadOnly, .diskUnwritable, .diskHung,
-            .diskFull, .storeStalled, .narrowPath, .slowRoundTrip, .noLease,
+            .diskFull, .storeStalled, .narrowPath, .slowRoundTrip, .noLease, .stateMachineBlocked,
             .cleanupFailed, .noSuccessor, .standbysFail, .standbysWarming, .replyShortened:
             (.fault, true)
         // A restart makes none of these worse, and is how a new command or address is rolled out.
-        case .filesRewritten, .storeFull, .commandMissing, .addressesDiffer, .ungatedUnit:
+        case .filesRewritten, .storeFull, .commandMissing, .addressesDiffer, .ungatedUnit,
+            .snapshotFails:
             (.fault, false)
-        case .membersChanging, .unchecked, .successorsDrained, .noSpare, .paused: (.warning, true)
+        case .membersChanging, .unchecked, .successorsDrained, .noSpare, .paused,
+            .stateMachineWarming:
+            (.warning, true)
         case .tooFar, .pathCut, .clusterExists, .memberHeard, .waitsToJoin, .needsRestart,
             .otherLayout, .checkFails,
             .noVote, .catchingUp, .networkUnfit, .cannotStart, .failedBefore, .interrupted,

@@ -21,7 +21,9 @@ extension Finding.Code {
 
     /// For a consequence, the causes that explain it if they are about all of its peers.
     static let causesOnPeer: [Self: [Self]] = [
-        .serviceNotRunning: [.noLease, .cleanupFailed, .paused],
+        .serviceNotRunning: [
+            .noLease, .cleanupFailed, .paused, .stateMachineBlocked, .stateMachineWarming,
+        ],
         .unchecked: [.paused],
         .unreachable: [.noMajority],
         .replyShortened: [.narrowPath],
@@ -37,7 +39,7 @@ extension Finding.Code {
         .drained: [.noEligiblePeer, .successorsDrained],
         .notReady: ofDisk + [
             .outdated, .tooFar, .pathCut, .noVote, .catchingUp, .leaderWarming, .standbysFail,
-            .standbysWarming,
+            .standbysWarming, .stateMachineBlocked, .stateMachineWarming,
         ],
     ]
 }

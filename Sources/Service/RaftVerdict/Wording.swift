@@ -156,6 +156,15 @@ extension Verdict {
         case .standbysFail:
             ("no standby is ready to take over, because it keeps failing on \(names)", log)
         case .standbysWarming: ("no standby is ready to take over", "wait")
+        case .stateMachineBlocked:
+            (
+                "the state machine on \(names) is blocked in a read, a command or a snapshot",
+                "if that lasts, restart the program there"
+            )
+        case .stateMachineWarming:
+            ("the state machine on \(names) is warming, with commands left to apply", "wait")
+        case .snapshotFails:
+            ("the log of \(names) keeps growing", "find out why snapshot() is empty or over 64 MiB")
         case .replyShortened:
             ("the state of \(names) is too long for a reply, so a part is unknown", log)
         case .pathCut:

@@ -1,4 +1,5 @@
 import FoundationEssentials
+import Raft
 import RaftPeer
 import RaftTesting
 import Testing
@@ -21,9 +22,10 @@ struct Jobs: StateMachine, Codable {
         self = saved
     }
     mutating func apply(_ bytes: [UInt8], at position: LogPosition) -> [UInt8] {
-        guard let command = try? JSONDecoder().decode(Command.self, from: Data(bytes)),
-            command.number > lastNumbers[command.client, default: 0]
-        else { return [] }
+        guard let command = try? JSONDecoder().decode(Command.self, from: Data(bytes)) else {
+            fatalError("cannot read the command at index \(position.index)")
+        }
+        guard command.number > lastNumbers[command.client, default: 0] else { return [] }
         lastNumbers[command.client] = command.number
         queue.append(command.job)
         return []
@@ -45,6 +47,14 @@ struct PageTests {
         )
         let example = try #require(page.firstMatch(of: /(?s)\n(struct Jobs.*?)```/)).1
         #expect(try String(contentsOfFile: #filePath, encoding: .utf8).contains(example))
+    }
+
+    @Test("a command that cannot be read ends the process, and is not skipped")
+    func unreadable() async {
+        await #expect(processExitsWith: .failure) {
+            var jobs = Jobs()
+            _ = jobs.apply(Array(#"{"client": "a", "number": 1}"#.utf8), at: .zero)
+        }
     }
 
     @Test("a retried command is applied once, and a snapshot remembers that")

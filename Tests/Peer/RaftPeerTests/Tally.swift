@@ -25,16 +25,24 @@ struct Tally: StateMachine {
     /// With this first byte, snapshots become too large to send.
     static let swell: UInt8 = 251
 
+    /// Whether snapshots are empty, as after an error of an encoder.
+    var cannotEncode = false
+
+    /// This first byte turns ``cannotEncode`` on or off.
+    static let spoil: UInt8 = 252
+
     mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
         if let pause { Poll.pause(for: pause) }
         applying?.pass()
         index = position.index
+        if command.first == Self.spoil { cannotEncode.toggle() }
         if command.first == Self.swell { padding = 1 << 26 } else { sum += Int(command.first ?? 0) }
         return Array("\(sum)".utf8)
     }
 
     func snapshot() -> [UInt8] {
         saving?.pass()
+        if cannotEncode { return [] }
         return Array("\(sum)".utf8) + [UInt8](repeating: 0, count: padding)
     }
 }

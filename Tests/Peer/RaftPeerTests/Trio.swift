@@ -3,6 +3,7 @@ import RaftClient
 import RaftPOSIX
 import RaftPeer
 import RaftTesting
+import RaftVerdict
 import RaftWire
 import Testing
 
@@ -14,6 +15,9 @@ final class Trio {
 
     /// The state machines with which the peers were started.
     private(set) var machines: [NodeID: Tally] = [:]
+
+    /// The work of peers that are started from now on, for `run(leading:)`.
+    var work: (@Sendable (NodeID, Term) async throws -> Void)?
 
     /// The log lines of all peers.
     let lines = Locked([String]())
@@ -33,9 +37,11 @@ final class Trio {
     static func running(
         count: Int = 3, keys: [String] = [], timing: Timing = Timing(),
         machine: @autoclosure () -> Tally = Tally(),
+        leading work: (@Sendable (NodeID, Term) async throws -> Void)? = nil,
         _ test: (Trio) async throws -> Void
     ) async throws {
         let trio = try Trio(count: count, keys: keys, timing: timing)
+        trio.work = work
         for id in trio.cluster.ids { try trio.start(id, machine()) }
         do {
             try await trio.awaitAgreement()
@@ -59,7 +65,10 @@ final class Trio {
         let peer = try make(machine, id)
         machines[id] = machine
         peers[id] = peer
-        runs[id] = Task { try await peer.run() }
+        runs[id] = Task { [work] in
+            guard let work else { return try await peer.run() }
+            try await peer.run(leading: { try await work(id, $0) })
+        }
         return peer
     }
 
@@ -138,6 +147,16 @@ extension Trio {
     func members(of id: NodeID) throws -> [NodeID]? {
         let client = try ClusterClient(cluster.configuration)
         return try client.view(until: .now + .seconds(1)).report(of: id)?.members
+    }
+
+    /// What `raftctl check` would say.
+    func verdict() throws -> Verdict {
+        try ClusterClient(cluster.configuration).view(until: .now + .seconds(1)).verdict
+    }
+
+    /// Waits for a finding with this code, and returns it.
+    func finding(_ code: Finding.Code) async throws -> Finding {
+        try await eventually(code.rawValue) { try verdict().findings.first { $0.code == code } }
     }
 
     /// Whether a running peer has a record of the members.

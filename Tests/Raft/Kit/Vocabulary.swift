@@ -1,11 +1,6 @@
 public import Raft
 
 /// So that tests can write a peer as its number.
-extension NodeID: ExpressibleByIntegerLiteral {
-    /// Creates the id with this number.
-    public init(integerLiteral number: UInt64) { self.init(number) }
-}
-
 /// So that tests can write a term as its number.
 extension Term: ExpressibleByIntegerLiteral {
     /// Creates the term with this number.

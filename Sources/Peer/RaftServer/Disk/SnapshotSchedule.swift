@@ -22,6 +22,9 @@ struct SnapshotSchedule: Hashable, Sendable {
     /// The size of the last snapshot if it was too large to send; otherwise 0.
     var oversize = 0
 
+    /// Whether the state machine could not restore its own last snapshot.
+    var isRefused = false
+
     /// The last entry of the trial that is being taken.
     private var trial: LogPosition?
 
@@ -117,8 +120,10 @@ extension RaftServer {
     }
 
     /// Replaces the log by a snapshot that was taken, unless it was a trial that failed, or a
-    /// follower that needs it could never receive it.
-    mutating func take(_ snapshot: Snapshot, _ turn: inout Turn) {
+    /// peer that needs it could never receive or restore it.
+    mutating func take(_ snapshot: Snapshot, isRefused: Bool = false, _ turn: inout Turn) {
+        snapshots.isRefused = isRefused
+        if isRefused { turn.note(.snapshotEmpty) }
         if replica?.queue?.endSnapshot(with: snapshot.data) == .wholeState { return }
         if var cursor = replica?.cursor {
             let isKept = snapshots.keeps(snapshot, of: &cursor, before: node.log, at: turn.now)
@@ -128,6 +133,6 @@ extension RaftServer {
         let bytes = snapshot.data.count
         snapshots.oversize = bytes > Limits.snapshotBytes ? bytes : 0
         guard !isSnapshotTooLarge else { return turn.note(.snapshotTooLarge(bytes)) }
-        step(.snapshotTaken(snapshot), &turn)
+        if !isRefused { step(.snapshotTaken(snapshot), &turn) }
     }
 }

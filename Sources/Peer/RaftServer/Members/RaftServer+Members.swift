@@ -85,7 +85,7 @@ extension RaftServer {
     private mutating func skipAhead(_ turn: inout Turn) -> Bool {
         step(.commitWholeLog, &turn)
         guard let data = wholeState(&turn) else { return !isDetached }
-        guard data.count <= Limits.snapshotBytes else { return true }
+        guard data.count <= Limits.snapshotBytes, !snapshots.isRefused else { return true }
         let index = LogIndex(node.log.last.index.number + Self.indexJump)
         let last = LogPosition(term: node.durable.term, index: index)
         step(.skipAhead(Snapshot(last: last, data: data)), &turn)

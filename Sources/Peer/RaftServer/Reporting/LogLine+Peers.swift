@@ -149,9 +149,9 @@ extension LogLine {
             "hands over to peer \(successor): \(reason) on this machine")
     }
 
-    static func warmingHandOver(to successor: NodeID) -> LogLine {
+    static func warmingHandOver(to successor: NodeID, of part: String) -> LogLine {
         LogLine(
             .info, "warmingHandOver", [.other(successor)],
-            "hands over to peer \(successor): that peer's standby is ready, and this one's is not")
+            "hands over to peer \(successor): that peer's \(part) is ready, and this one's is not")
     }
 }

@@ -139,13 +139,6 @@ extension LogLine {
                 + "shrink the state to at most \(Limits.snapshotBytes) bytes")
     }
 
-    static var workLingers: LogLine {
-        LogLine(
-            .error, "workLingers", [],
-            "the work of RaftPeer's lead has ignored its cancellation for 10 s; hands over as "
-                + "after a death")
-    }
-
     static func repaired(_ sentence: String) -> Self { Self(.warning, "repaired", [], sentence) }
 
     static func configurationRead(_ change: ConfigurationChange) -> LogLine {

@@ -10,6 +10,14 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         case read(ticket: UInt64)
         /// A ``DetachedMachine`` has come to this ``MachineJob/report(_:)``.
         case reached(MachineProgress)
+        /// A sample of its thread, several times a second; `nil` if it is idle.
+        case sampled(MachineActivity?)
+        /// It has taken this snapshot, and cannot restore it.
+        case snapshotRefused(Snapshot)
+        /// The work should run in each leadership, and tells of its ends with ``workFinished(error:)``.
+        case workExpected
+        /// The work has returned or thrown before it saw a cancellation.
+        case workFinished(error: String?)
         /// Work waits for the lease, until ``LeaseOrder/start(_:cancelAt:)``.
         case workWaits
         /// The work has returned, or no longer waits.
@@ -45,6 +53,8 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
 
     package var peer: RaftServer<Machine>
     private var work = LeaderWork()
+    private var attempts: WorkAttempts?
+    private var health = StateMachineHealth()
 
     package init(_ peer: RaftServer<Machine>) { self.peer = peer }
 
@@ -58,26 +68,47 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         var (turn, actions) = (peer.beginTurn(at: now, using: &generator), Actions())
         for input in inputs {
             take(input, &turn)
-            reportWork()
+            peer.work = work.state
             turn.input += 1
         }
+        reportWork(at: now)
         peer.plan(&turn)
-        if let order = work.follow(
-            peer.node, isWanted: peer.wantsWork, mayStart: peer.hasAllConfirmed, &turn)
-        {
+        let mayStart = peer.hasAllConfirmed && now >= attempts?.failures.pauseEnd ?? now
+        if let order = work.follow(peer.node, isWanted: peer.wantsWork, mayStart: mayStart, &turn) {
             actions.orders.append(order)
             if case .start(let term, _) = order { peer.noteWorkStarted(in: term, at: now) }
         }
-        reportWork()
+        attempts?.follow(work, peer.node, at: now)
+        reportWork(at: now)
         peer.finish(&turn, using: &generator)
         (actions.jobs, actions.answers) = (turn.machineJobs, turn.answers)
         actions.hasStopped = peer.hasLeft
         return turn.end(adding: actions)
     }
 
-    private mutating func reportWork() {
+    private mutating func reportWork(at now: Instant) {
         peer.work = work.state
-        peer.fitness = work.state == .stuck ? .unable(.stuck) : Fitness()
+        var fitness = Fitness(isWarming ? .warming : .cold, failure: attempts?.failures.last)
+        fitness.hasFailedLately = now < attempts?.failures.unpreferredUntil ?? now
+        peer.fitness = work.state == .stuck ? .unable(.stuck) : fitness
+    }
+
+    /// Whether the work would have to wait for the state machine.
+    ///
+    /// Once a leader has served, a slow state machine costs it no leadership.
+    private var isWarming: Bool {
+        let isSlow = health.isLagging || health.isBlocked
+        guard !peer.node.isLeader else { return isSlow && !peer.hasAllConfirmed && !peer.isSealed }
+        return isSlow || !peer.hasCaughtUp && peer.isDetached && peer.node.log.last != .zero
+    }
+
+    private mutating func finishWork(error: String?, _ turn: inout Turn) {
+        // A proposal can fail for a lost leadership before the cancellation reaches the work.
+        guard error == nil || work.runs(at: turn.now) && peer.wantsWork, peer.node.isLeader else {
+            return
+        }
+        attempts?.finish(in: peer.node.durable.term, error: error, &turn)
+        if error != nil { peer.resign() }
     }
 
     private mutating func take(_ input: Input, _ turn: inout Turn) {
@@ -86,6 +117,10 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         case .command(let command, let ticket): peer.propose(command, ticket: ticket, &turn)
         case .read(let ticket): peer.read(ticket: ticket, &turn)
         case .reached(let progress): peer.replica?.queue?.note(progress)
+        case .sampled(let activity): health.note(activity, committed: peer.node.commitIndex, &turn)
+        case .snapshotRefused(let snapshot): peer.take(snapshot, isRefused: true, &turn)
+        case .workExpected: attempts = WorkAttempts(at: turn.now)
+        case .workFinished(let error): finishWork(error: error, &turn)
         case .workWaits: work.wait()
         case .workEnded: work.end()
         case .stop: if !peer.isStopping { peer.leave(&turn) }
@@ -95,7 +130,13 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
     private mutating func answer(_ query: ClientQuery, _ turn: inout Turn) {
         switch query {
         case .state(let asksForLease, let client):
-            peer.reply(peer.state(at: turn.now), withLease: asksForLease, to: client, &turn)
+            var state = peer.state(at: turn.now)
+            state.command = attempts?.report(peer.fitness, at: turn.now)
+            state.stateMachine = health.isBlocked ? .blocked : isWarming ? .warming : nil
+            if peer.snapshots.isRefused || peer.isSnapshotTooLarge {
+                state.stateMachine = state.stateMachine ?? .snapshotFails
+            }
+            peer.reply(state, withLease: asksForLease, to: client, &turn)
         case .metrics(let line, let client):
             peer.reply(peer.prometheus(at: turn.now), afterLine: line, to: client, &turn)
         case .store(_, let client): peer.reply(.noStore, to: client, &turn)

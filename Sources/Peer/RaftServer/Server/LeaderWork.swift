@@ -42,6 +42,11 @@ struct LeaderWork: Hashable, Sendable {
         }
     }
 
+    /// Whether the work has started, and is not cancelled.
+    func runs(at now: Instant) -> Bool {
+        if case .running(_, let cancelAt) = phase { now < cancelAt } else { false }
+    }
+
     func deadline(of node: RaftNode) -> Instant? {
         switch phase {
         case .idle, .stuck: nil

@@ -29,7 +29,7 @@ package enum MachineJob: Hashable, Sendable {
 /// A place in the queue of a state machine.
 package struct MachineProgress: Hashable, Sendable {
     /// The last entry before this place.
-    var position = LogPosition.zero
+    package internal(set) var position = LogPosition.zero
 
     /// The size of all entries and snapshots before this place.
     var bytes = 0

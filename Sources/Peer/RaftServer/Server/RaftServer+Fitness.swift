@@ -67,7 +67,9 @@ extension RaftServer {
                 .map { ($0, .commandLacking(to: $0)) }
         case nil, .run, .start, .network, .drained:
             guard work == .ended else { return nil }
-            return node.warmSuccessor(at: now).map { ($0, .warmingHandOver(to: $0)) }
+            return node.warmSuccessor(at: now, orCold: isDetached).map {
+                ($0, .warmingHandOver(to: $0, of: isDetached ? "state machine" : "standby"))
+            }
         }
     }
 

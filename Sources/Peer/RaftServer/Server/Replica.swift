@@ -30,9 +30,12 @@ struct Replica: Hashable, Sendable {
 
     /// Whether a read that must see the entries up to this one may go ahead.
     ///
-    /// Under load, the backlog of a slow state machine is never empty.
+    /// Under load, the backlog of a slow state machine is never empty. No read is queued behind
+    /// the commands of earlier terms, where it would wait even after a hand-over.
     func serves(_ position: LogPosition) -> Bool {
-        isCurrent || queue != nil && restoring == nil && cursor.lastApplied >= position
+        guard let term = queue?.lastApplied.term else { return isCurrent }
+        return term == cursor.lastApplied.term
+            && (isCurrent || restoring == nil && cursor.lastApplied >= position)
     }
 
     /// When to go on applying; a queue goes on when its thread reports.

@@ -12,6 +12,10 @@ package struct StateReport: Hashable, Sendable {
         case leader
     }
 
+    package enum StateMachineFault: String, Hashable, Sendable {
+        case blocked, warming, snapshotFails
+    }
+
     /// The peer that answers.
     package var id: NodeID
 
@@ -126,6 +130,9 @@ package struct StateReport: Hashable, Sendable {
     /// The trouble with the peer's files; `nil` if there is none, and from an earlier version.
     package var diskFault: DiskFault?
 
+    /// The worst trouble with the state machine of a RaftPeer.
+    package var stateMachine: StateMachineFault?
+
     /// How far the peer is while it catches up with its leader; `nil` from an earlier version.
     package var catchUp: CatchUp?
 
@@ -202,6 +209,7 @@ extension StateReport: Report {
         isDiskFull = try fields.flagIfPresent("diskFull")
         isDiskHung = try fields.flagIfPresent("diskHung")
         diskFault = try fields.textIfPresent("diskFault").flatMap(DiskFault.init)
+        stateMachine = try fields.textIfPresent("stateMachine").flatMap(StateMachineFault.init)
         let priority: UInt64? = try fields.numberIfPresent("priority")
         self.priority = priority.map { Int(clamping: $0) }
         awaitedPeers = try fields.numbers("awaitedPeers")
@@ -260,6 +268,7 @@ extension StateReport: Report {
         fields.writeIfSet(isDiskFull, "diskFull")
         fields.writeIfSet(isDiskHung, "diskHung")
         fields.writeIfPresent(diskFault?.rawValue, "diskFault")
+        fields.writeIfPresent(stateMachine?.rawValue, "stateMachine")
         try fields.writeIfPresent(priority.map { UInt64($0) }, "priority")
         fields.writeIfPresent(version, "version")
         if let command { try fields.write(command, "command") }

@@ -167,7 +167,9 @@ extension CommandContext {
             let view = try client.examine(until: .now + timeout / 4) { $0.pathFindings.isEmpty }
                 .view
             guard let found = view.obstacle(toDraining: ids) else { return }
-            guard found.code == .standbysWarming, .now < patience.deadline else {
+            guard [.standbysWarming, .stateMachineWarming].contains(found.code),
+                .now < patience.deadline
+            else {
                 throw CommandError("nothing was drained, because \(view.verdict.text(of: found))")
             }
             Poll.pause(for: .milliseconds(100))

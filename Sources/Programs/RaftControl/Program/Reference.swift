@@ -54,6 +54,8 @@ extension Raftctl {
               true, or missing
             diskFault
               readOnly, unwritable, rewritten or damaged, or missing
+            stateMachine
+              only from the library RaftPeer: blocked, warming or snapshotFails, or missing
             catchUp
               only while the peer is far behind: the entries that it lacks, or received of the
               bytes of a snapshot

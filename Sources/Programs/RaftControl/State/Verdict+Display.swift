@@ -76,6 +76,7 @@ extension Verdict {
         .diskUnwritable: "cannot write", .diskHung: "disk hung", .diskFull: "disk full",
         .filesRewritten: "files rewritten", .tooFar: "too far", .noVote: "no vote yet",
         .catchingUp: "catching up", .drained: "drained", .paused: "paused",
+        .stateMachineBlocked: "blocked", .stateMachineWarming: "warming",
     ]
 
     private static let failures: [Finding.Code: String] = [

@@ -23,7 +23,7 @@ extension ClusterView {
         }
         let doubts: [Finding.Code] = [
             .leaderLacksCommand, .serviceFails, .leaderWarming, .serviceNotRunning, .unchecked,
-            .replyShortened,
+            .replyShortened, .stateMachineBlocked, .stateMachineWarming,
         ]
         if let doubt = verdict.first(of: doubts, about: leader.id) {
             return verdict.sentence(for: doubt).cause

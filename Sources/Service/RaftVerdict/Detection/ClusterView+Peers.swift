@@ -67,9 +67,9 @@ extension ClusterView {
         if let cut = cutPath(afterLossOf: ids(where: \.isLeader)), cut.peers.contains(peer.id) {
             return "its path to another follower is cut"
         }
-        guard let own = peer.report, own.wouldLead, let command = own.command,
-            command.waiting == .warming
-        else { return nil }
+        guard let own = peer.report, own.wouldLead else { return nil }
+        if own.isSlow { return "its state machine is behind" }
+        guard let command = own.command, command.waiting == .warming else { return nil }
         return command.reason == nil ? "its standby is warming" : "its standby keeps failing"
     }
 

@@ -19,7 +19,7 @@ extension ClusterView {
                 guard peer.id != leader, !peer.isUnfit, !peer.failsCheck else { return nil }
                 return peer.command?.obstacleToStart
             },
-            failedFollowers,
+            failedFollowers, stateMachineFindings,
             find(
                 .interrupted,
                 by: { $0.command?.interruptions.map { $0 == 1 ? "once" : "\($0) times" } }),
@@ -58,6 +58,19 @@ extension ClusterView {
             guard peer.id != leaderReport?.id, let command = peer.command else { return false }
             return command.hasFailed && (!hasOther || command.since < .seconds(3_600))
         }
+    }
+
+    private var stateMachineFindings: [Finding] {
+        let warming = find(.stateMachineWarming) { $0.stateMachine == .warming && $0.wouldLead }
+        let slow = find(.stateMachineBlocked) { $0.stateMachine == .blocked } + warming
+        return find(.snapshotFails) { $0.stateMachine == .snapshotFails }
+            + slow.map {
+                var finding = $0.asFault(if: successors.allSatisfy(\.isSlow))
+                if leaderReport.map({ finding.peers.contains($0.id) }) == true {
+                    finding.severity = .outage
+                }
+                return finding
+            }
     }
 
     private var onLeader: [Finding] {
@@ -109,6 +122,9 @@ extension ClusterView {
         if !spares.isEmpty, spares.allSatisfy(\.failsCheck) {
             return Finding(.checkFails, spares.map(\.id))
         }
+        if !spares.isEmpty, spares.allSatisfy(\.isSlow) {
+            return Finding(.stateMachineWarming, spares.map(\.id))
+        }
         // The leader hands over even to a follower that is catching up, if there is no other.
         return drained.withoutSuccessor.first
             ?? drained.changingReports { $0.catchUp = nil }.withoutSuccessor.first
@@ -120,6 +136,8 @@ extension StateReport {
     fileprivate var lacksCommand: Bool { !isShortened && command == nil && version != nil }
 
     fileprivate var failsCheck: Bool { command?.failing == .check }
+
+    var isSlow: Bool { stateMachine == .warming || stateMachine == .blocked }
 
     var isUnfit: Bool { command?.isUnfit == true }
 }

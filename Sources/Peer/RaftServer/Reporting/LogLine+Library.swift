@@ -1,0 +1,36 @@
+internal import Raft
+
+// The work and the state machine of a RaftPeer.
+extension LogLine {
+    static var workLingers: LogLine {
+        LogLine(
+            .error, "workLingers", [],
+            "the work of RaftPeer's lead has ignored its cancellation for 10 s; hands over as "
+                + "after a death")
+    }
+
+    static func workFailed(_ error: String, in term: Term, pause: Duration) -> LogLine {
+        LogLine(
+            .error, "workFailed", [.term(term), .detail(error)],
+            "the work has failed in term \(term): \(error); hands over, or tries again in \(pause.milliseconds) ms"
+        )
+    }
+
+    static var stateMachineBlocked: LogLine {
+        LogLine(
+            .error, "stateMachineBlocked", [],
+            "the state machine is blocked: a read, apply or a snapshot has not returned for 10 s, "
+                + "and all commands and reads on this peer wait")
+    }
+
+    static var stateMachineResumed: LogLine {
+        LogLine(.info, "stateMachineResumed", [], "the state machine is no longer blocked")
+    }
+
+    static var snapshotEmpty: LogLine {
+        LogLine(
+            .error, "snapshotEmpty", [],
+            "snapshot() has returned no bytes, and init?(snapshot:) refuses an empty snapshot, so "
+                + "the log keeps growing; find the value that cannot be encoded")
+    }
+}
