@@ -85,6 +85,9 @@ struct DetachedMachineTests {
         peer.work {
             $0 == .apply([UInt8](repeating: 0, count: (1 << 16) - 25), at: position(5, term: 4))
         }
+        // Until the earlier terms are applied, a hand-over can still refuse the read.
+        #expect(!peer.answers.contains { $0.outcome == .readable })
+        peer.work { if case .apply(let command, _) = $0 { command[0] == 1 } else { false } }
         #expect(peer.answers.filter { $0.outcome == .readable }.count == 1)
         #expect(peer.server.peer.replica?.isCurrent == false)
     }
