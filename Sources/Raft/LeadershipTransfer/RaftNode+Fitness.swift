@@ -8,13 +8,13 @@ extension RaftNode {
     /// The ready follower that should take over, if this peer leads and is warming.
     ///
     /// After a hand-over, the new leader waits first, so that the leadership does not go round
-    /// while the service fails everywhere.
+    /// while the service fails everywhere. Peers of the library are never more than cold.
     package func warmSuccessor(at now: Instant, orCold: Bool = false) -> NodeID? {
         guard fitness.readiness == .warming, let leader = role.leader,
             leader.cause != .leadershipTransfer || now >= leader.since + Self.warmingPause
         else { return nil }
         return fittestSuccessor(at: now) {
-            $1.readiness == .ready || orCold && $1.rank == .sound(.cold)
+            $1.readiness == .ready || orCold && $1.readiness == .cold
         }
     }
 

@@ -35,6 +35,28 @@ struct ElectionTests {
         }
     }
 
+    @Test(
+        "a peer whose state machine is behind gives the work back to peers on which it has failed")
+    func comesBack() async throws {
+        let (failed, isArmed, hasRun) = (Locked(Set<NodeID>()), Locked(false), Locked(false))
+        let work: @Sendable (NodeID, Term) async throws -> Void = { id, _ in
+            try await waitUntil("a slow peer") { isArmed.withLock { $0 } }
+            if failed.withLock({ $0.insert(id).inserted }) { throw NoDatabase() }
+            hasRun.withLock { $0 = true }
+        }
+        try await Trio.running(
+            timing: Trio.patient, machine: Tally(applying: Gate()), leading: work
+        ) { trio in
+            let (leader, peer) = try await trio.leader()
+            let slow = trio.cluster.ids.first { $0 != leader }
+            for (id, machine) in trio.machines where id != slow { machine.applying?.open() }
+            try await peer.propose([1])
+            isArmed.withLock { $0 = true }
+            try await waitUntil("the work") { hasRun.withLock { $0 } }
+            #expect(failed.withLock { $0.count } == 2)
+        }
+    }
+
     @Test("without a successor, work that throws is tried again after growing pauses")
     func pauses() async throws {
         let starts = Locked([Instant]())
