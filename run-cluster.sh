@@ -381,9 +381,12 @@ await_agreement() {
     done
 }
 
-# Waits until the leader has started the service, if there is one; exits if it cannot be started.
+# Waits until the leader has started the service, or without one holds the lease; exits if it cannot be started.
 await_service() {
-    ((${#service[@]} > 0)) || return 0
+    if ((${#service[@]} == 0)); then
+        ctl --timeout 5000 wait --here "$leader" >/dev/null || true
+        return
+    fi
     local patience=250 report
     while true; do
         report=$(ctl state --json || true)

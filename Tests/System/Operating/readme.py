@@ -83,6 +83,12 @@ def a_cluster_grows_and_shrinks_under_its_service(clone):
     check((clone.directory / "starts").read_text() == "\n", "the service was started once")
 
 
+def a_second_start_shows_a_leader_with_its_lease(clone):
+    clone.paste("./run-cluster.sh; kill -9 $(for id in 1 2 3; do ./run-cluster.sh pid $id; done); ./run-cluster.sh stop")
+    output = clone.paste("./run-cluster.sh")
+    check(" held" in output and "does not hold the lease" not in output, output)
+
+
 def a_service_that_cannot_start_leaves_no_cluster(clone):
     output = clone.paste("./run-cluster.sh -- no-such-program", status=69)
     check(output.startswith("run-cluster.sh: cannot start no-such-program: "), output)
@@ -115,7 +121,7 @@ def main():
     for test in (the_readme_shows_what_its_commands_print, a_restarted_peer_runs_the_same_service_in_the_same_directory,
                  a_cluster_grows_and_shrinks_under_its_service, a_service_that_cannot_start_leaves_no_cluster,
                  wrong_usage_starts_nothing, the_compiler_is_heard_only_if_the_build_fails,
-                 the_demo_shows_the_service_move):
+                 a_second_start_shows_a_leader_with_its_lease, the_demo_shows_the_service_move):
         with tempfile.TemporaryDirectory() as directory:
             clone = Clone(directory, sys.argv[1:3])
             try:
