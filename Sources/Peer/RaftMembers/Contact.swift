@@ -113,7 +113,10 @@ extension RaftNode {
     /// The silence after which a new peer's probation begins again.
     ///
     /// A long election timeout exceeds the whole probation, so a dead peer would pass it.
-    var shortestBreak: Duration { min(patience, timing.heartbeatInterval * 6) }
+    var shortestBreak: Duration {
+        // Every datagram needs this, and the multiplication of `Duration` is slow.
+        min(patience, Duration(attoseconds: timing.heartbeatInterval.attoseconds * 6))
+    }
 }
 
 extension Message {

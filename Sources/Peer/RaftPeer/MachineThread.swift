@@ -102,7 +102,8 @@ final class MachineThread: Sendable {
             activity.call += 1
             let (reader, job, isReleased) = state.withLock { state in
                 if state.jobs.isEmpty { readersAhead = .zero }
-                let reader = readersAhead < .milliseconds(10) ? state.localReaders.popFirst() : nil
+                let mayRead = !state.localReaders.isEmpty && readersAhead < .milliseconds(10)
+                let reader = mayRead ? state.localReaders.popFirst() : nil
                 let job = reader == nil ? state.jobs.popFirst() : nil
                 state.localReaders.releaseRemoved()
                 state.jobs.releaseRemoved()

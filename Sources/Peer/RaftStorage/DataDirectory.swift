@@ -19,7 +19,9 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     package var logBytes: Int { logFile?.batchBytes ?? 0 }
 
     /// The size of the file `log` with its spare room, in bytes.
-    package var logCapacity: Int { logFile?.capacity ?? 0 }
+    package var logCapacity: Int {
+        @_specialize(where Files == LocalFiles) get { logFile?.capacity ?? 0 }
+    }
 
     package var log: Log { logFile?.log ?? Log() }
 
@@ -108,6 +110,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     ///
     /// - Throws: ``StorageError``, and the same error on every later call, unless ``isFull`` or there
     /// is an ``obstacle``. Only opening the directory again shows what is on the disk.
+    @_specialize(where Files == LocalFiles)
     package mutating func save(_ durableChange: DurableChange) throws(StorageError) {
         if let failure { throw failure }
         isFull = false

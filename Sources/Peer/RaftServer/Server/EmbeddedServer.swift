@@ -58,14 +58,25 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
 
     package init(_ peer: RaftServer<Machine>) { self.peer = peer }
 
-    package var deadline: Instant { peer.deadline.orEarlier(work.deadline(of: peer.node)) }
+    package var deadline: Instant {
+        @_specialize(where Machine == DetachedMachine)
+        get { peer.deadline.orEarlier(work.deadline(of: peer.node)) }
+    }
 
     package static func input(_ input: ServerInput) -> Input { .peer(input) }
 
     package mutating func handle(
         _ inputs: [Input], at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> ServerOutput<Actions> {
-        var (turn, actions) = (peer.beginTurn(at: now, using: &generator), Actions())
+        var turn = peer.beginTurn(at: now, using: &generator)
+        let order = begin(with: inputs, &turn)
+        peer.finish(&turn, using: &generator)
+        return end(&turn, with: order)
+    }
+
+    @_specialize(where Machine == DetachedMachine)
+    private mutating func begin(with inputs: [Input], _ turn: inout Turn) -> LeaseOrder? {
+        let now = turn.now
         for input in inputs {
             take(input, &turn)
             peer.work = work.state
@@ -74,13 +85,17 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         reportWork(at: now)
         peer.plan(&turn)
         let mayStart = peer.hasAllConfirmed && now >= attempts?.failures.pauseEnd ?? now
-        if let order = work.follow(peer.node, isWanted: peer.wantsWork, mayStart: mayStart, &turn) {
-            actions.orders.append(order)
-            if case .start(let term, _) = order { peer.noteWorkStarted(in: term, at: now) }
-        }
+        let order = work.follow(peer.node, isWanted: peer.wantsWork, mayStart: mayStart, &turn)
+        if case .start(let term, _) = order { peer.noteWorkStarted(in: term, at: now) }
         attempts?.follow(work, peer.node, at: now)
         reportWork(at: now)
-        peer.finish(&turn, using: &generator)
+        return order
+    }
+
+    @_specialize(where Machine == DetachedMachine)
+    private func end(_ turn: inout Turn, with order: LeaseOrder?) -> ServerOutput<Actions> {
+        var actions = Actions()
+        if let order { actions.orders = [order] }
         (actions.jobs, actions.answers) = (turn.machineJobs, turn.answers)
         actions.hasStopped = peer.hasLeft
         return turn.end(adding: actions)

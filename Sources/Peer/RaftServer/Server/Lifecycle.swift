@@ -91,7 +91,9 @@ extension RaftServer {
     }
 
     private func preferredSuccession(at now: Instant) -> Succession? {
-        node.preferredSuccession(at: now, isPreempting: settings.isPreempting && !isPaused)
+        // As an argument, this would copy the node in every turn.
+        let isPreempting = settings.isPreempting && !isPaused
+        return node.preferredSuccession(at: now, isPreempting: isPreempting)
     }
 
     package func canHandOver(at now: Instant) -> Bool {

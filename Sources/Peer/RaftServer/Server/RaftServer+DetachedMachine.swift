@@ -94,7 +94,7 @@ extension ArraySlice {
     /// Frees the elements that were removed from the front, once they are the greater part.
     ///
     /// A slice keeps them alive until it has to grow.
-    package mutating func releaseRemoved() {
+    @inlinable package mutating func releaseRemoved() {
         if startIndex > count { self = isEmpty ? [] : Array(self)[...] }
     }
 }
