@@ -46,6 +46,7 @@ extension Peer {
         log: (@Sendable (String) -> Void)? = nil
     ) throws {
         guard !dataDirectory.isEmpty else { throw refusal("dataDirectory", "a path", "nothing") }
+        guard !keys.contains("") else { throw refusal("keys", "a key", "an empty string") }
         guard .milliseconds(200) ... .milliseconds(3_333) ~= electionTimeout else {
             throw refusal("electionTimeout", "200 ms to 3,333 ms", "\(electionTimeout)")
         }

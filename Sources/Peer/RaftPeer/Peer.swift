@@ -62,7 +62,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
         self.log = log
         readFiles = {
             let file = try ClusterConfiguration.load(configuration)
-            let keys = try keyFile.map { try KeyFile.load($0) }
+            let keys = try PeerFiles.keys(in: keyFile)
             return ReloadedFiles(
                 configuration: file, change: cluster.change(to: file, for: id), keys: keys)
         }

@@ -158,6 +158,7 @@ struct ElectionTests {
         for keys in [[""], [Self.key + "0"], Array(repeating: Self.key, count: 5)] {
             #expect(blamed(keys: keys) == "keys")
         }
+        #expect(blamed(keys: ["", Self.key]) == "keys")
         for timeout in [Duration.milliseconds(199), .seconds(4), .seconds(Int64.min)] {
             #expect(blamed(timeout: timeout) == "electionTimeout")
         }
