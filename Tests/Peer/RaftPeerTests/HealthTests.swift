@@ -43,8 +43,10 @@ struct HealthTests {
             try await gate.waitForArrivals(11)
             let finding = try await trio.finding(.stateMachineWarming)
             #expect(finding.peers.contains(others[0]) && finding.holdsRollout)
+            let term = await peer.status.term
             try await trio.stop(leader)
             #expect(try await trio.leader().id == others[1])
+            #expect(await trio.peers[others[1]]?.status.term.number == term.number + 1)
             try trio.start(leader)
             gate.open()
             try await waitUntil("readiness") { try trio.verdict().isReady }

@@ -174,6 +174,24 @@ struct DetachedMachineTests {
             ])
     }
 
+    @Test("a follower is warming while it applies commands a second late, but not while it is busy")
+    func lag() {
+        var peer = DetachedRig()
+        peer.follow(DetachedRig.entries(1...1, term: 5), commit: 1)
+        peer.work()
+        // One command is committed every 500 ms, from index 2 on.
+        let applied: [UInt64] = [1, 2, 3, 4, 4, 4, 5, 8, 9, 11]
+        let warming = zip(UInt64(2)..., applied).compactMap { committed, applied in
+            peer.now = peer.now + .milliseconds(500)
+            peer.follow(DetachedRig.entries(committed...committed, term: 5), commit: committed)
+            var activity = MachineActivity()
+            (activity.call, activity.lastApplied) = (Int(applied), LogIndex(applied))
+            peer.take(.sampled(activity))
+            return peer.node.fitness.readiness == .warming ? committed : nil
+        }
+        #expect(warming == [7, 8])
+    }
+
     @Test("a recovering leader appends nothing and starts no work until it has skipped ahead")
     func recovery() {
         var settings = settings(alone: true)
