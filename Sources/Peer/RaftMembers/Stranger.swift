@@ -17,7 +17,9 @@ package struct Stranger: Hashable, Sendable {
             case .elder:
                 "to join it, give its peers this cluster.json, and restart them if keys or timing "
                     + "differ; otherwise stop that machine, or rename this cluster"
-            case .member: "stop that machine, or give the member that address in cluster.json"
+            case .member:
+                "if keys or timing differ, make them equal; otherwise stop that machine, or give "
+                    + "the member that address in cluster.json"
             case .foreign:
                 "the service may run twice, with two stores: stop the peers of the unwanted "
                     + "history, or rename their cluster"

@@ -17,7 +17,7 @@ extension Verdict {
         let (ids, detail) = (finding.peers, finding.detail.printable)
         let names = view.machines.names(ids)
         let (are, have, s) = ids.count == 1 ? ("is", "has", "s") : ("are", "have", "")
-        let (log, dmesg) = ("see the log of raftd there", "see dmesg there")
+        let (log, dmesg) = ("see the log there", "see dmesg there")
         let sameCommand = "give raftd the same command there, or priority 0"
         let retry = "correct what the log there names, then try it with raftctl transfer"
         let spread =
@@ -48,7 +48,7 @@ extension Verdict {
         case .nothingToJoin:
             (
                 "no peer that answers has a cluster to join, and \(key) forbids \(names) to found one",
-                "start a member, or if all disks are new, remove the key for one start"
+                "start a member, or if all disks are new, set it to true for one start"
             )
         case .disksMissing:
             (
@@ -159,7 +159,7 @@ extension Verdict {
         case .stateMachineBlocked:
             (
                 "the state machine on \(names) is blocked in a read, a command or a snapshot",
-                "if that lasts, restart the program there"
+                "if that lasts, kill the program there, and start it again"
             )
         case .stateMachineWarming:
             ("the state machine on \(names) is warming, with commands left to apply", "wait")

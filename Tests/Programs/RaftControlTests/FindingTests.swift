@@ -303,7 +303,7 @@ struct FindingTests {
             }
         }
         let step =
-            hasRecord ? "gone for good, type raftctl recover" : "remove the key for one start"
+            hasRecord ? "gone for good, type raftctl recover" : "set it to true for one start"
         #expect(view.verdict.description.hasSuffix(step))
     }
 }

@@ -116,8 +116,8 @@ extension LogLine {
     static var awaitsCluster: LogLine {
         LogLine(
             .warning, "clusterAwaited", [],
-            "waits to join a cluster, and founds none, because bootstrap is false in cluster.json; "
-                + "start a member, or if no peer has data, remove that key for one start")
+            "waits to join a cluster, and founds none, because bootstrap is false; "
+                + "start a member, or if no peer has data, set it to true for one start")
     }
 
     static var awaitsRecover: LogLine {
