@@ -41,8 +41,7 @@ struct HealthTests {
             let gate = Gate(admitting: 10)
             try trio.start(others[0], Tally(applying: gate))
             try await gate.waitForArrivals(11)
-            let finding = try await trio.finding(.stateMachineWarming)
-            #expect(finding.peers.contains(others[0]) && finding.holdsRollout)
+            #expect(try await trio.warming(others[0]).holdsRollout)
             let term = await peer.status.term
             try await trio.stop(leader)
             #expect(try await trio.leader().id == others[1])
@@ -63,10 +62,7 @@ struct HealthTests {
             let slow = try await eventually("a leader") { try trio.verdict().view.leaderReport?.id }
             let peer = try #require(trio.peers[slow])
             async let sum = try? peer.read { $0.sum }
-            try await waitUntil("an outage") {
-                try trio.verdict().first(of: [.stateMachineWarming], about: slow)?.severity
-                    == .outage
-            }
+            try await waitUntil("an outage") { try await trio.warming(slow).severity == .outage }
             for (id, machine) in trio.machines where id != slow { machine.applying?.open() }
             #expect(await sum == nil)
             #expect(try await trio.leader().peer.read { $0.sum } == 100)

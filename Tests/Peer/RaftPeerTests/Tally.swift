@@ -66,6 +66,8 @@ final class Gate: Hashable, Sendable {
 
     func open() { state.withLock { $0.admitted = .max } }
 
+    func admitOne() { state.withLock { $0.admitted += 1 } }
+
     func shut() { state.withLock { $0.admitted = 0 } }
 
     func pass() {

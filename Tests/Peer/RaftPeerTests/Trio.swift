@@ -159,6 +159,20 @@ extension Trio {
         try await eventually(code.rawValue) { try verdict().findings.first { $0.code == code } }
     }
 
+    /// Waits for the finding that a peer behind a shut gate is warming.
+    ///
+    /// If other tests occupy all threads for 10 s, the peer is blocked until a command passes.
+    func warming(_ id: NodeID) async throws -> Finding {
+        try await eventually("a warming peer") {
+            let verdict = try verdict()
+            if verdict.first(of: [.stateMachineBlocked], about: id) != nil {
+                machines[id]?.applying?.admitOne()
+                try await Task.sleep(for: .milliseconds(300))
+            }
+            return verdict.first(of: [.stateMachineWarming], about: id)
+        }
+    }
+
     /// Whether a running peer has a record of the members.
     func hasRecord(_ id: NodeID) throws -> Bool {
         try ClusterClient(cluster.configuration).membersReports(until: .now + .seconds(1))
