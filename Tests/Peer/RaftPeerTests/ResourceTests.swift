@@ -10,22 +10,33 @@ import Testing
 struct ResourceTests {
     @Test("a peer waits while the application has used up the file descriptors")
     func descriptors() async {
-        await #expect(processExitsWith: .success) {
-            try await Trio.running(count: 1) { trio in
-                let peer = try await trio.leader().peer
-                // The first sleep of a process takes a descriptor.
-                try await Task.sleep(for: .milliseconds(1))
-                var limit = rlimit(rlim_cur: 256, rlim_max: 256)
-                #expect(unsafe setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0)
-                var taken: [CInt] = []
-                while case let descriptor = dup(2), descriptor >= 0 { taken.append(descriptor) }
-                try await peer.lead { _ in }
-                let proposals = Task { try await peer.propose(10, of: one(bytes: 150_000)) }
-                try await waitUntil("the log line") { trio.hasLogged("no file descriptor is free") }
-                for descriptor in taken { close(descriptor) }
-                #expect(try await proposals.value.count == 10)
-                #expect(try await peer.propose([1]) == Array("11".utf8))
+        await #expect(processExitsWith: .success) { try await Self.useUpDescriptors() }
+    }
+
+    /// Runs on the main actor, and does not sleep.
+    ///
+    /// Once a second, Dispatch opens a file if a job of the global executor waits, and crashes if it
+    /// cannot.
+    @MainActor private static func useUpDescriptors() async throws {
+        try await Trio.running(count: 1) { @MainActor trio in
+            let peer = try await trio.leader().peer
+            var limit = rlimit(rlim_cur: 256, rlim_max: 256)
+            #expect(unsafe setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0)
+            var taken: [CInt] = []
+            while case let descriptor = dup(2), descriptor >= 0 { taken.append(descriptor) }
+            try await peer.lead { _ in }
+            let proposals = (0..<10).map { _ in
+                Task.immediate { @MainActor in try await peer.propose(one(bytes: 150_000)) }
             }
+            let line = "no file descriptor is free"
+            let end = Instant.now + .seconds(100)
+            while !trio.hasLogged(line), .now < end {
+                Poll.pause(for: .milliseconds(5))
+            }
+            for descriptor in taken { close(descriptor) }
+            #expect(trio.hasLogged(line))
+            for proposal in proposals { _ = try await proposal.value }
+            #expect(try await peer.propose([1]) == Array("11".utf8))
         }
     }
 
