@@ -1,6 +1,5 @@
 public import Raft
 
-/// So that tests can write a peer as its number.
 /// So that tests can write a term as its number.
 extension Term: ExpressibleByIntegerLiteral {
     /// Creates the term with this number.
