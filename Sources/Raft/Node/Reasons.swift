@@ -132,7 +132,7 @@ public enum TransferRefusal: Hashable, Sendable, CustomStringConvertible {
 
 /// Why a peer stood for election, as in datagrams and in `raftctl --json`.
 public enum ElectionCause: String, Hashable, Sendable, CaseIterable, CustomStringConvertible {
-    /// The cluster is starting, or all others say that there is no leader.
+    /// The cluster is new, or this peer has restarted and all others are down or have no leader.
     case firstStart = "start"
     /// No leader was heard for an election timeout (§5.2).
     case timeout
@@ -148,7 +148,7 @@ public enum ElectionCause: String, Hashable, Sendable, CaseIterable, CustomStrin
     /// The text in logs.
     public var description: String {
         switch self {
-        case .firstStart: "the cluster is starting"
+        case .firstStart: "no peer knew a leader"
         case .timeout: "no leader was heard for an election timeout"
         case .silent: "the leader's heartbeat is late and probes go unanswered"
         case .refused: "the leader's process died"

@@ -41,7 +41,7 @@ struct LeaderTimelineTests {
         #expect(
             story == """
                 SINCE  TERM  LEADER    LED FOR  GAP BEFORE  WHY
-                100       1       1      4.9 s           -  the cluster is starting
+                100       1       1      4.9 s           -  no peer knew a leader
                 5061      2       2  1 min 5 s       61 ms  the leader's process died
                 """)
     }
@@ -52,7 +52,7 @@ struct LeaderTimelineTests {
         #expect(
             story == """
                 SINCE  TERM  LEADER  LED FOR  GAP BEFORE  WHY
-                100       1       1    4.9 s           -  the cluster is starting
+                100       1       1    4.9 s           -  no peer knew a leader
                 5000      -  nobody    2.5 s           -  no leader now
                 """)
     }

@@ -119,24 +119,24 @@ struct ExplorerBugTests {
         #expect(
             story(of: bug).joined(separator: "\n")
                 == """
-                peer 1's clock goes on: asks if it could win term 1, because the cluster is starting
+                peer 1's clock goes on: asks if it could win term 1, because no peer knew a leader
                 peer 2 gets peer 1's pre-vote request, term 1: sends peer 1 its grant of a \
                 pre-vote, term 0
-                peer 2's clock goes on: asks if it could win term 1, because the cluster is starting
+                peer 2's clock goes on: asks if it could win term 1, because no peer knew a leader
                 peer 1 gets peer 2's pre-vote request, term 1: sends peer 2 its grant of a \
                 pre-vote, term 0
                 peer 1 gets peer 2's grant of a pre-vote, term 0: stands for election in term 1, \
-                because the cluster is starting
+                because no peer knew a leader
                 peer 2 gets peer 1's grant of a pre-vote, term 0: stands for election in term 1, \
-                because the cluster is starting
+                because no peer knew a leader
                 peer 1 gets peer 2's vote request, term 1: refuses peer 2 its vote in term 1: it \
                 voted for peer 1
                 peer 2 gets peer 1's vote request, term 1: refuses peer 1 its vote in term 1: it \
                 voted for peer 2
                 peer 1 gets peer 2's refusal of a vote, term 1: leads term 1 with 2 of 2 votes, \
-                because the cluster is starting
+                because no peer knew a leader
                 peer 2 gets peer 1's refusal of a vote, term 1: leads term 1 with 2 of 2 votes, \
-                because the cluster is starting
+                because no peer knew a leader
                 peer 2 leads term 1, which peer 1 has led
                 """)
     }

@@ -87,7 +87,7 @@ extension RealProcesses {
             }
             let history = try ask("history")
             #expect(history.exit == .status(0), "\(history.error)")
-            #expect(history.output.contains("the cluster is starting"))
+            #expect(history.output.contains("no peer knew a leader"))
         }
 
         @Test("without a majority every command that needs a leader fails, and says why")

@@ -109,7 +109,7 @@ const REASONS = {
 
 /** Why an election was held, by the words that stand in datagrams and in `raftctl history`. */
 const CAUSES = {
-  start: { rule: "newCluster", what: "the cluster started" },
+  start: { rule: "newCluster", what: "no peer knew a leader" },
   timeout: { rule: "timeout", what: "no leader was heard for an election timeout" },
   silent: { rule: "silent", what: "the leader's heartbeat was late and probes went unanswered" },
   refused: { rule: "refusal", what: "the leader's process was gone" },
