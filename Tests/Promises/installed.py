@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Checks that machines keep working with what `raftctl init` and `join` of an earlier release wrote.
 
-usage: installed.py BIN                test these programs, or their Debian package, with the sample of 0.3.0
-       installed.py BIN NAME           test them with another sample
+usage: installed.py BIN                test these programs, or their Debian package, with all samples
+       installed.py BIN NAME           test them with one sample
        installed.py BIN NAME --record  record the sample of a release with its own programs
 
 The sample is NAME/installed.json: the files of two machines, and an invitation for the third. Its key protects nothing.
@@ -11,6 +11,7 @@ Skipped, with a message, if machines with a real systemd cannot be made.
 
 import base64
 import json
+import subprocess
 import sys
 from pathlib import Path
 
@@ -27,7 +28,7 @@ DATA = "/var/lib/raft/web"
 class Site:
     """Three machines with the package and a unit."""
 
-    def __init__(self, place, package, name="3e700fd2", *_):
+    def __init__(self, place, package, name, *_):
         self.manual, self.path = Manual(lambda *_: False), HERE / name / "installed.json"
         self.hosts = [Host(place, number) for number in (1, 2, 3)]
         for host in self.hosts:
@@ -98,6 +99,10 @@ def its_unit_and_address_move(site):
     first.type("systemctl start app; systemctl is-active app", status=3)
 
 
+def its_gates_pass_the_check(site):
+    wait(lambda: site.hosts[0].enter("raftctl", "check").returncode == 0, "check passes", 30)
+
+
 def a_new_invitation_keeps_its_file_and_needs_no_restart(site):
     second = site.hosts[1]
     before = second.read("/etc/raft/web.json")
@@ -145,8 +150,21 @@ def it_shrinks_and_is_undone(site):
 
 
 STEPS = [its_machines_start_with_their_store, its_invitation_is_accepted, its_unit_and_address_move,
-         a_new_invitation_keeps_its_file_and_needs_no_restart, a_misspelt_flag_does_not_spread,
+         its_gates_pass_the_check, a_new_invitation_keeps_its_file_and_needs_no_restart, a_misspelt_flag_does_not_spread,
          a_restart_is_due_until_it_is_done, it_shrinks_and_is_undone]
 
+
+def test_all_samples(programs):
+    """Tests each sample on machines of its own, and stops at the first failure."""
+    for path in sorted(HERE.glob("*/installed.json")):
+        print(f"installed: the sample {path.parent.name}", flush=True)
+        status = subprocess.run([sys.executable, __file__, programs, path.parent.name], check=False).returncode
+        if status != 0:
+            return status
+    return 0
+
+
 if __name__ == "__main__":
+    if len(sys.argv) == 2:
+        sys.exit(test_all_samples(sys.argv[1]))
     sys.exit(run_steps(Site, [record] if "--record" in sys.argv else STEPS))

@@ -5,7 +5,7 @@ usage: run.py PROGRAMS              test the programs of this folder with all sa
        run.py --record NAME PROGRAMS  record the sample of a release with its own programs
 
 A sample is a folder beside this script: a data directory, command lines with their exit statuses and
-output, and a conversation of datagrams. Samples are recorded once and never edited.
+output, the flags in its help, and a conversation of datagrams. Samples are recorded once and never edited.
 """
 
 import base64
@@ -73,12 +73,18 @@ raftctl members --json
 raftctl members --wait --timeout 2000
 raftctl recover --gone 2 --timeout 50
 raftctl check
+raftctl check --json
 raftctl wait --ready
+raftctl pause
+raftctl resume
+raftctl transfer --to 127.0.0.1
 raftd --version
 raftd --help
 raftd --config {config} --id 9 --data-dir {dir}/x --listen 127.0.0.1:0 --log-level debug --log-format json \
 --on-change true --on-exit exit --grace 0 -- true
 raftd --config {config} --id 9 --on-change= -- true
+raftd --config {config} --id 9 --check-command true --check-on leader --check-interval 1s --check-timeout 2s \
+--check-failures 2 --check-grace 1m --cleanup true --stop-signal SIGINT --stop-main-first -- true
 raftd --config {config} --id x
 raftsim --seed 1 --peers 3 --seconds 0.1 --no-bytes --without hand-over --svg {dir}/run.svg
 raftsim --seeds 0..<2 --peers 3 --seconds 0.1 --jobs 2
@@ -98,6 +104,9 @@ MESSAGES = [
     ("Metrics", {"after": 0}),
     ("Transfer", {}),
     ("TimeoutNow", {"term": 7, "leaderId": 2, "leaseFree": False}),
+    ("RequestVote", {"term": 20, "candidateId": 2, "lastLogIndex": 0, "lastLogTerm": 0, "preVote": True,
+                     "failing": "run", "failedTerm": 7}),
+    ("Pause", {"paused": False}),
 ]
 
 
@@ -140,6 +149,9 @@ class Stage(Cluster):
 
     def wait_until_it_leads(self):
         check(self.run("raftctl wait --timeout 20000")[0] == 0, "the peer does not lead")
+
+    def is_paused(self):
+        return json.loads(self.control("state", "--json", "--timeout", "20s"))[0].get("paused", False)
 
     def ask(self, number, rpc, args):
         """The reply to a message from peer 2, or to a client's query."""
@@ -186,9 +198,8 @@ class Stage(Cluster):
         wait(is_saved, "the peer saves the record")
 
 
-def conversation(stage):
+def conversation(stage, messages):
     """A follower's reply to each message."""
-    messages = MESSAGES + [("GetMembers", {})] * bool(stage.standing)
     return [{"rpc": rpc, "args": args, "reply": stage.ask(number, rpc, args)}
             for number, (rpc, args) in enumerate(messages)]
 
@@ -245,6 +256,37 @@ def keeps_its_store(programs, name):
         check(found == sample(name)["store"], f"the store is {found}")
 
 
+def keeps_its_pause(programs, name):
+    """A leader that was stopped during a pause is still paused, until the operator resumes."""
+    if not sample(name).get("paused"):
+        return
+    with Stage(programs, f"{HERE}/{name}/data") as stage:
+        stage.wait_until_it_leads()
+        check(stage.is_paused(), "the pause is lost")
+        stage.control("resume", "--timeout", "20s")
+        check(not stage.is_paused(), "the pause does not end")
+
+
+def flags_in(text):
+    return sorted(set(re.findall(r"--[a-z][a-z-]*", text)))
+
+
+def flags_of_usages(stage):
+    """The flags in the usage of each program and command, by the command line that prints it."""
+    commands = re.findall(r"^  ([a-z]+)  ", stage.run("raftctl --help")[1], re.MULTILINE)
+    lines = ["raftd --help", "raftsim --help", *(f"raftctl help {command}" for command in commands)]
+    return {line: flags_in(stage.run(line)[1].split("\n\n")[0]) for line in lines}
+
+
+def offers_its_flags(programs, name):
+    """Covers the flags of commands such as `init`, which cannot run here because they change the machine."""
+    for line, flags in sample(name).get("flags", {}).items():
+        program, *arguments = line.split()
+        if os.path.exists(f"{programs}/{program}"):
+            found = flags_in(subprocess.check_output([f"{programs}/{program}", *arguments], text=True))
+            check(set(flags) <= set(found), f"{line} lacks {sorted(set(flags) - set(found))}")
+
+
 def understands_its_commands(programs, name):
     with Stage(programs) as stage:
         stage.wait_until_it_leads()
@@ -264,8 +306,8 @@ def answers_its_datagrams(programs, name):
         stage.send_record()
         if sample(name)["datagrams"][0]["reply"]["voteGranted"]:
             wait_until_it_votes(stage)
-        for before, now in zip(sample(name)["datagrams"], conversation(stage)):
-            check(before["args"] == now["args"], f"{name} asked {before}")
+        recorded = sample(name)["datagrams"]
+        for before, now in zip(recorded, conversation(stage, [(one["rpc"], one["args"]) for one in recorded])):
             includes(now["reply"], before["reply"], before["rpc"])
 
 
@@ -277,7 +319,10 @@ def objects_of(programs, folder):
 
 
 def output_of(source, programs, *flags):
-    """Compiles a program that uses the libraries from outside this package, and runs it beside a cluster.json."""
+    """Compiles a program that uses the libraries from outside this package, and runs it.
+
+    It finds a cluster.json in its directory, and gets the addresses of that file as arguments.
+    """
     folders = [f"{SOURCES}/Raft"]
     with open(source, encoding="utf-8") as file:
         if "import RaftPeer" in file.read():
@@ -288,8 +333,10 @@ def output_of(source, programs, *flags):
     with tempfile.TemporaryDirectory() as directory:
         subprocess.run(["swiftc", *flags, "-I", f"{programs}/Modules", *maps,
                         source, *objects, "-o", f"{directory}/program"], check=True)
-        Cluster("", "", "demo", directory=directory, electionTimeoutMilliseconds=[1000, 2000]).configure()
-        return subprocess.run(["./program"], cwd=directory, stdout=subprocess.PIPE, text=True, check=True, timeout=60).stdout
+        cluster = Cluster("", "", "demo", directory=directory, electionTimeoutMilliseconds=[1000, 2000])
+        cluster.configure()
+        return subprocess.run(["./program", *cluster.addresses.values()], cwd=directory, stdout=subprocess.PIPE,
+                              text=True, check=True, timeout=60).stdout
 
 
 def compiles_its_program(programs, name):
@@ -332,14 +379,17 @@ def record(name, programs):
             "commands": {line: status for line in COMMANDS if (status := stage.run(line)[0]) != USAGE},
             "json": {line: json.loads(stage.run(line)[1]) for line in COMMANDS if "ctl" in line and "--json" in line},
             "metrics": stage.run("raftctl metrics")[1],
+            "flags": flags_of_usages(stage),
         }
         fill_store(stage)
         found["store"] = stage.run("raftctl export")[1].splitlines()
+        stage.control("pause")
+        found["paused"] = stage.is_paused()
         stage.stop(1)
         shutil.copytree(stage.data, f"{folder}/data", dirs_exist_ok=True)
     with Stage(programs, f"{folder}/data", others=2) as stage:
         stage.send_record()
-        found["datagrams"] = conversation(stage)
+        found["datagrams"] = conversation(stage, [*MESSAGES, ("GetMembers", {})])
     with open(f"{folder}/sample.json", "w", encoding="utf-8") as file:
         json.dump(found, file, indent=1)
 
@@ -348,7 +398,8 @@ def main():
     if sys.argv[1] == "--record":
         return record(sys.argv[2], os.path.abspath(sys.argv[3]))
     for name in sorted(one for one in os.listdir(HERE) if os.path.isdir(f"{HERE}/{one}/data")):
-        for test in (reads_its_data, keeps_its_store, understands_its_commands, answers_its_datagrams, compiles_its_program):
+        for test in (reads_its_data, keeps_its_store, keeps_its_pause, offers_its_flags, understands_its_commands,
+                     answers_its_datagrams, compiles_its_program):
             test(os.path.abspath(sys.argv[1]), name)
             print(f"{name}: {test.__name__.replace('_', ' ')}")
     if os.path.exists(f"{sys.argv[1]}/Modules"):
