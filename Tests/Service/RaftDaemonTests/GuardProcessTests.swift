@@ -32,7 +32,7 @@ struct GuardProcessTests {
                 inherited: [ours.rawValue]))
         #expect(try starter.wait() == .status(0))
         let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-        var guardian = try GuardProcess(
+        let guardian = try GuardProcess(
             options, channel: theirs, socket: FileDescriptor(owning: dup(socket.descriptor)))
         try guardian.guardDaemon(cleaningUpAfter: nil)
         var lines = GuardLines<GuardReport>()
@@ -135,7 +135,7 @@ struct GuardProcessTests {
             // No orders can be read from a directory.
             let channel = FileDescriptor(owning: unsafe open("/", O_RDONLY))
             let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-            var guardian = try GuardProcess(
+            let guardian = try GuardProcess(
                 GuardOptions(command: ["true"], cleanup: "setsid sleep 1000 & sleep 1000"),
                 channel: channel, socket: FileDescriptor(owning: dup(socket.descriptor)))
             #expect(throws: SystemError.self) {
@@ -152,7 +152,7 @@ struct GuardProcessTests {
             let ours = pair.takeFirst()
             _ = try ours.write(GuardOrder.quit.bytes[...])
             let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-            var guardian = try GuardProcess(
+            let guardian = try GuardProcess(
                 GuardOptions(command: ["true"]), channel: pair.takeSecond(),
                 socket: FileDescriptor(owning: dup(socket.descriptor)))
             try guardian.guardDaemon(cleaningUpAfter: nil)
@@ -167,7 +167,7 @@ struct GuardProcessTests {
             let start = GuardOrder.start(Term(7), leaseUntil: .now + .seconds(3_600))
             _ = try pair.takeFirst().write(start.bytes[...])
             let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-            var guardian = try GuardProcess(
+            let guardian = try GuardProcess(
                 GuardOptions(command: ["sleep", "1000"]), channel: pair.takeSecond(),
                 socket: FileDescriptor(owning: dup(socket.descriptor)))
             // SIGALRM ends a guard that would wait for ever.
@@ -199,7 +199,7 @@ struct GuardProcessTests {
             }
             let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
             let command = "\(place) kill -9 $(cat daemon); exec sleep 1000"
-            var guardian = try GuardProcess(
+            let guardian = try GuardProcess(
                 GuardOptions(command: ["/bin/sh", "-c", command]), channel: pair.takeSecond(),
                 socket: FileDescriptor(owning: dup(socket.descriptor)),
                 daemon: ProcessWatch(daemon))

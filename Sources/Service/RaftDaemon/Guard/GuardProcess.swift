@@ -14,7 +14,9 @@ internal import RaftResources
 /// - a descriptor that tells when `raftd` has died, if the kernel has such descriptors.
 ///
 /// Without the last one, the end of the channel counts as the death of `raftd`.
-package struct GuardProcess: ~Copyable {
+///
+/// This is a class because, as a noncopyable struct, it doubles the time to compile its module.
+package final class GuardProcess {
     private var subject: Guard
     private var tasks: GuardTasks
     private let resources: HeldResources
@@ -55,7 +57,7 @@ package struct GuardProcess: ~Copyable {
             let resources = try HeldResources(
                 options, cluster: environment["RAFT_CLUSTER"] ?? "",
                 id: environment["RAFT_ID"] ?? "", isGuard: true)
-            var process = try GuardProcess(
+            let process = try GuardProcess(
                 options, resources, channel: channel, socket: socket,
                 lock: FileDescriptor(inherited: Place.lock.rawValue),
                 daemon: ProcessWatch(inherited: Place.daemon.rawValue))
@@ -94,7 +96,7 @@ package struct GuardProcess: ~Copyable {
     }
 
     /// Runs until the daemon is gone and the command has ended.
-    mutating func guardDaemon(cleaningUpAfter term: Term?) throws(SystemError) {
+    func guardDaemon(cleaningUpAfter term: Term?) throws(SystemError) {
         do throws(SystemError) {
             var isDone = perform(.begun(cleaningUpAfter: term))
             while !isDone { isDone = try waitAndStep() }
@@ -105,7 +107,7 @@ package struct GuardProcess: ~Copyable {
     }
 
     /// Kills the command after an error: it must not go on without a guard.
-    private mutating func endTasks() {
+    private func endTasks() {
         _ = resources.units?.perform(.kill)
         resources.addresses?.release()
         let limit = Instant.now + GuardPlan.longestAfterDeath
@@ -116,7 +118,7 @@ package struct GuardProcess: ~Copyable {
         }
     }
 
-    private mutating func waitAndStep() throws(SystemError) -> Bool {
+    private func waitAndStep() throws(SystemError) -> Bool {
         timer.set(to: subject.deadline)
         _ = try Poll.wait(for: descriptors, until: nil)
         while signals.next() != nil {}
@@ -135,7 +137,7 @@ package struct GuardProcess: ~Copyable {
     }
 
     /// Handles everything that has happened; returns whether the guard's work is done.
-    private mutating func step() throws(SystemError) -> Bool {
+    private func step() throws(SystemError) -> Bool {
         // Look at this before reading: all that the daemon wrote before it died is in the channel
         // by then.
         let isDaemonDead = daemon?.hasEnded()
@@ -154,7 +156,7 @@ package struct GuardProcess: ~Copyable {
     }
 
     /// Handles the changes of the children; returns whether the guard's work is done.
-    private mutating func reap() throws(SystemError) -> Bool {
+    private func reap() throws(SystemError) -> Bool {
         hasKilled = false
         while let input = try tasks.next() {
             if perform(input) { return true }
@@ -163,7 +165,7 @@ package struct GuardProcess: ~Copyable {
         return false
     }
 
-    private mutating func readOrders() throws(SystemError) -> [GuardOrder] {
+    private func readOrders() throws(SystemError) -> [GuardOrder] {
         var orders: [GuardOrder] = []
         while !hasChannelEnded {
             switch try channel.read(maximumBytes: 4_096) {
@@ -177,7 +179,7 @@ package struct GuardProcess: ~Copyable {
 
     /// Performs what the guard decides, and gives it the results before any other input; returns
     /// whether its work is done.
-    private mutating func perform(_ input: GuardInput) -> Bool {
+    private func perform(_ input: GuardInput) -> Bool {
         var unhandled = [input]
         while !unhandled.isEmpty {
             for action in subject.handle(unhandled.removeFirst(), at: .now) {
@@ -188,7 +190,7 @@ package struct GuardProcess: ~Copyable {
         return false
     }
 
-    private mutating func perform(_ action: GuardAction) -> [GuardInput] {
+    private func perform(_ action: GuardAction) -> [GuardInput] {
         switch action {
         case .spawn(let task, let term): return [tasks.spawn(task, in: term)]
         case .spawnStandby(let run): return [tasks.spawnStandby(run: run)]
