@@ -212,24 +212,69 @@ extension Target {
     }
 }
 
-// `RAFT_OPTIMIZE=1 swift test` optimizes the modules in which the long tests spend their time.
-if Context.environment["RAFT_OPTIMIZE"] != nil {
-    let busy = [
-        "Raft", "RaftJSON", "RaftAuthentication", "RaftMembers", "RaftWire", "RaftServer",
-        "RaftService", "RaftExploration", "RaftSimulation",
-    ]
-    for target in package.targets where busy.contains(target.name) {
-        target.swiftSettings = strict + [.unsafeFlags(["-O"])]
-    }
-}
+/// Whether an environment variable has a value.
+func isSet(_ variable: String) -> Bool { Context.environment[variable, default: ""] != "" }
 
-// `RAFT_ONLY=Raft,raftsim swift test` builds these modules and programs, their tests, and what they
-// need.
-if let names = Context.environment["RAFT_ONLY"] {
+// MARK: Which targets are built
+
+if let names = Context.environment["RAFT_ONLY"], !names.isEmpty {
+    // `RAFT_ONLY=Raft,raftsim swift test` builds these modules and programs, their tests, and what
+    // they import.
     var needed = Set(names.split(separator: ",").flatMap { ["\($0)", "\($0)Tests"] })
     for target in package.targets.reversed() where needed.contains(target.name) {
         needed.formUnion(target.imports)
     }
     package.targets.removeAll { !needed.contains($0.name) }
     package.products = []
+} else if !isSet("RAFT_LONG_TESTS") {
+    // Compiling the tests takes longer than running them, so a plain `swift test` builds only the
+    // core selection. `RAFT_LONG_TESTS=1 swift test` builds and runs everything.
+    package.targets.removeAll { $0.isTest && !["RaftTests", "EndToEndTests"].contains($0.name) }
+    for target in package.targets where target.name == "EndToEndTests" {
+        target.exclude = ["Extended"]
+    }
+}
+
+// MARK: How debug builds are compiled
+
+/// Compiles each module in one job, without debug information and without the compiler's checks of
+/// its own work. This halves the time of a first build.
+///
+/// The flags are here, and not in `run-cluster.sh`, so that the script and `swift test` share their
+/// object files. `RAFT_DEBUG=1` leaves them out, for a debugger or for line numbers in a crash.
+let quickBuildFlags = [
+    "-whole-module-optimization", "-num-threads", "1", "-no-emit-module-separately-wmo",
+    "-disable-batch-mode", "-index-ignore-system-modules",
+    "-Xfrontend", "-gnone",
+    "-Xfrontend", "-enable-single-module-llvm-emission",
+    "-Xfrontend", "-disable-incremental-llvm-codegen",
+    "-Xfrontend", "-sil-verify-none",
+    "-Xfrontend", "-disable-llvm-verify",
+]
+
+// Some of these flags are private to the compiler, so another version might reject them.
+#if os(Linux) && compiler(<6.4)
+    let isTestedCompiler = true
+#else
+    let isTestedCompiler = false
+#endif
+
+/// Whether SwiftPM has fetched this package for another one, which must not get our flags.
+let isDependency = Context.packageDirectory.split(separator: "/").contains("checkouts")
+
+if isTestedCompiler && !isDependency && !isSet("RAFT_DEBUG") {
+    for target in package.targets {
+        target.swiftSettings?.append(.unsafeFlags(quickBuildFlags, .when(configuration: .debug)))
+    }
+}
+
+// `RAFT_OPTIMIZE=1 swift test` optimizes the modules in which the long tests spend their time.
+if isSet("RAFT_OPTIMIZE") {
+    let busy = [
+        "Raft", "RaftJSON", "RaftAuthentication", "RaftMembers", "RaftWire", "RaftServer",
+        "RaftService", "RaftExploration", "RaftSimulation",
+    ]
+    for target in package.targets where busy.contains(target.name) {
+        target.swiftSettings?.append(.unsafeFlags(["-O"]))
+    }
 }

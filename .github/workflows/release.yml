@@ -1,4 +1,4 @@
-# Makes a release of each tag such as v0.4.0: a Debian package and an archive of the programs for x86-64 and for arm64,
+# Makes a release of each tag such as v0.5.0: a Debian package and an archive of the programs for x86-64 and for arm64,
 # with the script that makes them on any machine. Nothing is built unless the tagged commit passes CI.
 name: Release
 
@@ -27,7 +27,11 @@ jobs:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$PWD"
       - name: Test on this architecture too
-        run: swift test
+        env:
+          RAFT_LONG_TESTS: 1
+        run: |
+          swift test
+          swift test list --skip-build | .ci/check-test-list
       - run: ./run-cluster.sh package
       - name: Check that the tag is the version of the programs
         run: test -e "raft_${GITHUB_REF_NAME#v}_$(dpkg --print-architecture).deb"

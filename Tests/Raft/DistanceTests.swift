@@ -8,7 +8,8 @@ struct DistanceTests {
     static let delays = [50, 5_000, 10_000, 25_000, 50_000, 100_000]
 
     @Test(
-        "a leader whose process is gone is replaced in one election", arguments: [3, 5, 7], delays)
+        "a leader whose process is gone is replaced in one election", .long, arguments: [3, 5, 7],
+        delays)
     func killed(_ count: Int, delay: Int) throws {
         for seed in UInt64(1)...4 {
             var cluster = Cluster(count, seed: seed, delay: .microseconds(delay))

@@ -79,7 +79,9 @@ struct HeartbeatTests {
         }
     }
 
-    @Test("no peer gets more than ten heartbeats in any second, even while the halves drift apart")
+    @Test(
+        "no peer gets more than ten heartbeats in any second, even while the halves drift apart",
+        .long)
     func tenASecondInTurn() {
         var leader = Scenario.leading(peers: [0, 1, 2, 3, 4], timing: Timing())
         var sent: [NodeID: [Instant]] = [:]

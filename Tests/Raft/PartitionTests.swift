@@ -5,7 +5,9 @@ import Testing
 struct PartitionTests {
     static let seeds = UInt64(1)...10
 
-    @Test("pitfall 26: a peer that can send and hears nothing unseats nobody", arguments: seeds)
+    @Test(
+        "pitfall 26: a peer that can send and hears nothing unseats nobody", .long, arguments: seeds
+    )
     func deafPeer(_ seed: UInt64) throws {
         var cluster = Cluster(3, seed: seed)
         let leader = try cluster.elect().leader
@@ -20,7 +22,8 @@ struct PartitionTests {
         #expect(cluster.elections == 1)
     }
 
-    @Test("pitfall 12: a peer that is cut off and comes back unseats nobody", arguments: seeds)
+    @Test(
+        "pitfall 12: a peer that is cut off and comes back unseats nobody", .long, arguments: seeds)
     func isolatedPeer(_ seed: UInt64) throws {
         var cluster = Cluster(5, seed: seed)
         let leader = try cluster.elect().leader
@@ -35,7 +38,7 @@ struct PartitionTests {
 
     @Test(
         "pitfall 27: a leader stays if only its own links and the links 4–2 and 5–3 are up",
-        arguments: seeds)
+        .long, arguments: seeds)
     func chain(_ seed: UInt64) throws {
         var cluster = Cluster(5, seed: seed)
         let leader = try cluster.elect().leader

@@ -169,7 +169,7 @@ struct PersistenceTests {
 
     @Test(
         "with crashes and flushes of up to 400 ms, no term has two leaders and commits survive",
-        arguments: UInt64(1)...20)
+        .long, arguments: UInt64(1)...20)
     func slowDisks(_ seed: UInt64) throws {
         var chance = SplitMix64(seed: seed)
         var cluster = Cluster(seed.isMultiple(of: 2) ? 3 : 5, seed: seed)

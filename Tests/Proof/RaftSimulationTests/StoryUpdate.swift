@@ -5,7 +5,7 @@ import Synchronization
 ///
 /// Runs only on request:
 ///
-///     RAFT_UPDATE_STORIES=1 swift test --filter RaftSimulationTests
+///     RAFT_UPDATE_STORIES=1 RAFT_ONLY=RaftSimulation swift test
 ///
 /// Review the changes in the diff.
 enum StoryUpdate {

@@ -17,9 +17,12 @@ extension Trait where Self == ConditionTrait {
 
     /// Skips a test that takes long and proves little per second, unless `RAFT_LONG_TESTS` is set.
     static var long: Self {
-        .enabled(if: variable("RAFT_LONG_TESTS") != "", "takes long; RAFT_LONG_TESTS=1 runs it")
+        .enabled(if: runsAllTests, "takes long; RAFT_LONG_TESTS=1 runs it")
     }
 }
+
+/// Whether this run includes the long tests.
+var runsAllTests: Bool { variable("RAFT_LONG_TESTS") != "" }
 
 private func isInstalled(_ program: String) -> Bool {
     variable("PATH").split(separator: ":").contains { unsafe access("\($0)/\(program)", X_OK) == 0 }

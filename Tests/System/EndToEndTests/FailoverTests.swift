@@ -24,6 +24,31 @@ extension RealProcesses {
             }
         }
 
+        /// In the test above, the dead leader's guard process tells a follower to take over, so no
+        /// election timer has to expire. Here the timer is the only way to notice the death.
+        @Test(
+            "kill -9 of the leader and its guard, without probing: a new one by election timeout",
+            arguments: [3, 5])
+        func killWithGuard(peers: Int) throws {
+            let cluster = try startedCluster(peers, timing: Timing(isProbing: false))
+            var known = try cluster.waitForLeader()
+            for _ in 1...3 {
+                let guardProcess = try #require(cluster[known.leader].processID?.children.first)
+                // A frozen raftd cannot replace its guard, or hand over because it has lost it.
+                cluster[known.leader].send(.stop)
+                try guardProcess.send(.kill)
+                try cluster[known.leader].kill()
+                let next = try cluster.waitForLeader(upTo: .seconds(5), after: known.term)
+                #expect(next.leader != known.leader)
+                let cause = try cluster.wait(for: "the election's cause", upTo: .seconds(5)) {
+                    $0[next.leader]?.cause
+                }
+                #expect(cause == ElectionCause.timeout.rawValue)
+                try cluster[known.leader].start()
+                known = try cluster.waitForLeader()
+            }
+        }
+
         @Test("A frozen leader is replaced, and becomes a follower when it resumes")
         func stop() throws {
             let cluster = try startedCluster(3)

@@ -2,6 +2,7 @@ import RaftPOSIX
 import Raft
 import RaftClient
 import RaftTesting
+import RaftWire
 import Testing
 
 extension RealProcesses {
@@ -23,18 +24,24 @@ extension RealProcesses {
             }
         }
 
-        @Test("A new leader sends a heartbeat to all peers at once", arguments: [3, 5])
+        @Test(
+            "A new leader sends a heartbeat to all peers without waiting for its timer",
+            arguments: [3, 5])
         func first(peers: Int) throws {
             let cluster = try startedCluster(peers, proxied: true)
             let proxy = try #require(cluster.proxy)
             let old = try cluster.waitForLeader()
             try cluster[old.leader].kill()
-            let new = try cluster.waitForLeader(after: old.term)
-            let won = try #require(proxy.lastGrant(to: new, needed: peers / 2))
-            for follower in cluster.others(than: new.leader) {
-                let first = try #require(
-                    proxy.firstHeartbeat(from: new.leader, to: follower, in: new.term))
-                #expect(first - won < .milliseconds(50))
+            let winner = try cluster.wait(for: "a peer to win", upTo: .seconds(10)) { reports in
+                reports.values.first { $0.isLeader && $0.term > old.term }
+            }
+            // That report may have left in the same step as the heartbeats, just ahead of them.
+            // The answer to a second query leaves after that step.
+            try cluster.wait(for: "the winner to answer again", upTo: .seconds(10)) { reports in
+                reports[winner.id]
+            }
+            for follower in cluster.others(than: winner.id) {
+                #expect(proxy.hasSeenHeartbeat(from: winner.id, to: follower, in: winner.term))
             }
         }
     }
@@ -53,29 +60,15 @@ extension DatagramProxy {
         }
     }
 
-    /// When the first heartbeat of a term to a follower reached the proxy.
-    fileprivate func firstHeartbeat(
+    /// Whether a heartbeat of this term to a follower has reached the proxy.
+    fileprivate func hasSeenHeartbeat(
         from leader: NodeID, to follower: NodeID, in term: Term
-    ) -> Instant? {
-        captured.first { datagram in
+    ) -> Bool {
+        captured.contains { datagram in
             guard datagram.route == Route(from: leader, to: follower),
                 case .appendEntries(let request) = datagram.message
             else { return false }
             return request.term == term
-        }?.at
-    }
-
-    /// When the vote that completed a majority reached the proxy.
-    fileprivate func lastGrant(to leadership: Leadership, needed: Int) -> Instant? {
-        var voters: Set<NodeID> = []
-        for datagram in captured {
-            guard case .requestVoteReply(let reply) = datagram.message, reply.isGranted,
-                !reply.isPreVote, reply.term == leadership.term,
-                datagram.route.to == leadership.leader
-            else { continue }
-            voters.insert(datagram.route.from)
-            if voters.count == needed { return datagram.at }
         }
-        return nil
     }
 }

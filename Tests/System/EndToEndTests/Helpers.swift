@@ -9,7 +9,7 @@ import Testing
 ///
 /// None of them is asynchronous. A peer dies with the thread that started it, and only a
 /// synchronous test stays on one thread.
-@Suite("Real processes", .serialized)
+@Suite("Real processes", .serialized, SelectionNotice())
 enum RealProcesses {}
 
 /// The `raftd` of the same build.
@@ -30,6 +30,26 @@ func startedCluster(
     try cluster.waitUntilAllMayVote()
     // A first record that arrives after a change of the leader costs one more election.
     try cluster.waitUntilMembersAreSaved()
+    return cluster
+}
+
+/// Lines for key files.
+enum TestKey {
+    static let old = String(repeating: "01", count: 32)
+    static let new = String(repeating: "02", count: 32)
+}
+
+/// Starts a cluster with one key, and waits until all peers may vote.
+func startedKeyedCluster(
+    _ count: Int, proxied isProxied: Bool = false, timing: Timing = Timing()
+) throws -> Cluster {
+    var plan = ClusterPlan(raftd, peers: count)
+    plan.isProxied = isProxied
+    plan.timing = timing
+    plan.keys = [TestKey.old]
+    let cluster = try Cluster(plan)
+    try cluster.startAll()
+    try cluster.waitUntilAllMayVote()
     return cluster
 }
 

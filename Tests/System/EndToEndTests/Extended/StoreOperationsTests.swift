@@ -7,7 +7,8 @@ import RaftSafetyChecker
 import Testing
 
 extension RealProcesses {
-    /// `RAFT_STORE_FAULTS=100 swift test --no-parallel --filter StoreOperations` is the long run.
+    /// For a long run:
+    /// `RAFT_ONLY=EndToEnd RAFT_STORE_FAULTS=100 swift test --filter StoreOperations`
     @Suite("StoreOperations")
     struct StoreOperationsTests {
         private static let command = """

@@ -5,26 +5,6 @@ import RaftTesting
 import RaftWire
 import Testing
 
-/// Lines for key files.
-enum TestKey {
-    static let old = String(repeating: "01", count: 32)
-    static let new = String(repeating: "02", count: 32)
-}
-
-/// Starts a cluster with one key, and waits until all peers may vote.
-func startedKeyedCluster(
-    _ count: Int, proxied isProxied: Bool = false, timing: Timing = Timing()
-) throws -> Cluster {
-    var plan = ClusterPlan(raftd, peers: count)
-    plan.isProxied = isProxied
-    plan.timing = timing
-    plan.keys = [TestKey.old]
-    let cluster = try Cluster(plan)
-    try cluster.startAll()
-    try cluster.waitUntilAllMayVote()
-    return cluster
-}
-
 extension Cluster {
     /// Sends SIGHUP to a peer, and waits until it has logged one more event of this kind.
     @discardableResult

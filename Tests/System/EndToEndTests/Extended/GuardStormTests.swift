@@ -6,7 +6,8 @@ import Testing
 extension RealProcesses {
     /// `kill -9` of daemons, guards and commands, one at a time and all at once.
     ///
-    /// `RAFT_GUARD_FAULTS=200 swift test --no-parallel --filter GuardStorm` is the long run.
+    /// For a long run:
+    /// `RAFT_ONLY=EndToEnd RAFT_GUARD_FAULTS=200 swift test --filter GuardStorm`
     @Suite("GuardStorm")
     struct GuardStormTests {
         @Test(

@@ -8,7 +8,8 @@ import Testing
 extension RealProcesses {
     /// `kill -9` and restarts at random instants of elections.
     ///
-    /// `RAFT_KILLS=1000 swift test --no-parallel --filter KillStorm` is the long run.
+    /// For a long run:
+    /// `RAFT_ONLY=EndToEnd RAFT_KILLS=1000 swift test --filter KillStorm`
     @Suite("KillStorm")
     struct KillStormTests {
         @Test(

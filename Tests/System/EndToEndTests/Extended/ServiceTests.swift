@@ -19,17 +19,6 @@ extension RealProcesses {
             #expect(found == "test \(leadership.leader) \(leadership.term) \(address)\n")
         }
 
-        @Test("kill -9 of raftd also kills its command, and the next leader starts a new one")
-        func kill() throws {
-            let stage = try ServiceStage(peers: 3)
-            let first = try stage.waitForRun(after: 0)
-            try stage.cluster[first.id].kill()
-            let second = try stage.waitForRun(after: 1)
-            #expect(second.id != first.id)
-            #expect(second.term > first.term)
-            stage.expectNeverTwo()
-        }
-
         @Test("On SIGTERM, the command exits gracefully before the leader hands over")
         func terminate() throws {
             let stage = try ServiceStage(peers: 3)

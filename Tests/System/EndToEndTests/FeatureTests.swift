@@ -1,0 +1,68 @@
+import Raft
+import RaftClient
+import RaftPOSIX
+import RaftTesting
+import Testing
+
+extension RealProcesses {
+    /// One test for each feature beyond elections. The folder `Extended` tests them in depth.
+    @Suite("A command, the store, signing keys and the disk")
+    struct FeatureTests {
+        @Test("kill -9 of raftd also kills its command, and the next leader starts a new one")
+        func command() throws {
+            let stage = try ServiceStage(peers: 3)
+            let first = try stage.waitForRun(after: 0)
+            try stage.cluster[first.id].kill()
+            let second = try stage.waitForRun(after: 1)
+            #expect(second.id != first.id)
+            #expect(second.term > first.term)
+            stage.expectNeverTwo()
+        }
+
+        @Test("A value in the store survives kill -9 of the leader")
+        func store() throws {
+            let cluster = try startedCluster(3)
+            let first = try cluster.waitForLeader()
+            #expect(try run(["put", "cursor", "42"], in: cluster).exit == .status(0))
+            try cluster[first.leader].kill()
+            try cluster.waitForLeader(after: first.term)
+            #expect(try run(["get", "cursor"], in: cluster).output == "42")
+        }
+
+        @Test("Peers with a signing key fail over, and ignore a client with another key")
+        func keys() throws {
+            let cluster = try startedKeyedCluster(3)
+            try cluster.waitUntilMembersAreSaved()
+            let first = try cluster.waitForLeader()
+            try cluster[first.leader].kill()
+            try cluster.waitForLeader(after: first.term)
+            #expect(try run(["put", "owner", "us"], in: cluster).exit == .status(0))
+
+            try cluster.writeKeys([TestKey.new], of: nil)
+            let forged = try run(["put", "owner", "them"], in: cluster, timeout: "500ms")
+            #expect(forged.exit != .status(0))
+
+            try cluster.writeKeys([TestKey.old], of: nil)
+            #expect(try run(["get", "owner"], in: cluster).output == "us")
+        }
+
+        @Test("After kill -9 of all peers, they restart with their term and their store")
+        func restart() throws {
+            let cluster = try startedCluster(3)
+            let before = try cluster.waitForLeader()
+            #expect(try run(["put", "cursor", "42"], in: cluster).exit == .status(0))
+            for peer in cluster.peers { try peer.kill() }
+            try cluster.startAll()
+            let after = try cluster.waitForLeader()
+            #expect(after.term > before.term)
+            #expect(try run(["get", "cursor"], in: cluster).output == "42")
+        }
+
+        private func run(
+            _ arguments: [String], in cluster: Cluster, timeout: String = "10s"
+        ) throws -> ProgramRun {
+            let options = ["--config", cluster.configurationPath, "--timeout", timeout]
+            return try ProgramRun(raftctl, arguments + options)
+        }
+    }
+}
