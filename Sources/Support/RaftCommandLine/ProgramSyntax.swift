@@ -68,7 +68,7 @@ package struct ProgramSyntax: Sendable {
 
     /// The version of all programs of this project: that of the next release, as in the first line
     /// of `.packaging/changelog`.
-    package static let version = "0.4.0"
+    package static let version = "0.5.0"
 
     func command(_ name: String?) -> CommandSyntax? { commands.first { $0.name == name } }
 
