@@ -237,11 +237,12 @@ if let names = Context.environment["RAFT_ONLY"], !names.isEmpty {
 
 // MARK: How debug builds are compiled
 
-/// Compiles each module in one job, without debug information and without the compiler's checks of
-/// its own work. This halves the time of a first build.
+/// Flags that about halve the time of a first debug build.
 ///
-/// The flags are here, and not in `run-cluster.sh`, so that the script and `swift test` share their
-/// object files. `RAFT_DEBUG=1` leaves them out, for a debugger or for line numbers in a crash.
+/// They compile each module in one job, without debug information and without the compiler's checks
+/// of its own work. They are here, and not in `run-cluster.sh`, so that the script and `swift test`
+/// share their object files. `RAFT_DEBUG=1` leaves them out, for a debugger or for line numbers in
+/// a crash.
 let quickBuildFlags = [
     "-whole-module-optimization", "-num-threads", "1", "-no-emit-module-separately-wmo",
     "-disable-batch-mode", "-index-ignore-system-modules",

@@ -24,8 +24,8 @@ extension RealProcesses {
             }
         }
 
-        /// In the test above, the dead leader's guard process tells a follower to take over, so no
-        /// election timer has to expire. Here the timer is the only way to notice the death.
+        // In the test above, the dead leader's guard process tells a follower to take over, so no
+        // election timer has to expire. Here the timer is the only way to notice the death.
         @Test(
             "kill -9 of the leader and its guard, without probing: a new one by election timeout",
             arguments: [3, 5])

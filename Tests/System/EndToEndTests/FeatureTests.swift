@@ -5,7 +5,7 @@ import RaftTesting
 import Testing
 
 extension RealProcesses {
-    /// One test for each feature beyond elections. The folder `Extended` tests them in depth.
+    /// One test for each feature beyond elections; the folder `Extended` tests them in depth.
     @Suite("A command, the store, signing keys and the disk")
     struct FeatureTests {
         @Test("kill -9 of raftd also kills its command, and the next leader starts a new one")

@@ -6,8 +6,7 @@ import Testing
 extension RealProcesses {
     /// `kill -9` of daemons, guards and commands, one at a time and all at once.
     ///
-    /// For a long run:
-    /// `RAFT_ONLY=EndToEnd RAFT_GUARD_FAULTS=200 swift test --filter GuardStorm`
+    /// `RAFT_ONLY=EndToEnd RAFT_GUARD_FAULTS=200 swift test --filter GuardStorm` is the long run.
     @Suite("GuardStorm")
     struct GuardStormTests {
         @Test(

@@ -8,8 +8,7 @@ import Testing
 extension RealProcesses {
     /// `kill -9` and restarts at random instants of elections.
     ///
-    /// For a long run:
-    /// `RAFT_ONLY=EndToEnd RAFT_KILLS=1000 swift test --filter KillStorm`
+    /// `RAFT_ONLY=EndToEnd RAFT_KILLS=1000 swift test --filter KillStorm` is the long run.
     @Suite("KillStorm")
     struct KillStormTests {
         @Test(

@@ -7,8 +7,7 @@ import RaftSafetyChecker
 import Testing
 
 extension RealProcesses {
-    /// For a long run:
-    /// `RAFT_ONLY=EndToEnd RAFT_STORE_FAULTS=100 swift test --filter StoreOperations`
+    /// `RAFT_ONLY=EndToEnd RAFT_STORE_FAULTS=100 swift test --filter StoreOperations` is the long run.
     @Suite("StoreOperations")
     struct StoreOperationsTests {
         private static let command = """
