@@ -461,6 +461,42 @@ def marks_an_outage_before_it_was_opened(page):
         check(seen == [[[-30, -16.3]], ["outage of 13.7 s"]], f"after {outage}: {seen}")
 
 
+# The server's message about a past outage, which the browser handles `delay` milliseconds after it was sent.
+LATE = """window.recallLate = (delay, outages) => {
+    const now = Date.now();
+    pass(delay / 1000);
+    send('history', { now, changes: [], outages });
+};"""
+
+
+def draws_an_outage_once_in_a_busy_browser(page):
+    """The server repeats its outages in every message, and the browser handles each message after another delay."""
+    for delays in ([0, 400, 900], [900, 400, 0]):
+        page.open(LATE + f"""runs(2, 2); pass(30);
+            const outages = [outage(20000, 125, {{ is: 'atMost' }}), outage(10000, 250)];
+            for (const delay of {delays}) recallLate(delay, outages)""")
+        seen = page.get(f"[{GAPS}, player.drawing.gaps.map((one) => one.names[0])]")
+        check(seen == [[[10, 10.125], [20, 20.25]], ["outage of at most 125 ms", "outage of 250 ms"]], f"after {delays}: {seen}")
+
+
+def draws_an_outage_once_if_its_red_headline_ends_late(page):
+    """The outage lasts from second 20 to 28, and the browser does nothing from second 26 to 40."""
+    page.open("""runs(1, 1); pass(25); tell('billing is down', 'bad'); pass(1); pass(14); runs(2, 2);
+        recall([], 0, [outage(20000, 8000)])""")
+    check(page.get(GAPS) == [[20, 28]], f"the gaps: {page.get(GAPS)}")
+
+
+def draws_an_outage_once_if_the_servers_clock_is_set(page):
+    page.open("runs(2, 2); pass(30); recall([], 0, [outage(20000, 250)]); recall([], 60000, [outage(20000 - 60000, 250)])")
+    check(page.get(GAPS) == [[10, 10.25]], f"the gaps: {page.get(GAPS)}")
+
+
+def shows_the_latest_figure_of_an_outage(page):
+    """After a restart, the remaining peers may know only a bound."""
+    page.open("runs(2, 2); pass(30); recall([], 0, [outage(20000, 36)]); recall([], 0, [outage(20090, 126, { is: 'atMost' })])")
+    check(page.get(RED_WORDS) == ["outage of at most 126 ms"], page.get(RED_WORDS))
+
+
 def is_red_only_if_the_server_says_so(page):
     """Neither dead peers nor the memory of a minority make the lanes red."""
     page.open("runs(1, 1); pass(20); send('state', peersLed(null, 1, 3, { 1: away, 2: away })); pass(5);"
@@ -855,7 +891,9 @@ TESTS = [follows_until_somebody_moves, plays_up_to_the_present, steps_both_ways,
          is_not_flooded_by_the_store, loses_a_viewers_place_to_time_only, leaves_alone_what_says_the_same, survives_a_cancelled_drag,
          explains_ends_and_reports, walks_as_far_as_it_was_seen, shows_where_the_logs_end, takes_a_click, shows_many_peers, shows_one_lease_at_a_time, shows_where_the_service_ran,
          gives_a_woken_leader_no_star, marks_an_outage_before_it_was_opened, is_red_only_if_the_server_says_so,
-         names_each_gap_by_its_own_length,
+         names_each_gap_by_its_own_length, draws_an_outage_once_in_a_busy_browser,
+         draws_an_outage_once_if_its_red_headline_ends_late, draws_an_outage_once_if_the_servers_clock_is_set,
+         shows_the_latest_figure_of_an_outage,
          gives_the_figures_of_the_peers, keeps_its_past_when_the_members_change, shows_whether_a_standby_is_ready,
          calls_only_a_restart_a_restart, shows_an_operator_what_to_do,
          breaks_the_bar_at_a_restart, shows_a_writer_that_stands_still, marks_round_moments,

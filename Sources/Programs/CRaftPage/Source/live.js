@@ -220,17 +220,19 @@ class LiveRecording extends Recording {
       const span = gapWords(Math.round((untilNow(one).to - one.from) / 1000), one.is);
       return { ...untilNow(one), names: [`outage of ${span}`, span] };
     });
-    const isExplained = ({ from, to }) => outages.some((one) => one.from <= (from + to) / 2 && one.to >= (from + to) / 2);
+    const isExplained = ({ from, to, delay }) => outages.some((one) => (
+      one.from - delay <= (from + to) / 2 && one.to + delay >= (from + to) / 2));
     return [...this.alarms.map(untilNow).filter((one) => !isExplained(one)), ...outages];
   }
 
-  /** Marks the time of a red headline; without a headline, nothing is known from here on. */
-  noteHeadline({ tone, text } = {}) {
+  /** Marks the time of a red headline; without a headline, nothing is known from here on. The headline may have waited
+      for a busy browser for `delay` microseconds, and the mark may be late by as much. */
+  noteHeadline({ tone, text } = {}, delay = 0) {
     const open = this.alarms.find(({ to }) => to === Infinity);
-    if (open && tone !== "bad") open.to = this.end;
+    if (open && tone !== "bad") Object.assign(open, { to: this.end, delay: Math.max(open.delay, delay) });
     if (open || tone !== "bad") return;
     const names = [text.replace(/( \w+ \{|: ).*/, "")];
-    this.alarms = [...this.alarms.filter(({ to }) => to > this.begin), { from: this.end, to: Infinity, tone, names }];
+    this.alarms = [...this.alarms.filter(({ to }) => to > this.begin), { from: this.end, to: Infinity, tone, names, delay }];
   }
 
   /** Only the lease that began last counts: a frozen peer cannot report the end of its own. */
@@ -260,10 +262,17 @@ class LiveRecording extends Recording {
     const moment = (since) => (Date.parse(since) - ahead - liveSince) * 1000;
     this.tenures = changes.map(({ leader, term, since, isOver, ledMilliseconds }) => (
       { leader, term, from: moment(since), to: moment(since) + ledMilliseconds * 1000 + (isOver ? 0 : BLUR) }));
-    const told = outages.map(({ since, milliseconds, isOver, is, tone }) => (
-      { from: moment(since), to: isOver ? moment(since) + milliseconds * 1000 : Infinity, is, tone }));
+    const told = outages.map(({ since, milliseconds, isOver, is, tone }) => {
+      const serverFrom = Date.parse(since) * 1000;
+      // A message that the browser handles late puts everything too late, so an earlier position is the better one.
+      const known = this.outages.find((one) => Math.abs(one.serverFrom - serverFrom) <= BLUR);
+      const from = Math.min(moment(since), known ? known.from + (serverFrom - known.serverFrom) : Infinity);
+      return { from, to: isOver ? from + milliseconds * 1000 : Infinity, serverFrom, is, tone };
+    });
+    // Either clock may identify an outage: a busy browser shifts the page's times, and setting the server's clock shifts its own.
+    const isWithin = (inner, all) => all.some((outer) => [inner.from - outer.from, inner.serverFrom - outer.serverFrom]
+      .some((offset) => offset >= -BLUR && offset + (inner.to - inner.from) <= outer.to - outer.from + BLUR));
     // A peer that dies takes its memory along, but the page keeps what it was told.
-    const isWithin = (one, all) => all.some(({ from, to }) => from - BLUR <= one.from && one.to <= to + BLUR);
     const kept = this.outages.filter((one) => one.to < Infinity && !isWithin(one, told));
     this.outages = [...kept, ...told.filter((one) => !isWithin(one, kept))].filter(({ to }) => to > this.end - KEPT);
     this.arrangeLanes();
@@ -305,7 +314,9 @@ class LiveCluster {
     const source = new EventSource(this.address);
     Object.assign(this, { source, listenedAt: performance.now(), heardAt: undefined, isTold: false, hasFailed: false });
     const on = (kind, act) => source.addEventListener(kind, (message) => {
-      this.heardAt = performance.now();
+      const now = performance.now();
+      if (now - this.heardAt > BLUR / 1000) this.stall = { from: this.heardAt, to: now };
+      this.heardAt = now;
       act(JSON.parse(message.data));
     });
     on("settings", (settings) => this.takeSettings(settings));
@@ -320,6 +331,12 @@ class LiveCluster {
     };
   }
 
+  /** How long the present message may have waited, in microseconds: after a stall, the browser catches up in a burst. */
+  get delay() {
+    const isCatchingUp = this.stall && this.heardAt - this.stall.to < SILENCE / 2;
+    return isCatchingUp ? (this.heardAt - this.stall.from) * 1000 : 0;
+  }
+
   /** Nothing is known any more from the moment on at which something was heard last. */
   lose(isSilent = false) {
     this.isTold = false;
@@ -330,7 +347,7 @@ class LiveCluster {
 
   takeHeadline(headline) {
     this.status.takeHeadline(headline);
-    if (this.isTold) this.recording?.noteHeadline(headline);
+    if (this.isTold) this.recording?.noteHeadline(headline, this.delay);
   }
 
   takeSettings(settings) {
@@ -348,7 +365,7 @@ class LiveCluster {
     const hasDropped = this.recording.advance(now);
     this.heardUntil = this.recording.end;
     const hasNews = this.recording.take(report) || hasDropped;
-    this.recording.noteHeadline(this.status.headline);
+    this.recording.noteHeadline(this.status.headline, this.delay);
     this.status.take(report, this.recording);
     if (isOther) this.player.show(this.recording);
     else this.player.grow(hasNews);
