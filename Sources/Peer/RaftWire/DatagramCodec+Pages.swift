@@ -18,12 +18,14 @@ extension DatagramCodec {
             .reply(.leaderChanges(page), from: from, sequence: sequence)
         }
         let frame = try bytes(of: reply(LeaderChangePage(changes: [], hasMore: false)))
-        let count = try fitting(changes[...], in: maximumBytes - frame.count) {
+        var count = try fitting(changes[...], in: maximumBytes - frame.count) {
             change throws(WireError) in
             var fields = FieldWriter()
             try change.write(to: &fields)
             return fields.finish().count + ",".utf8.count
         }
+        // Ages are comparable only within a page, so a loss stays with the leader that follows it.
+        if count > 1, count < changes.count, changes[count - 1].leader == nil { count -= 1 }
         var taken = Array(changes.prefix(count))
         var page: LeaderChangePage { .init(changes: taken, hasMore: count < changes.count) }
         while count == 1, !taken[0].gaps.isEmpty, try bytes(of: reply(page)).count > maximumBytes {

@@ -89,6 +89,11 @@ extension RaftNode {
         role.follower?.timer.standsAt ?? role.candidate?.electionDeadline
     }
 
+    /// When this peer last heard that its leader still leads; `nil` if it follows nobody.
+    package var lastLeaderContact: Instant? {
+        role.follower?.leader == nil ? nil : role.follower?.lastContact
+    }
+
     /// Figure 2's matchIndex[], in the order of ``others``; empty, unless this peer leads.
     package var matchIndices: [LogIndex] { others.compactMap { role.leader?[$0]?.match } }
 }

@@ -47,6 +47,21 @@ struct PageTests {
         }
     }
 
+    @Test("a page does not end between the loss of a leader and the next leader")
+    func lossStaysWithNextLeader() throws {
+        var changes = changes
+        for index in changes.indices where index % 2 == 1 { changes[index].leader = nil }
+        for maximumBytes in stride(from: 500, through: 1_200, by: 50) {
+            let bytes = try codec.encode(
+                changes, from: NodeID(1), sequence: 2, maximumBytes: maximumBytes)
+            guard case .reply(.leaderChanges(let page), _, _) = try codec.decode(bytes) else {
+                Issue.record("no history")
+                return
+            }
+            #expect(page.hasMore && page.changes.last?.leader != nil)
+        }
+    }
+
     @Test("a change that is too long for a page loses its oldest gaps")
     func longChange() throws {
         var change = changes[0]

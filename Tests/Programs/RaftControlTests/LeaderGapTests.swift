@@ -11,8 +11,10 @@ struct LeaderGapTests {
     init() throws { machines = Machines(try cluster(of: 3)) }
 
     /// Peer 1 leads term 1; this peer loses it at `end` for a reason, and hears of peer 2 at `next`.
+    ///
+    /// After an order to take over, the loss is recorded in term 2.
     private func history(
-        of peer: UInt64, end: UInt64, _ cause: String, next: UInt64
+        of peer: UInt64, end: UInt64, _ cause: String?, isOrdered: Bool = false, next: UInt64
     ) -> RememberedChanges {
         RememberedChanges(
             peer: NodeID(peer),
@@ -20,7 +22,7 @@ struct LeaderGapTests {
                 .init(
                     term: Term(1), leader: NodeID(1), cause: nil, at: instant(0),
                     commandSince: peer == 1 ? instant(10) : nil),
-                .init(term: Term(1), leader: nil, cause: cause, at: instant(end)),
+                .init(term: Term(isOrdered ? 2 : 1), leader: nil, cause: cause, at: instant(end)),
                 .init(
                     term: Term(2), leader: NodeID(2), cause: nil, at: instant(next),
                     commandSince: peer == 2 ? instant(next + 150) : nil),
@@ -48,10 +50,73 @@ struct LeaderGapTests {
         }
         #expect(json.contains(#""nobodyBeforeIs":"atMost""#))
         #expect(json.contains(#""noServiceBeforeIs":"atMost""#))
+    }
+
+    @Test("after a crash, the gaps are exact only if the guard ordered the election")
+    func crash() {
+        let ordered = history(of: 2, end: 1_000, "refused", isOrdered: true, next: 1_200)
+        #expect(cells(ordered) == ["7.8 s", "200 ms", "350 ms"])
+        let refused = history(of: 2, end: 1_000, "refused", next: 1_200)
+        #expect(cells(refused) == ["7.8 s", "at most 200 ms", "at most 350 ms"])
+    }
+
+    /// The gap before the second leader, which must be the same in either order of the peers.
+    private func gap(_ histories: RememberedChanges...) -> String {
+        let figures = [histories, histories.reversed()].map { histories in
+            let tenure = LeaderTimeline(histories).tenures[1]
+            let length = tenure.gap.map { "\($0.milliseconds)" } ?? "unknown"
+            return length + (tenure.gapBound.map { " \($0.rawValue)" } ?? "")
+        }
+        #expect(figures[0] == figures[1])
+        return figures[0]
+    }
+
+    @Test("an exact gap wins over a bound")
+    func exactBeforeBound() {
+        let successor = history(of: 2, end: 1_000, "refused", isOrdered: true, next: 1_036)
+        let voter = history(of: 3, end: 890, "refused", next: 1_037)
+        #expect(gap(successor, voter) == "36")
+        #expect(gap(voter) == "147 atMost")
+    }
+
+    @Test("a gap stays the same when the new leader restarts, or a reply is slow")
+    func stableFigure() {
+        let successor = history(of: 2, end: 1_000, "refused", isOrdered: true, next: 1_036)
+        let voter = history(of: 3, end: 1_002, "refused", isOrdered: true, next: 1_037)
+        let slowSuccessor = history(of: 2, end: 1_060, "refused", isOrdered: true, next: 1_096)
+        let slowVoter = history(of: 3, end: 1_062, "refused", isOrdered: true, next: 1_097)
+        #expect(gap(successor, voter) == "35")
+        #expect(gap(voter) == "35")
+        #expect(gap(slowSuccessor, voter) == "35")
+        #expect(gap(successor, slowVoter) == "35")
+    }
+
+    @Test("the longest gap of the voters wins, unless that voter missed the result")
+    func severalVoters() {
+        let busy = history(of: 3, end: 1_030, "handover", isOrdered: true, next: 1_037)
+        let prompt = history(of: 4, end: 1_001, "handover", isOrdered: true, next: 1_037)
+        let absent = history(of: 5, end: 1_001, "handover", isOrdered: true, next: 6_000)
+        #expect(gap(busy, prompt, absent) == "36")
+    }
+
+    @Test("a gap is unknown if only a follower that was paused remembers the old leader")
+    func pausedFollower() {
+        let successor = RememberedChanges(
+            peer: NodeID(2),
+            changes: [.init(term: Term(2), leader: NodeID(2), cause: nil, at: instant(1_036))])
+        #expect(gap(successor, history(of: 3, end: 6_000, nil, next: 6_050)) == "unknown")
+    }
+
+    @Test("the outage on the page has the length and the bound of the gap")
+    func outage() {
+        let timeline = LeaderTimeline([
+            history(of: 3, end: 890, "silent", next: 1_040),
+            history(of: 4, end: 892, "silent", next: 1_037),
+        ])
+        #expect(timeline.tenures[1].gap == .milliseconds(150))
         #expect(
-            cells(history(of: 2, end: 1_000, "refused", next: 1_200)) == [
-                "7.8 s", "200 ms", "350 ms",
-            ])
+            timeline.outages == [Outage(since: instant(887), until: instant(1_037), bound: .atMost)]
+        )
     }
 
     @Test(

@@ -71,10 +71,10 @@ struct LeaderTimelineTests {
                 peer: NodeID(1), changes: [change(100, 1, 1, 200), change(560, 2, 2)]),
             RememberedChanges(
                 peer: NodeID(2),
-                changes: [change(101, 1, 1), change(500, 1, nil), change(555, 2, 2, 900)]),
+                changes: [change(101, 1, 1), change(500, 2, nil), change(555, 2, 2, 900)]),
             RememberedChanges(
                 peer: NodeID(3),
-                changes: [change(561, 2, 2), change(1_500, 2, nil), change(1_510, 3, 3)]),
+                changes: [change(561, 2, 2), change(1_500, 3, nil), change(1_510, 3, 3)]),
         ])
     }
 

@@ -24,34 +24,84 @@ struct LeaderChanges: Hashable, Sendable {
     /// Why there is no leader, as long as there is none.
     private(set) var loss: String?
 
-    /// Notes an observation of a peer in this term, if it is about the leader.
+    /// When this peer last heard from a leader, which the node forgets when its term ends.
+    private var lastLeaderContact = Instant.zero
+
+    /// The last election that another peer began on the leader's order, and when its request came.
+    private var orderedElection: OrderedElection?
+
+    private struct OrderedElection: Hashable, Sendable {
+        let term: Term
+        let requestedAt: Instant
+    }
+
+    /// Records an observation if it is about the leader; `node` is the state after the step.
     ///
-    /// A leader that was replaced led until its last sign of life, which may be a while ago.
-    mutating func note(
-        _ observation: Observation, by id: NodeID, in term: Term,
-        lastContact: (NodeID) -> Instant?, at now: Instant
+    /// If the leader or its guard orders an election, a follower dates the leader's end by that
+    /// order, and records it with the new term. Otherwise it knows only the leader's last sign of
+    /// life, and records that with the old term. Clients tell the two apart by the term.
+    mutating func record(
+        _ observation: Observation, after event: Event?, of node: RaftNode, at now: Instant
     ) {
-        func note(_ leader: NodeID?, in term: Term, because cause: String?, at instant: Instant?) {
-            add(leader, in: term, because: cause, "\(observation)", at: instant ?? now)
+        let term = node.durable.term
+        func add(_ leader: NodeID?, in term: Term, because cause: String?, at instant: Instant) {
+            self.add(leader, in: term, because: cause, "\(observation)", at: instant)
         }
         switch observation {
         case .leadershipWon(let term, _, _, let cause):
-            note(id, in: term, because: cause.rawValue, at: now)
+            add(node.id, in: term, because: cause.rawValue, at: now)
         case .following(let leader, let term, let cause):
-            note(leader, in: term, because: cause?.rawValue, at: now)
+            addMissingLoss(before: term, cause: cause, at: now)
+            add(leader, in: term, because: cause?.rawValue, at: now)
         case .leadershipLost(let term, let reason):
-            note(nil, in: term, because: reason.kind.rawValue, at: now)
-        case .leaderSuspected(let leader, let cause):
-            note(nil, in: term, because: cause.rawValue, at: lastContact(leader))
-        case .suspicionLifted(let leader): note(leader, in: term, because: nil, at: now)
+            add(nil, in: term, because: reason.kind.rawValue, at: now)
+        case .leaderSuspected(_, let cause):
+            add(nil, in: term, because: cause.rawValue, at: lastLeaderContact)
+        case .suspicionLifted(let leader): add(leader, in: term, because: nil, at: now)
         case .voteGranted: hasSeenElection = true
+        case .termAdvanced:
+            guard case .received(.requestVote(let request), _, _) = event,
+                request.isLeadershipTransfer, hasJustHeardLeader(node.timing, at: now)
+            else { return }
+            orderedElection = OrderedElection(term: term, requestedAt: now)
         case .electionStarted(_, let cause):
             hasSeenElection = true
-            guard let leader = changes.last?.change.leader, leader != id else { return }
-            // Without probing, there is no suspicion, so the election itself ends the leadership.
-            let end = cause == .leadershipTransfer ? now : lastContact(leader)
-            note(nil, in: term, because: cause.rawValue, at: end)
+            guard let last = changes.last?.change, last.leader != nil, last.leader != node.id
+            else { return }
+            // After an order, or without probing, no suspicion has ended the leadership yet.
+            let isOrdered = cause == .refused || cause == .leadershipTransfer
+            if isOrdered, hasJustHeardLeader(node.timing, at: now) {
+                add(nil, in: term, because: cause.rawValue, at: now)
+            } else {
+                add(nil, in: last.term, because: cause.rawValue, at: lastLeaderContact)
+            }
         default: break
+        }
+    }
+
+    /// Whether the leader worked until now.
+    ///
+    /// If not, an order is too late to date its end: it may have hung before it was killed.
+    private func hasJustHeardLeader(_ timing: Timing, at now: Instant) -> Bool {
+        now - lastLeaderContact <= timing.heartbeatInterval * 2
+    }
+
+    /// Records the end of the last leadership, if this peer hears a new leader without having
+    /// suspected the old one.
+    ///
+    /// Suppose that peer 1 is killed, and its guard orders peer 2 to take over. Peer 3 only votes.
+    /// Without its record, the time without a leader would be forgotten when peer 2 restarts.
+    private mutating func addMissingLoss(before term: Term, cause: ElectionCause?, at now: Instant)
+    {
+        guard let last = changes.last?.change, let leader = last.leader, last.term < term
+        else { return }
+        let text = "peer \(leader) no longer leads term \(last.term)"
+        // A peer that was paused reads old and new datagrams at once, and has measured nothing.
+        if let election = orderedElection, election.term == term, election.requestedAt < now {
+            let reason = cause == .refused ? ElectionCause.refused : .leadershipTransfer
+            add(nil, in: term, because: reason.rawValue, text, at: election.requestedAt)
+        } else if lastLeaderContact < now {
+            add(nil, in: last.term, because: nil, text, at: lastLeaderContact)
         }
     }
 
@@ -68,10 +118,12 @@ struct LeaderChanges: Hashable, Sendable {
         changes.append(Change(change: change, at: max(instant, changes.last?.at ?? .zero)))
     }
 
-    /// Adds the cause of the last election, which a restarted peer learns a little later.
-    mutating func learn(_ cause: ElectionCause?) {
-        guard let cause, let last = changes.indices.last, changes[last].change.leader != nil,
-            changes[last].change.cause == nil
+    /// Keeps the leader's last sign of life after a step, and adds the cause of the last election,
+    /// which a restarted peer learns a little later.
+    mutating func update(from node: RaftNode) {
+        if let contact = node.lastLeaderContact { lastLeaderContact = contact }
+        guard let cause = node.cause, let last = changes.indices.last,
+            changes[last].change.leader != nil, changes[last].change.cause == nil
         else { return }
         changes[last].change.cause = cause.rawValue
     }
@@ -103,11 +155,17 @@ struct LeaderChanges: Hashable, Sendable {
     }
 
     /// The changes after the one with this number, each with its age.
+    ///
+    /// Instants are rounded before they are subtracted, so that two ages differ by the same number
+    /// of milliseconds in every reply.
     func changes(after number: UInt64, at now: Instant) -> [LeaderChange] {
-        changes.filter { $0.change.number > number }.map { entry in
+        func age(of instant: Instant) -> Duration {
+            .milliseconds((now - .zero).milliseconds - (instant - .zero).milliseconds)
+        }
+        return changes.filter { $0.change.number > number }.map { entry in
             var change = entry.change
-            change.age = now - entry.at
-            change.commandAge = entry.commandAt.map { now - $0 }
+            change.age = age(of: entry.at)
+            change.commandAge = entry.commandAt.map(age)
             return change
         }
     }

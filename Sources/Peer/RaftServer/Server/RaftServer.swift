@@ -269,7 +269,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         let promises = output.release { turn.save($0) }
         for reply in promises.replies { send(reply, &turn) }
         apply(promises, &turn)
-        observe(output.observations, isOrdered: event == nil, &turn)
+        observe(output.observations, after: event, &turn)
         endPauseIfReplaced(&turn)
         return output.proposal
     }
@@ -278,19 +278,17 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
 extension RaftServer {
     /// Records the observations of a step, and reports changes of the leader.
     private mutating func observe(
-        _ observations: [Observation], isOrdered: Bool, _ turn: inout Turn
+        _ observations: [Observation], after event: Event?, _ turn: inout Turn
     ) {
         for observation in observations {
             counters.note(observation)
-            leaders.note(
-                observation, by: node.id, in: node.durable.term,
-                lastContact: peers.lastContact, at: turn.now)
+            leaders.record(observation, after: event, of: node, at: turn.now)
             if health.isNews(observation, at: turn.now) {
-                turn.note(LogLine(observation, of: node, isOrdered: isOrdered))
+                turn.note(LogLine(observation, of: node, isOrdered: event == nil))
             }
             if observation == .bootstrapped, settings.givesTokens { turn.note(.tokenBegins) }
         }
-        leaders.learn(node.cause)
+        leaders.update(from: node)
         guard observations.contains(where: { $0.isAboutLeadership }) else { return }
         announce(node.leader, because: node.cause?.rawValue ?? leaders.loss, &turn)
     }

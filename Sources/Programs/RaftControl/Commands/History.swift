@@ -20,9 +20,10 @@ extension Command {
                 without the time that it takes to stop and to get ready. The last eight gaps under
                 one leader have their own lines. Failures within 1 s of a start extend a gap.
 
-                A gap counts from the old leader's last sign of life. After a hang it is "at most"
-                that long, because the service may have run on. A peer forgets everything when it
-                restarts: a hyphen means unknown, and "at least" that no peer saw the beginning.
+                A gap counts from the moment when the old leader, or its guard, ordered an election.
+                Without an order, as after a hang, it counts from the leader's last sign of life,
+                and is "at most" that long. A peer forgets everything when it restarts: a hyphen
+                means unknown, and "at least" that no peer saw the beginning.
                 """,
             examples: ["raftctl history"])
     ) { context in

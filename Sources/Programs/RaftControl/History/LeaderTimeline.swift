@@ -14,7 +14,7 @@ struct LeaderTimeline: Equatable {
     /// How long one leader led one term.
     struct Tenure: Equatable {
         let leadership: Leadership
-        /// When the first peer learned of it.
+        /// When the leader won, or else when the first peer learned of it.
         var since: Instant
         /// Whether it began before ``since``, because every peer that remembers it started later, or hung.
         var beganEarlier = false
@@ -24,6 +24,8 @@ struct LeaderTimeline: Equatable {
         var endBound: Bound?
         /// Whether a follower remembers the end.
         var isEndWitnessed = false
+        /// How long each follower was without a leader before this one.
+        var measuredGaps: [MeasuredGap] = []
         /// Why the leader was elected, in one word.
         var cause: String?
         /// How long there was no leader before; `nil` if no peer remembers.
@@ -69,7 +71,11 @@ struct LeaderTimeline: Equatable {
                     witnesses: [history.peer], outages: change.outages))
             return
         }
-        tenures[index].since = min(tenures[index].since, change.at)
+        // The leader's own time is the earliest, even if its reply was slow and says otherwise.
+        if !tenures[index].witnesses.contains(leader) {
+            let earliest = min(tenures[index].since, change.at)
+            tenures[index].since = history.peer == leader ? change.at : earliest
+        }
         tenures[index].cause = tenures[index].cause ?? change.cause
         tenures[index].commandSince = tenures[index].commandSince ?? change.commandSince
         tenures[index].outages += change.outages
@@ -89,6 +95,14 @@ struct LeaderTimeline: Equatable {
             if let leader = change.leader {
                 let leadership = Leadership(leader: leader, term: change.term)
                 if leadership != last { noteEnd(of: last, end, by: history.peer) }
+                if let last, let end, leadership != last, history.peer != last.leader,
+                    let index = tenures.firstIndex(where: { $0.leadership == leadership })
+                {
+                    let gap = MeasuredGap(
+                        peer: history.peer, oldLeadership: last, since: end.at, until: change.at,
+                        bound: Bound(after: end, of: last, isOwn: false))
+                    tenures[index].measuredGaps.append(gap)
+                }
                 (last, end) = (leadership, nil)
             } else {
                 end = end ?? change
@@ -109,7 +123,8 @@ struct LeaderTimeline: Equatable {
         var tenure = tenures[index]
         let isOwn = peer == tenure.leadership.leader
         if tenure.until.map({ end.at < $0 }) ?? true {
-            (tenure.until, tenure.endBound) = (end.at, Bound(after: end, isOwn: isOwn))
+            tenure.until = end.at
+            tenure.endBound = Bound(after: end, of: tenure.leadership, isOwn: isOwn)
         }
         if !isOwn { tenure.isEndWitnessed = true }
         if tenure.isEndWitnessed, tenure.endBound == .atLeast { tenure.endBound = nil }
@@ -130,6 +145,7 @@ struct LeaderTimeline: Equatable {
     private mutating func noteGaps() {
         for index in tenures.indices.dropFirst() {
             var (old, new) = (tenures[index - 1], tenures[index])
+            old.correctEnd(before: new)
             if old.endBound == .atLeast, let end = old.until, new.since - end < Self.leastBound {
                 old.until = nil
                 if new.witnesses == [old.leadership.leader] { new.beganEarlier = true }
@@ -171,6 +187,22 @@ struct LeaderTimeline: Equatable {
 }
 
 extension LeaderTimeline.Tenure {
+    /// Dates the end by the best gap that a single follower has measured.
+    ///
+    /// The times of two peers are only as comparable as their replies are quick, so a gap from one
+    /// peer's loss to another peer's win would differ from call to call.
+    fileprivate mutating func correctEnd(before next: Self) {
+        guard let gap = next.measuredGaps.best(from: leadership, to: next) else {
+            // A follower that was paused dates the old leader's last heartbeat too late.
+            if isEndWitnessed, let end = until, end > next.since { until = nil }
+            return
+        }
+        // An exact end that is earlier than every follower's bound is the better figure.
+        if gap.bound != nil, endBound == nil { return }
+        until = max(since, next.since - gap.length)
+        endBound = gap.bound
+    }
+
     fileprivate var openOutage: Outage? { outages.last { $0.until == nil } }
 
     /// The outages after which this leader has started the service again, or still can.
@@ -193,16 +225,20 @@ extension LeaderTimeline.Tenure {
 
 extension LeaderTimeline.Bound {
     /// How exact a gap is that begins with this change to no leader.
-    fileprivate init?(after change: RememberedChanges.Change, isOwn: Bool) {
+    fileprivate init?(
+        after change: RememberedChanges.Change, of leadership: Leadership, isOwn: Bool
+    ) {
         if isOwn {
             // A leader that hangs learns of its end only when it runs again.
             let reason = change.cause.flatMap(StepDownReason.Kind.init)
             guard reason == .higherTerm || reason == .lostQuorum else { return nil }
             self = .atLeast
         } else {
-            // Without notice, a follower knows only the leader's last sign of life.
+            // Without an order from the leader or its guard, a follower knows only the leader's
+            // last sign of life. That includes a refused datagram, which leaves the term unchanged.
             let cause = change.cause.flatMap(ElectionCause.init)
-            guard cause != .refused, cause != .leadershipTransfer else { return nil }
+            let isOrdered = cause == .refused || cause == .leadershipTransfer
+            if isOrdered, change.term > leadership.term { return nil }
             self = .atMost
         }
     }
