@@ -142,6 +142,7 @@ extension DaemonOptions {
         var command = CommandSettings(
             name: guarding.command.first?.printable ?? names.joined(separator: " + "),
             exitPolicy: exitPolicy, plan: guarding.plan, isStandby: isStandby)
+        if guarding.units.count == 1 { command.unit = guarding.units[0].name.stem }
         command.mayEscape = !guarding.command.isEmpty && ThisProcess.mayStartUnkillable
         (command.addresses, command.checkScope) = (addresses, checkScope)
         return command

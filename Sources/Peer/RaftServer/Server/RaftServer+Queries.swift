@@ -249,6 +249,7 @@ extension StateReport {
     ///
     /// A shorter text or fewer hints mislead no client. Every later omission marks the reply.
     fileprivate static let omissions: [@Sendable (inout StateReport) -> Void] = [
+        { $0.command?.unit = nil },
         { $0.refusal = $0.refusal?.cut(to: 120) },
         { $0.moved = Array($0.moved.prefix(2)) },
         { ($0.isShortened, $0.moved, $0.electionTimer) = (true, [], nil) },

@@ -31,6 +31,9 @@ package struct CommandReport: Hashable, Sendable {
 
     package var state: State
 
+    /// The name of the service, such as `nginx`, if it consists of one systemd unit.
+    package var unit: String?
+
     /// `nil` without `--standby`, on a witness, and from an earlier version.
     package var standby: Standby?
 
@@ -136,6 +139,7 @@ extension CommandReport: WireObject {
         mayEscape = try fields.flagIfPresent("mayEscape")
         isUnchecked = try fields.flagIfPresent("unchecked")
         lacksGate = try fields.flagIfPresent("lacksGate")
+        unit = try fields.textIfPresent("unit")
         ungatedUnit = try fields.textIfPresent("ungated")
         addresses = try fields.textIfPresent("ips")
         holdsAddresses = try fields.flagIfPresent("hasIPs")
@@ -161,6 +165,7 @@ extension CommandReport: WireObject {
         fields.writeIfSet(mayEscape, "mayEscape")
         fields.writeIfSet(isUnchecked, "unchecked")
         fields.writeIfSet(lacksGate, "lacksGate")
+        fields.writeIfPresent(unit, "unit")
         fields.writeIfPresent(ungatedUnit, "ungated")
         fields.writeIfPresent(addresses, "ips")
         fields.writeIfSet(holdsAddresses, "hasIPs")

@@ -2,6 +2,9 @@
 package struct UnitName: Hashable, Sendable, CustomStringConvertible {
     package let description: String
 
+    /// The name without `.service`.
+    package var stem: String { String(description.dropLast(".service".count)) }
+
     private static let otherKinds = [
         "socket", "timer", "target", "mount", "automount", "swap", "path", "slice", "scope",
         "device",
@@ -10,7 +13,6 @@ package struct UnitName: Hashable, Sendable, CustomStringConvertible {
     /// Parses `nginx` or `nginx.service`; `nil` for a template, and for another kind of unit.
     package init?(_ text: String) {
         description = text.hasSuffix(".service") ? text : text + ".service"
-        let stem = description.dropLast(".service".count)
         guard description.utf8.count <= 255, !stem.isEmpty, stem.first != "@", stem.last != "@",
             stem.utf8.allSatisfy({ $0.isPlain || ":\\@".utf8.contains($0) }),
             !Self.otherKinds.contains(where: { text.hasSuffix(".\($0)") })

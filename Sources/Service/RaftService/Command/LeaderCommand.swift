@@ -247,6 +247,7 @@ extension LeaderCommand {
         (report.cleanup, report.failedCheck) = (failedCleanup?.problem, attempts.hasFailedCheck)
         interruptions.add(to: &report, node.timing, at: now)
         (report.mayEscape, report.lacksGate) = (settings.mayEscape, lacksGate)
+        report.unit = settings.unit
         report.ungatedUnit = ungatedUnit.map { String($0.prefix(64)) }
         switch phase {
         case .idle:
@@ -304,6 +305,9 @@ package struct CommandSettings: Hashable, Sendable {
 
     /// The name of the command in the log: its program, its units, or else its addresses.
     package let name: String
+
+    /// The name without `.service`, if the service consists of one systemd unit.
+    package var unit: String?
 
     package let exitPolicy: ExitPolicy
     package let plan: GuardPlan
