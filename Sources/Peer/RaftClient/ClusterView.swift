@@ -41,6 +41,9 @@ package struct ClusterView: Hashable, Sendable {
     /// The key `bootstrap` of the client's own `cluster.json`.
     package var mayBootstrap = true
 
+    /// What sentences call the client's own file, such as `/etc/raft/web.json`.
+    package var fileName = ClusterConfiguration.localPath
+
     /// How long the peers had to answer; `nil` if that is not known.
     package var patience: Duration?
 

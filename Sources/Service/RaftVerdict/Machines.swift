@@ -50,12 +50,38 @@ package struct Machines {
     /// The subject of a sentence: `db-1 and db-3`, or `peers 1 and 3` if the hosts have no names.
     package func names(_ ids: [NodeID]) -> String { areNamed ? list(ids, "and") : ids.asPeers }
 
-    /// A leader, and its machine if that has a name: `peer 2 leads term 4 on db-2`.
+    /// A choice, with the same names as ``names(_:)``: `db-1 or db-3`, `peer 1 or peer 3`.
+    func alternatives(_ ids: [NodeID]) -> String { ids.map { names([$0]) }.listed(with: "or") }
+
+    /// A leader and its term: `db-2 leads term 4`, `peer 2 leads term 4`.
     package func describe(_ leadership: Leadership) -> String {
-        "\(leadership)" + (areNamed ? " on \(name(of: leadership.leader))" : "")
+        "\(names([leadership.leader])) leads term \(leadership.term)"
     }
 
-    private var areNamed: Bool { !areShared && peers.contains(where: \.address.isName) }
+    /// Replaces `peer 2` by `db-2` in a sentence that a peer has written.
+    ///
+    /// The text after a colon is left alone. It quotes an error, which may be about the ids in a file.
+    package func replacingIDs(in sentence: String) -> String {
+        let end = sentence.firstIndex(of: ":") ?? sentence.endIndex
+        var words: [String] = []
+        for word in sentence[..<end].split(separator: " ", omittingEmptySubsequences: false) {
+            let digits = word.prefix(while: \.isNumber)
+            if words.last == "peer", let number = UInt64(digits) {
+                words[words.count - 1] = names([NodeID(number)]) + word.dropFirst(digits.count)
+            } else {
+                words.append(String(word))
+            }
+        }
+        return words.joined(separator: " ") + sentence[end...]
+    }
+
+    /// Whether these peers all have loopback addresses, so that no network can be at fault.
+    package func areLoopback(_ ids: [NodeID]) -> Bool {
+        ids.allSatisfy { id in peers.contains { $0.id == id && $0.address.isLoopback } }
+    }
+
+    /// Whether sentences call the peers by their host names instead of their ids.
+    package var areNamed: Bool { !areShared && peers.contains(where: \.address.isName) }
 }
 
 extension ClusterView {

@@ -53,29 +53,6 @@ package struct Verdict: Sendable {
     }
 }
 
-// The verdict in one line.
-extension Verdict: CustomStringConvertible {
-    /// One line with the leader, the number of spare peers, and the worst finding.
-    package var summary: String {
-        // The outlook says what a missing spare would.
-        let cause = worst.flatMap { $0.code == .noSpare ? nil : sentence(for: $0).cause }
-        guard case .leader(let leadership, let count) = view.agreement else {
-            return "no agreed leader: \(cause ?? "")"
-        }
-        let all = view.members.count
-        return "\(view.machines.describe(leadership)); \(count) of \(all) "
-            + "\(all == 1 ? "peer agrees" : "peers agree"); \(view.outlook)"
-            + (cause.map { "; \($0)" } ?? "")
-    }
-
-    /// The summary with the next step, for an error message.
-    package var description: String {
-        summary + (worst.map { ": \(sentence(for: $0).remedy)" } ?? "")
-    }
-
-    private var worst: Finding? { findings.first { $0.severity > .advice } }
-}
-
 extension ClusterView {
     package var verdict: Verdict { Verdict(self) }
 

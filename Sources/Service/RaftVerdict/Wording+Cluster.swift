@@ -1,12 +1,13 @@
 internal import RaftCommandLine
 package import Raft
 package import RaftClient
+internal import RaftConfiguration
 internal import RaftWire
 
 // The sentences that depend on more than the peers of their finding.
 extension ClusterView {
     /// The number of spare peers in words, with the reason if too few of them would lead.
-    package var outlook: String {
+    var outlook: String {
         let words =
             spare > 0
             ? "the cluster can lose \(counted(spare, "more peer"))"
@@ -17,7 +18,19 @@ extension ClusterView {
             : "\(words), because only \(machines.names(successors.map(\.id))) would lead then"
     }
 
-    var changeWait: String { waitingFor.map { " (a change waits, because \($0.printable))" } ?? "" }
+    var changeWait: String {
+        waitingFor.map { " (a change waits, because \(machines.replacingIDs(in: $0).printable))" }
+            ?? ""
+    }
+
+    /// Puts the real name of this machine's file into advice that the peers' logs give too.
+    func namingFile(in advice: String) -> String {
+        advice.split(separator: " " as Character).map { word in
+            let usual = ClusterConfiguration.localPath
+            return word.hasPrefix(usual)
+                ? fileName.printable + word.dropFirst(usual.count) : String(word)
+        }.joined(separator: " ")
+    }
 
     var whyNoPeerWouldLead: Verdict.Sentence {
         guard !reports.contains(where: { $0.isUnfit && $0.priority != 0 }) else {
@@ -33,27 +46,34 @@ extension ClusterView {
         let wait = "wait for an election with raftctl wait"
         return switch agreement {
         case .leaderSilent(let named):
-            ("\(named), say the others, but does not answer", "\(wait) --not \(named.leader)")
+            (
+                "\(machines.describe(named)), say the others, but does not answer",
+                "\(wait) --not \(named.leader)"
+            )
         case .leaderDenies(let named, let role, let term):
-            ("\(named), say the others, but it is a \(role.rawValue) in term \(term)", wait)
+            (
+                "\(machines.describe(named)), say the others, but it is a \(role.rawValue) in term \(term)",
+                wait
+            )
         case .divided(let all):
-            ("the peers disagree (\(all.map(\.description).joined(separator: "; ")))", wait)
+            ("the peers disagree (\(all.map(machines.describe).joined(separator: "; ")))", wait)
         case .nobodyNamed, .leader, .tooFewAnswer, .doubled:
             ("no peer that answers knows a leader", wait)
         }
     }
 
+    private var timeLimit: String { patience.map { " within \($0.inWords)" } ?? "" }
+
     var howFewAnswer: String {
-        let limit = patience.map { " within \($0.inWords)" } ?? ""
         let (count, all) = (members.count { report(of: $0) != nil }, members.count)
-        guard all > 1 else { return "the only peer does not answer\(limit)" }
-        guard count > 0 else { return "none of the \(all) peers answer\(limit)" }
-        return "only \(count) of \(all) peers answer\(count == 1 ? "s" : "")\(limit)"
+        guard all > 1 else { return "the only peer does not answer\(timeLimit)" }
+        guard count > 0 else { return "none of the \(all) peers answer\(timeLimit)" }
+        return "only \(count) of \(all) peers answer\(count == 1 ? "s" : "")\(timeLimit)"
     }
 
     func howToGetMajority(from absent: [NodeID]) -> String {
-        let reasons = peers.compactMap(\.unreachableReason).distinct.filter { $0 != .noAnswer }
-        let why = reasons.map { " (\($0.description.printable))" }.joined()
+        let reasons = peers.compactMap(\.unreachableReason).distinct
+        let why = explanation(of: reasons)
         for case .unresolved in reasons { return "check the name server\(why)" }
         guard absent.count == members.count else {
             let lost = ", or see raftctl recover if they are gone for good"
@@ -67,25 +87,47 @@ extension ClusterView {
             + "\(hasKeys ? " with this machine's key" : ""), or try a longer --timeout"
     }
 
+    /// The reasons why peers are unreachable, in parentheses; each names its peers if they differ.
+    private func explanation(of reasons: [UnreachableReason]) -> String {
+        guard reasons != [.noAnswer] else { return "" }
+        let parts = reasons.map { reason in
+            (reasons.count > 1 ? "\(machines.names(ids(reason))): " : "") + text(of: reason)
+        }
+        return parts.isEmpty ? "" : " (\(parts.joined(separator: "; ")))"
+    }
+
+    private func text(of reason: UnreachableReason) -> String {
+        reason == .refused
+            ? "connection refused" : machines.replacingIDs(in: reason.description).printable
+    }
+
     /// As many of the absent members as a majority needs: `db1 or db3`, `2 of db1, db2 and db3`.
     package func enough(of absent: [NodeID]) -> String {
         let missing = quorum - (members.count - absent.count)
         return missing == 1
-            ? machines.list(absent, "or") : "\(missing) of \(machines.names(absent))"
+            ? machines.alternatives(absent) : "\(missing) of \(machines.names(absent))"
     }
 
     func whyUnreachable(_ ids: [NodeID]) -> Verdict.Sentence {
         let silence = "\(machines.names(ids)) \(ids.count == 1 ? "does" : "do") not answer"
         let reason = peers.first { $0.id == ids.first }?.unreachableReason ?? .noAnswer
+        let isLoopback = machines.areLoopback(ids)
+        let checkMachine = "check the power, the network and the firewall there"
+        let checkProcess = "see if raftd is frozen or too busy"
         return switch reason {
         case .refused:
             (
-                "\(silence) (connection refused)",
-                "start raftd there, or open its port in the firewall"
+                "\(silence) (\(text(of: reason)))",
+                isLoopback
+                    ? "start raftd again" : "start raftd there, or open its port in the firewall"
             )
-        case .noAnswer, .noRoute: (silence, "check the power, the network and the firewall there")
-        case .unknownHost, .unresolved, .unsigned, .otherPeer, .endless:
-            (silence, reason.description.printable)
+        case .noAnswer: (silence + timeLimit, isLoopback ? checkProcess : checkMachine)
+        case .noRoute:
+            (
+                "\(silence) (\(text(of: reason)))",
+                isLoopback ? "bring up the loopback interface" : checkMachine
+            )
+        case .unknownHost, .unresolved, .unsigned, .otherPeer, .endless: (silence, text(of: reason))
         }
     }
 
@@ -106,7 +148,7 @@ extension ClusterView {
             return ("\(cause) new timing", step)
         }
         return (
-            "\(cause) timing in this machine's cluster.json",
+            "\(cause) timing in this machine's \(fileName.printable)",
             "if that is the newer file, put it on every machine, and \(step)"
         )
     }

@@ -23,6 +23,8 @@ extension Verdict {
         let spread =
             "after raftctl update, invite every machine; or copy the newer file, and reload"
         let makeRoom = "make room with raftctl delete --prefix"
+        let file = view.fileName.printable
+        let isLoopback = view.machines.areLoopback(view.peers.map(\.id))
         let key = "\"bootstrap\": false"
         return switch finding.code {
         case .twoHistories:
@@ -101,12 +103,12 @@ extension Verdict {
         case .otherTiming: view.whoNeedsRestart(ids)
         case .awaitsReload:
             (
-                "\(names) \(have) other ids than this machine's cluster.json",
+                "\(names) \(have) other ids than this machine's \(file)",
                 spread
             )
         case .otherMembers:
             (
-                "the members are \(names), not those of this machine's cluster.json\(view.changeWait)",
+                "the members are \(names), not those of this machine's \(file)\(view.changeWait)",
                 "see raftctl members"
             )
         case .unreachable: view.whyUnreachable(ids)
@@ -141,8 +143,13 @@ extension Verdict {
                 "\(names) \(are) too far from the leader to renew its lease in time",
                 advice(view.leaderReport?.fittingTimeout) ?? Observation.advice(nil)
             )
-        case .slowRoundTrip: ("the round trip to \(names) is too long for the timing", detail)
-        case .noLease: ("the leader does not hold the lease", "if that lasts, check its network")
+        case .slowRoundTrip:
+            ("the round trip to \(names) is too long for the timing", view.namingFile(in: detail))
+        case .noLease:
+            (
+                "the leader does not hold the lease",
+                "if that lasts, \(isLoopback ? "see its log" : "check its network")"
+            )
         case .commandMissing:
             ("\(names) \(have) no command, and cannot run the service", sameCommand)
         case .addressesDiffer:
@@ -171,17 +178,19 @@ extension Verdict {
             (
                 "the path between \(view.machines.names([ids[0]])) and "
                     + "\(view.machines.names(Array(ids.dropFirst()))) is cut",
-                "check the firewalls, in both directions, and the keys"
+                isLoopback
+                    ? "check that they have the same keys"
+                    : "check the firewalls, in both directions, and the keys"
             )
         case .clusterExists:
             (
                 "\(names) found\(s) no cluster, because peer \(detail) already belongs to one",
-                Stranger.Kind.elder.remedy
+                view.namingFile(in: Stranger.Kind.elder.remedy)
             )
         case .memberHeard:
             (
                 "\(names) hear\(s) the missing member \(detail), so no recovery begins",
-                Stranger.Kind.member.remedy
+                view.namingFile(in: Stranger.Kind.member.remedy)
             )
         case .waitsToJoin: ("\(names) wait\(s) to join, because of \(key)", "see raftctl members")
         case .membersChanging: ("the members are changing\(view.changeWait)", "see raftctl members")
@@ -189,7 +198,7 @@ extension Verdict {
             ("\(names) need\(s) a restart to use the reloaded \(detail)", "restart raftd there")
         case .otherLayout:
             (
-                "\(names) \(have) a different cluster.json, but the same ids and timing",
+                "\(names) \(have) a different \(file), but the same ids and timing",
                 spread
             )
         case .noVote: ("\(names) may not vote yet", detail.isEmpty ? "wait" : "wait for \(detail)")
@@ -204,7 +213,7 @@ extension Verdict {
             (
                 "a lapsed lease has ended the service on \(names) \(detail) within an hour",
                 advice(view.reports.compactMap(\.command?.sparingTimeout).max())
-                    ?? "find out why the network or a machine was silent"
+                    ?? "find out why \(isLoopback ? "a peer" : "the network or a machine") was silent"
             )
         case .successorsDrained, .drained:
             ("\(names) \(are) drained", "when the work there is done, type raftctl undrain")
@@ -226,7 +235,7 @@ extension Verdict {
         case .mixedBootstrap:
             (
                 "\(key) prevents a second cluster only if every file has it",
-                "add it to the cluster.json of \(detail), and reload"
+                "add it to the \(file) of \(detail), and reload"
             )
         case .mixedStandbys:
             (
@@ -245,7 +254,8 @@ extension Verdict {
     private func advice(_ shortestTimeout: Duration?) -> String? {
         shortestTimeout.map {
             "type raftctl update \(view.cluster) --election-timeout \($0.milliseconds)ms, or "
-                + Observation.advice(Timing(shortestTimeout: $0).electionTimeout)
+                + view.namingFile(
+                    in: Observation.advice(Timing(shortestTimeout: $0).electionTimeout))
         }
     }
 }

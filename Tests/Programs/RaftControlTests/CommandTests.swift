@@ -147,7 +147,7 @@ struct CommandTests {
             peers.change { $0.silent = [3] }
             let bad = peers.run("check --timeout 400")
             #expect(bad.status == .no)
-            #expect(bad.text.contains("✗ peer 3 does not answer: "))
+            #expect(bad.text.contains("✗ peer 3 does not answer within 400 ms: "))
         }
     }
 

@@ -162,8 +162,9 @@ struct InvitationTests {
     @Test("join asks for a restart only if the peer ran before, and a restart would help")
     func restart() {
         var outcome = JoinOutcome(
-            paths: paths, id: NodeID(2), restartKeys: ["keyFile"], isServiceOutdated: true)
-        #expect(outcome.sentences == ["This machine has started peer 2 of web."])
+            paths: paths, id: NodeID(2), machine: "db2", restartKeys: ["keyFile"],
+            isServiceOutdated: true)
+        #expect(outcome.sentences == ["This machine has started raftd@web as db2."])
         outcome.hasReloaded = true
         #expect(
             outcome.sentences[1].hasPrefix("The change of keyFile and the service needs a restart"))

@@ -34,10 +34,12 @@ struct ServiceViewTests {
         ]
         for (report, words) in troubles {
             let view = try changedView { ($0[0].command, $0[0].holdsLease) = (report, true) }
-            #expect(
-                view.verdict.summary
-                    == "peer 1 leads term 4; 3 of 3 peers agree; the cluster can lose 1 more peer\(words)"
-            )
+            let summary =
+                words.isEmpty
+                ? "demo runs on peer 1; 3 of 3 peers agree; the cluster can lose 1 more peer"
+                : "demo is down; peer 1 leads term 4; 3 of 3 peers agree"
+            #expect(view.verdict.summary == summary)
+            #expect(view.verdict.summaryWithCause == summary + words)
             #expect(view.verdict.passesCheck == words.isEmpty)
             #expect(view.agreement.leadership != nil, "also where the service does not run")
             let end = try #require(view.table(Paint(isOn: true)).last)
@@ -53,8 +55,9 @@ struct ServiceViewTests {
         command.failures = 4
         let view = try changedView { $0[0].command = command }
         let words = "keeps failing with status 1, 4 times in a row"
-        #expect(view.table(Paint(isOn: false))[1].hasSuffix("  \(words)"))
-        #expect(view.verdict.summary.hasSuffix("; the service on peer 1 \(words)"))
+        #expect(view.table(Paint(isOn: false))[1].hasSuffix("  failing"))
+        #expect(view.verdict.summary.hasPrefix("demo is unstable on peer 1; "))
+        #expect(view.verdict.summaryWithCause.hasSuffix("; the service on peer 1 \(words)"))
         #expect(view.verdict.colour == .bad && view.json.contains(#""failures":4"#))
     }
 
@@ -63,9 +66,9 @@ struct ServiceViewTests {
         var command = CommandReport(state: .idle, since: .zero)
         command.cleanup = "took too long"
         let view = try changedView { $0[1].command = command }
-        #expect(view.table(Paint(isOn: false))[2].hasSuffix("  idle; the clean-up took too long"))
+        #expect(view.table(Paint(isOn: false))[2].hasSuffix("  idle"))
         #expect(
-            view.verdict.summary.hasSuffix(
+            view.verdict.summaryWithCause.hasSuffix(
                 "; the clean-up on peer 2 took too long, and is being repeated"))
         #expect(view.json.contains(#""cleanup":"took too long""#))
         #expect(view.verdict.severity == .fault)
@@ -99,14 +102,15 @@ struct ServiceViewTests {
         #expect(lines[0].hasSuffix("  COMMAND"))
         #expect(lines[1].hasSuffix("  running for 3.0 s"))
         #expect(lines[2].hasSuffix("  idle"))
-        #expect(lines[3].hasSuffix("  cannot start: not found"))
+        #expect(lines[3].hasSuffix("  cannot start"))
+        #expect(lines[5].hasPrefix("! peer 3 could not start the service (not found)"))
         #expect(
             view.json.contains(
                 #""command":{"state":"running","pid":812,"since":3000,"exits":0,"lastStatus":null,"#
                     + #""nextTry":null,"reason":null}"#))
     }
 
-    @Test("a process that cannot be killed appears in the command column, and gives a bad verdict")
+    @Test("a process that cannot be killed gives a bad verdict")
     func survivor() throws {
         let words = "process 815 cannot be ended: it has other rights than raftd"
         for state in [CommandReport.State.idle, .stopping] {
@@ -114,9 +118,9 @@ struct ServiceViewTests {
                 reports[0].command = CommandReport(state: state, since: .zero, reason: words)
             }
             let lines = view.table(Paint(isOn: false))
-            #expect(lines[1].hasSuffix("  \(state.rawValue): \(words)"))
+            #expect(lines[1].hasSuffix("  failing"))
             #expect(
-                view.verdict.summary.hasSuffix(
+                view.verdict.summaryWithCause.hasSuffix(
                     "; the service on peer 1 does not run, because \(words)"))
             #expect(view.verdict.colour == .bad)
         }
@@ -135,7 +139,7 @@ struct ServiceViewTests {
                 state: .cannotStart, since: .zero, nextTry: .seconds(10), reason: "not found")
         }
         let lines = view.table(Paint(isOn: false))
-        #expect(lines[1].hasSuffix("  exited with status 3, next try in 90 ms"))
+        #expect(lines[1].hasSuffix("  next try in 90 ms"))
         #expect(lines[2].hasSuffix("  exited 7 times (status 137), next try in 6.4 s"))
         #expect(lines[3].hasSuffix("  cannot start: not found, next try in 10.0 s"))
         #expect(view.json.contains(#""lastStatus":137,"nextTry":6400,"reason":null}"#))

@@ -146,7 +146,7 @@ struct ServicesTests {
                 == ["SERVICE  db1      db2      db3", "mail     drained  running  follower"])
         #expect(lines(nil)[1] == "mail     drained  running  unreachable")
         #expect(
-            lines(nil).last?.hasPrefix("mail: peer 2 leads term 4 on db2; 2 of 3 peers agree")
+            lines(nil).last?.hasPrefix("mail: mail runs on db2; 2 of 3 peers agree")
                 == true)
     }
 

@@ -31,15 +31,14 @@ struct StateTests {
     @Test("the table is aligned, and its last line is a summary")
     func table() throws {
         let expected = """
-            ID  ADDRESS         ROLE         TERM  LEADER  VOTE  LEASE   LOG  COMMIT
-             1  127.0.0.1:7001  follower       14       2     -  -      12/3       7
-             2  127.0.0.1:7002  leader         14       2     2  held    0/0       0
-             3  127.0.0.1:7003  unreachable  connection refused: no process listens, or a firewall rejects
+            ID  ADDRESS         ROLE      TERM  LEADER  VOTE  LEASE   LOG  COMMIT
+             1  127.0.0.1:7001  follower    14       2     -  -      12/3       7
+             2  127.0.0.1:7002  leader      14       2     2  held    0/0       0
+             3  127.0.0.1:7003  unreachable
 
             elected because the leader's process died
-            ✗ peer 3 does not answer (connection refused): start raftd there, or open its port in the firewall
-            peer 2 leads term 14; 2 of 3 peers agree; the cluster cannot lose another peer; \
-            peer 3 does not answer (connection refused)
+            ✗ peer 3 does not answer (connection refused): start raftd again
+            peer 2 leads term 14; 2 of 3 peers agree; the cluster cannot lose another peer
             """
         let lines = try example().table(Paint(isOn: false))
         #expect(lines.joined(separator: "\n") == expected)
@@ -50,14 +49,13 @@ struct StateTests {
         let lines = try view([.leads(4), .follows(1, 4), .nothing]).table(Paint(isOn: false))
         #expect(
             lines.joined(separator: "\n") == """
-                ID  ADDRESS         ROLE         TERM  LEADER  VOTE  LEASE
-                 1  127.0.0.1:7001  leader          4       1     1  held
-                 2  127.0.0.1:7002  follower        4       1     1  -
-                 3  127.0.0.1:7003  unreachable  no answer in time
+                ID  ADDRESS         ROLE      TERM  LEADER  VOTE  LEASE
+                 1  127.0.0.1:7001  leader       4       1     1  held
+                 2  127.0.0.1:7002  follower     4       1     1  -
+                 3  127.0.0.1:7003  unreachable
 
-                ✗ peer 3 does not answer: check the power, the network and the firewall there
-                peer 1 leads term 4; 2 of 3 peers agree; the cluster cannot lose another peer; \
-                peer 3 does not answer
+                ✗ peer 3 does not answer: see if raftd is frozen or too busy
+                peer 1 leads term 4; 2 of 3 peers agree; the cluster cannot lose another peer
                 """)
     }
 
@@ -99,7 +97,7 @@ struct StateTests {
 
                 ! peer 2 is drained: when the work there is done, type raftctl undrain
                 peer 1 leads term 4; 3 of 3 peers agree; the cluster cannot lose another peer, \
-                because no other peer would lead; peer 2 is drained
+                because no other peer would lead
                 """)
         #expect(view.json.contains(#""drained":true,"priority":1"#))
         #expect(view.json.contains(#""priority":0"#))
@@ -121,9 +119,8 @@ struct StateTests {
         let view = try changedView { $0[1].isDiskHung = true }
         let lines = view.table(Paint(isOn: false))
         #expect(lines[2].contains("follower, disk hung"))
-        #expect(
-            try #require(lines.last).hasSuffix(
-                "cannot lose another peer; a write to the disk of peer 2 hangs"))
+        #expect(lines[5].hasPrefix("✗ a write to the disk of peer 2 hangs"))
+        #expect(try #require(lines.last).hasSuffix("cannot lose another peer"))
         #expect(view.json.split(separator: "\n").count { $0.contains(#""diskHung":true"#) } == 1)
         #expect(view.verdict.severity == .fault)
     }

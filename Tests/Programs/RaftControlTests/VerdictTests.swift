@@ -19,7 +19,7 @@ struct VerdictTests {
             (
                 [.nothing, .leads(4), .follows(2, 4)],
                 "peer 2 leads term 4; 2 of 3 peers agree; the cluster cannot lose another peer; "
-                    + "peer 1 does not answer: check the power, the network and the firewall there"
+                    + "peer 1 does not answer: see if raftd is frozen or too busy"
             ),
             (
                 [.leads(4), .follows(1, 4), .follows(1, 4), .follows(1, 4), .follows(1, 4)],
@@ -32,7 +32,7 @@ struct VerdictTests {
             (
                 [.leads(4), .follows(1, 4), .nothing, .refuses],
                 "no agreed leader: only 2 of 4 peers answer: bring back peer 3 or peer 4 "
-                    + "(connection refused: no process listens, or a firewall rejects)"
+                    + "(peer 3: no answer in time; peer 4: connection refused)"
             ),
             (
                 [.leads(4), .nothing, .nothing, .nothing],
@@ -41,7 +41,7 @@ struct VerdictTests {
             (
                 [.nothing, .refuses, .nothing],
                 "no agreed leader: none of the 3 peers answer: start them "
-                    + "(connection refused: no process listens, or a firewall rejects)"
+                    + "(peers 1 and 3: no answer in time; peer 2: connection refused)"
             ),
             (
                 [.nothing, .nothing],
@@ -50,8 +50,7 @@ struct VerdictTests {
             ),
             (
                 [.refuses],
-                "no agreed leader: the only peer does not answer: start it "
-                    + "(connection refused: no process listens, or a firewall rejects)"
+                "no agreed leader: the only peer does not answer: start it (connection refused)"
             ),
             (
                 [.nothing, .follows(1, 4), .follows(1, 4)],
@@ -193,7 +192,7 @@ struct VerdictTests {
             return PeerView(
                 peer: peer.peer, status: report.map { .answered($0) } ?? .unreachable(.noAnswer))
         }
-        let verdict = ClusterView(cluster: "demo", peers: peers).verdict.summary
+        let verdict = ClusterView(cluster: "demo", peers: peers).verdict.summaryWithCause
         #expect(verdict.contains("peers agree; the cluster \(words)"), "\(verdict)")
         #expect(verdict.split(separator: "; ")[2] == "the cluster \(words)")
     }

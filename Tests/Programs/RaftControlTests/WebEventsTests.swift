@@ -101,7 +101,7 @@ struct WebEventsTests {
         wait(800, at: 130)
         #expect(
             told(
-                #"{"text":"peer 1 leads term 4; 3 of 3 peers agree; the cluster can lose 1 more peer; "#
+                #"{"text":"demo is down; peer 1 leads term 4; 3 of 3 peers agree; "#
                     + #"the service on peer 1 exited","tone":"bad""#))
         #expect(desk.text(watcher).split(separator: "event: verdict").count == 6)
     }

@@ -11,6 +11,7 @@ Skipped, with a message, if there are no network namespaces.
 """
 
 import os
+import re
 import select
 import signal
 import socket
@@ -61,7 +62,7 @@ class Machines(Cluster):
             status, output = self.attempt(1, "state")
             return status == 0 and "3 of 3 peers agree" in output and output
         found = wait(agreed, f"{words}: a leader\n" + "".join(map(self.log, IDS)), 15, 0.1)
-        return int(found.split(" leads term")[0].rsplit(" ", 1)[1])
+        return int(re.search(r"^ *(\d+) +\S+ +leader\b", found, re.MULTILINE)[1])
 
 
 class Single(Machines):

@@ -204,10 +204,12 @@ def three_commands(start):
     start.client = Client(ADDRESS)
     start.watch.hosts.append(start.hosts[0])
     said = start.type(start.hosts[0], "Start the cluster on three machines")
-    for words in ("  raftctl invite web | ssh db3 raftctl join\n", "waits: peer 3 does not answer",
+    for words in ("  raftctl invite web | ssh db3 raftctl join\n", "Still to join: db3.",
                   "survives a pause of 2.0 s"):
         check(words in said, f"{words}: {said}")
+    check("The cluster waits" not in said, f"a join that goes well is not alarming: {said}")
     start.settles()
+    wait(lambda: "\nnginx runs on db" in start.hosts[1].enter("raftctl", "state").stdout, "state names the unit")
     key = start.hosts[0].read("/etc/raft/web.key").strip()
     for host in start.hosts:
         check(key not in said + host.type("journalctl --no-pager; systemctl cat raftd@web"), "the key stays secret")

@@ -76,9 +76,9 @@ class Walk(Start):
             host.type(before)
             self.type(host, "Restart all peers")
 
-    def has_members(self, ids):
+    def has_members(self, names):
         said = self.first.type("raftctl members --wait")
-        check(f"the members are {ids}, as" in said, said)
+        check(f"the members are {names}, as in {CONFIG}" in said, said)
 
     def keys(self):
         return {peer.get("key") for peer in json.loads(self.first.enter("raftctl", "state", "--json").stdout)}
@@ -135,14 +135,14 @@ def another_timing(walk):
 def five_machines(walk):
     walk.install(4, 5)
     walk.undisturbed("Add machines")
-    walk.has_members("1, 2, 3, 4, 5")
+    walk.has_members("db1, db2, db3, db4 and db5")
 
 
 def three_machines(walk):
     walk.lead_on(walk.host("db5"))
     said = walk.type(walk.first, "Remove machines")
     check("type here: raftctl leave web" in said, said)
-    walk.has_members("1, 2, 3")
+    walk.has_members("db1, db2 and db3")
     for gone in walk.hosts.pop(), walk.hosts.pop():
         is_plain(gone, runs=False, places="/etc/systemd/system")
         walk.watch.hosts.remove(gone)
@@ -198,7 +198,7 @@ def both_are_back(walk):
     for host in walk.hosts[1:]:
         host.boot()
     walk.type(walk.first, "Recover from a lost majority", "invite")
-    walk.has_members("1, 2, 3")
+    walk.has_members("db1, db2 and db3")
     check(walk.follower().type("raftctl --timeout 30s get cursor").strip() == "42", "the store has survived")
 
 

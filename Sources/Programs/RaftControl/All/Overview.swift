@@ -45,7 +45,7 @@ struct Overview {
     }
 
     /// A row for each service and a column for each machine; below, the verdicts that tell more.
-    func table(_ paint: Paint) -> [String] {
+    func table(_ paint: Paint, width: Int? = nil) -> [String] {
         let cells = rows.map { [Table.Cell($0.service.name)] + self.cells(of: $0) }
         let table = Table(columns: (["SERVICE"] + machines).map { ($0, false) }, rows: cells)
         let verdicts = rows.flatMap { row -> [String] in
@@ -54,6 +54,7 @@ struct Overview {
             guard verdict.problems.contains(where: { $0.code != .drained }) else { return [] }
             return verdict.lines(paint, prefix: "\(row.service.name): ")
         }
-        return table.lines(paint) + (verdicts.isEmpty ? [] : [""] + verdicts)
+        return table.lines(paint, width: width)
+            + (verdicts.isEmpty ? [] : [""] + verdicts.wrapped(to: width))
     }
 }

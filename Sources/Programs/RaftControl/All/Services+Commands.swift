@@ -27,7 +27,8 @@ extension Services {
             rows: outcomes.compactMap { outcome in
                 outcome.value.map { Overview.Row(service: outcome.service, view: $0) }
             })
-        try context.write(json: overview.json, lines: overview.table(context.console.paint))
+        let table = overview.table(context.console.paint, width: context.console.width)
+        try context.write(json: overview.json, lines: table)
         return finish(
             isGood: overview.rows.allSatisfy { $0.view.verdict.hasOneLeader },
             reporting: outcomes.compactMap(\.problem))
@@ -51,7 +52,7 @@ extension Services {
         let placement = Placement(
             outcomes.map { Placement.Cluster($0.service, resolved: $0.value?.1 ?? []) })
         for (mark, text) in placement.findings { checklist.add(mark, text) }
-        try context.console.write(lines: checklist.lines)
+        try context.console.write(lines: checklist.lines.wrapped(to: context.console.width))
         return checklist.isGood ? .done : .no
     }
 
@@ -125,7 +126,7 @@ extension CommandContext {
         let drained = "\(view.machines.names(ids)) \(ids.count == 1 ? "is" : "are") drained"
         guard let found else {
             throw CommandError(
-                "\(drained), but \(view.obstacle(toLosing: ids) ?? view.verdict.summary)")
+                "\(drained), but \(view.obstacle(toLosing: ids) ?? view.verdict.summaryWithCause)")
         }
         let served = try awaitService(without: ids, client)
         if let reason = served.obstacleToService(without: ids) {

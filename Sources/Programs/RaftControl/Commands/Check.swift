@@ -26,7 +26,8 @@ extension Command {
             flags: [.all], examples: ["raftctl check --timeout 2000", "raftctl check --json"])
     ) { context in
         let (verdict, checklist) = try context.check(context.connect())
-        try context.write(json: verdict.json + "\n", lines: checklist.lines)
+        try context.write(
+            json: verdict.json + "\n", lines: checklist.lines.wrapped(to: context.console.width))
         return verdict.passesCheck ? .done : .no
     }
 }
@@ -41,7 +42,7 @@ extension CommandContext {
         var (view, roundTrips) = try client.examine(
             until: .now + timeout, isGood: \.verdict.isSettled)
         try client.addWait(to: &view, until: .now + timeout)
-        view.patience = timeout
+        view = annotated(view)
         var checklist = Checklist()
         checklist.add(
             .good,
@@ -73,7 +74,7 @@ extension CommandContext {
         for finding in verdict.findings {
             checklist.add(finding.severity.mark, verdict.text(of: finding))
         }
-        checklist.add(verdict.problems.first?.severity.mark ?? .good, verdict.summary)
+        checklist.add(verdict.problems.first?.severity.mark ?? .good, verdict.summaryWithCause)
         return (verdict, checklist)
     }
 

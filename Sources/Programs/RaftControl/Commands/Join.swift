@@ -22,7 +22,8 @@ extension Command {
                 and needsRestart. It changes nothing if the invitation is cut, older than the last one,
                 or from another history of the cluster.
 
-                At the end it says what the cluster still waits for (default --timeout 10s).
+                At the end it says which machines are still to be invited, or why the cluster is
+                stuck (default --timeout 10s).
                 """,
             excluding: Flag.foreignToChange, examples: ["raftctl invite web | ssh db2 raftctl join"]
         )
@@ -40,11 +41,9 @@ extension Command {
             .take(invitation, view, context.console)
         let done = outcome.sentences.map(\.printable)
         if !context.isJSON { try context.console.write(lines: done) }
-        let waits = try context.restarted.awaitCluster().map {
-            "The cluster waits: \($0.printable)."
-        }
+        let rest = try context.restarted.awaitCluster(after: outcome).map(\.printable)
         return try context.report(
-            outcome, (context.isJSON ? done : []) + (waits.isEmpty ? [outcome.readiness] : waits))
+            outcome, (context.isJSON ? done : []) + (rest.isEmpty ? [outcome.readiness] : rest))
     }
 }
 
@@ -80,20 +79,27 @@ extension CommandContext {
         return .done
     }
 
-    /// What the cluster still waits for, once the steps that need no operator are over.
-    fileprivate func awaitCluster() throws -> [String] {
+    /// What is left to do, once the steps that need no operator are over; empty if nothing is.
+    fileprivate func awaitCluster(after outcome: JoinOutcome) throws -> [String] {
         let client = try connect()
-        var status = try client.membersStatus(within: .milliseconds(500))
-        let reloaded = Instant.now + .milliseconds(500)
-        while !status.waitingFor.isEmpty, .now < deadline, status.isUnanimous || .now < reloaded {
-            Poll.pause(for: .milliseconds(50))
-            status = try client.membersStatus(within: .milliseconds(500))
+        func ask() throws -> JoinProgress {
+            let status = try client.membersStatus(of: configurationPath, within: .milliseconds(500))
+            return JoinProgress(cluster: outcome.paths.name, own: outcome.id, members: status)
         }
-        guard status.waitingFor.isEmpty else { return status.waitingFor }
+        var progress = try ask()
+        let start = Instant.now
+        while !progress.members.waitingFor.isEmpty, .now < deadline,
+            progress.members.isUnanimous || .now < start + progress.gracePeriod
+        {
+            Poll.pause(for: .milliseconds(50))
+            progress = try ask()
+        }
+        guard progress.members.waitingFor.isEmpty else { return progress.linesAboutMembers }
         let limit = max(min(deadline, .now + .seconds(2)), .now + .milliseconds(500))
-        let verdict = try client.examine(
+        var view = try client.examine(
             until: limit, patience: .seconds(1), isGood: \.verdict.isReady
-        ).view.verdict
-        return verdict.obstaclesToRollout.map(verdict.text)
+        ).view
+        view.fileName = configurationPath
+        return progress.lines(about: view.verdict)
     }
 }

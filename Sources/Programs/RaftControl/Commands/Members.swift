@@ -33,7 +33,7 @@ extension Command {
         let context = isWaiting ? given.waitingByDefault(.seconds(60)) : given
         let client = try context.connect()
         let round = isWaiting ? min(context.timeout, .seconds(1)) : context.timeout
-        var status = try client.membersStatus(within: round)
+        var status = try client.membersStatus(of: context.configurationPath, within: round)
         // A member that is just starting may have an empty disk.
         let grace = Instant.now + .seconds(1)
         // New machines that have just founded a cluster hear an older one within two of its rounds.
@@ -49,19 +49,22 @@ extension Command {
                 break
             }
             Poll.pause(for: .milliseconds(20))
-            status = try client.membersStatus(within: round)
+            status = try client.membersStatus(of: context.configurationPath, within: round)
         }
-        try context.write(json: status.json, lines: status.lines(context.console.paint))
+        let lines = status.lines(context.console.paint, width: context.console.width)
+        try context.write(json: status.json, lines: lines)
         return status.waitingFor.isEmpty ? .done : .no
     }
 }
 
 extension ClusterClient {
     /// Asks the peers of the file, and the members that they name.
-    func membersStatus(within span: Duration) throws -> MembersStatus {
-        var status = MembersStatus(configuration, try membersReports(until: .now + span))
+    func membersStatus(of fileName: String, within span: Duration) throws -> MembersStatus {
+        var status = MembersStatus(
+            configuration, named: fileName, try membersReports(until: .now + span))
         if let record = status.record, follow(record) {
-            status = MembersStatus(configuration, try membersReports(until: .now + span))
+            status = MembersStatus(
+                configuration, named: fileName, try membersReports(until: .now + span))
         }
         status.moved = status.answering.compactMap { id in
             index(of: id).flatMap(otherAddress).map { MovedPeer(id, at: "\($0)") }

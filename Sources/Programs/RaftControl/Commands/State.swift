@@ -12,8 +12,9 @@ extension Command {
             explanation: """
                 Asks every peer how it sees the cluster. LEASE is "held" if no other peer can run the
                 service at the moment. LOG is the index and the term of the last entry. Each
-                finding has a line with its next step. The last line says who leads and how many
-                more peers the cluster can lose, and names the worst finding.
+                finding has a line with its next step. The last line says where the service runs, or
+                who leads, and how many more peers the cluster can lose. On a terminal, long lines
+                wrap, and columns that do not fit continue below the table.
 
                 Exits with 0 if a majority of the members, and the leader itself, name the same
                 leader in the same term, and no peer has another history. raftctl check also checks whether the service runs and
@@ -26,7 +27,8 @@ extension Command {
             examples: ["raftctl state", "raftctl state --json --config /etc/raft/cluster.json"])
     ) { context in
         let view = try context.state()
-        try context.write(json: view.json, lines: view.table(context.console.paint))
+        let console = context.console
+        try context.write(json: view.json, lines: view.table(console.paint, width: console.width))
         return view.verdict.hasOneLeader ? .done : .no
     }
 }
@@ -42,7 +44,6 @@ extension CommandContext {
             ? try client.view(asking: .lease, until: deadline)
             : try client.examine(until: deadline) { $0.pathFindings.isEmpty }.view
         try client.addWait(to: &view, until: .now + timeout)
-        view.patience = timeout
-        return view
+        return annotated(view)
     }
 }

@@ -89,6 +89,7 @@ struct ClusterWatch {
         }
         guard view.isComplete || change != nil || screen.isInUse else { return }
         let lines = try change.map { [$0.line(at: try time(of: $0))] } ?? []
-        try context.console.write(screen.update(view.table(context.console.paint), above: lines))
+        let table = view.table(context.console.paint, width: context.console.width)
+        try context.console.write(screen.update(table, above: lines))
     }
 }

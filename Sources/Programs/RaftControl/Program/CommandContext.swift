@@ -146,10 +146,14 @@ struct CommandContext {
     }
 
     /// The verdict on a view, which says how long the peers had to answer.
-    func verdict(on view: ClusterView) -> String {
+    func verdict(on view: ClusterView) -> String { annotated(view).verdict.description }
+
+    /// The view with the timeout and the path of the file, which its sentences mention.
+    func annotated(_ view: ClusterView) -> ClusterView {
         var view = view
         view.patience = timeout
-        return view.verdict.description
+        view.fileName = configurationPath
+        return view
     }
 
     /// Prints a result in the form that the command line asks for.

@@ -9,6 +9,9 @@ struct Console {
     /// Whether this is a terminal that can move its cursor.
     let isScreen: Bool
 
+    /// The number of columns of the terminal; `nil` in a pipe, where no line is wrapped.
+    let width: Int?
+
     /// Colours, if the terminal can show them and the user wants them.
     let paint: Paint
 
@@ -20,18 +23,21 @@ struct Console {
     typealias Print = @Sendable ([UInt8]) throws(SystemError) -> Void
 
     static var standard: Console {
-        Console(isTerminal: StandardStream.output.isTerminal, environment: Environment.inherited)
+        Console(
+            isTerminal: StandardStream.output.isTerminal, width: StandardStream.output.columns,
+            environment: Environment.inherited)
     }
 
     /// Makes a console; `NO_COLOR` with any value turns the colours off (<https://no-color.org>).
     init(
-        isTerminal: Bool, environment: Environment,
+        isTerminal: Bool, width: Int? = nil, environment: Environment,
         print: @escaping Print = { bytes throws(SystemError) in
             try StandardStream.output.print(bytes)
         },
         warn: @escaping @Sendable (String) -> Void = { StandardStream.error.write($0) }
     ) {
         (self.isTerminal, self.print, self.warn) = (isTerminal, print, warn)
+        self.width = width
         isScreen = isTerminal && environment["TERM"] != "dumb"
         paint = Paint(isOn: isScreen && (environment["NO_COLOR"] ?? "").isEmpty)
     }

@@ -146,7 +146,7 @@ extension Raftctl {
               Sent before each change of state, and once in a heartbeat. for how many
               milliseconds each peer has not confirmed the last state, or null
             verdict
-              Sent before each state, and when it changes. text: the last line of raftctl state;
+              Sent before each state, and when it changes. text: the last line of raftctl check;
               tone: good, warning or bad; leader and term, or null; holdsLease
             state
               Sent first, and after a change. the array of /state

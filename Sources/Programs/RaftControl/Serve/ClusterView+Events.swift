@@ -22,11 +22,11 @@ extension ClusterConfiguration {
 }
 
 extension ClusterView {
-    /// The verdict of `raftctl state`, its tone, the leader and the lease.
+    /// The last line of `raftctl check`, its tone, the leader and the lease.
     var toldVerdict: String {
         JSONWriter.line { json in
             let (leadership, verdict) = (agreement.leadership, verdict)
-            json.write(verdict.summary, "text")
+            json.write(verdict.summaryWithCause, "text")
             json.write(verdict.colour.tone.rawValue, "tone")
             json.write(leadership?.leader.number, "leader")
             json.write(leadership?.term.number, "term")

@@ -16,8 +16,8 @@ struct ServiceWatch {
     /// When the service or the last leadership ended, as far as the peers remember.
     var rememberedEnd: Instant?
 
-    /// Whether the peers run a command for their leader.
-    private var hasCommand = false
+    /// The name of the service, which outlasts a time without answers; `nil` if there is none.
+    private var serviceName: String?
     /// When the service was last seen, or a leader if there is no command.
     private var lastSeen: Instant?
     private var firstLook: Instant?
@@ -26,7 +26,7 @@ struct ServiceWatch {
 
     mutating func headline(for view: ClusterView, at now: Instant) -> Headline {
         firstLook = firstLook ?? now
-        hasCommand = hasCommand || view.reports.contains { $0.command != nil }
+        serviceName = view.serviceName ?? serviceName
         let verdict = view.verdict
         var headline =
             view.leaderReport.map { withLeader($0, verdict, at: now) }
@@ -59,19 +59,20 @@ struct ServiceWatch {
     private mutating func withLeader(_ leader: StateReport, _ verdict: Verdict, at now: Instant)
         -> Headline
     {
-        let (service, machine) = (verdict.view.cluster, machines.name(of: leader.id))
+        let service = serviceName ?? verdict.view.cluster
+        let machine = machines.name(of: leader.id)
         let since = leader.command.map { now - $0.since }
         var headline = Headline(
             text: "\(machines.subject(leader.id)) leads", tone: verdict.colour.tone)
-        if verdict.first(of: [.serviceFails]) != nil {
+        if verdict.leaderService == .failing {
             headline.text = "\(service) on \(machine) \(leader.command?.predicate ?? "fails")"
-        } else if verdict.first(of: [.leaderWarming]) != nil {
+        } else if verdict.leaderService == .warming {
             (headline.text, headline.since) = (
                 "\(service) has been warming up on \(machine) for {for}", since
             )
         } else if isMoving(verdict, at: now) {
             headline.text = "\(service) moves to \(machine)"
-        } else if verdict.first(of: [.serviceNotRunning, .leaderLacksCommand]) != nil {
+        } else if verdict.leaderService == .stopped {
             headline = down(
                 verdict,
                 "\(machine) \(leader.isPaused ? "is paused" : "leads, and does not run it")")
@@ -82,7 +83,7 @@ struct ServiceWatch {
             }
         }
         headline.facts = [
-            leader.command?.heldAddresses.map { "clients reach it at \($0)" }, verdict.view.outlook,
+            leader.command?.heldAddresses.map { "clients reach it at \($0)" }, verdict.redundancy,
             verdict.view.store.flatMap { $0.revision > .zero ? "the store has \($0.text)" : nil },
         ].compactMap(\.self)
         return headline
@@ -114,14 +115,15 @@ struct ServiceWatch {
     private func down(_ verdict: Verdict, _ remedy: String) -> Headline {
         let since = lastSeen ?? rememberedEnd
         let what =
-            switch (hasCommand, since != nil) {
+            switch (serviceName != nil, since != nil) {
             case (true, true): "has been down for {for}"
             case (true, false): "is down"
             case (false, true): "has had no leader for {for}"
             case (false, false): "has no leader"
             }
         return Headline(
-            text: "\(verdict.view.cluster) \(what): \(remedy)", tone: verdict.colour.tone,
+            text: "\(serviceName ?? verdict.view.cluster) \(what): \(remedy)",
+            tone: verdict.colour.tone,
             since: since)
     }
 }

@@ -4,6 +4,7 @@ internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftPOSIX
 internal import RaftResources
+internal import RaftVerdict
 internal import RaftWire
 
 // What `join` and `update` have in common.
@@ -74,7 +75,11 @@ extension Installation {
     /// How the running peer differs from the installed files; only the view shows an edit by hand.
     func outcome(of file: ClusterConfiguration, _ view: ClusterView?) throws -> JoinOutcome {
         let id = try ownID(in: file, owner: traces.owner)
-        var outcome = JoinOutcome(paths: paths, id: id, isListed: file.peer(id) != nil)
+        // A machine that the new file omits has its name only in the view.
+        let machines = file.peer(id) == nil ? view?.machines : nil
+        let machine = (machines ?? Machines(file)).names([id])
+        var outcome = JoinOutcome(
+            paths: paths, id: id, machine: machine, isListed: file.peer(id) != nil)
         guard let process = try process() else { return outcome }
         outcome.hasReloaded = true
         outcome.isServiceOutdated = Service(process) != (try? Service(startLine()))?.withRealNames

@@ -6,6 +6,9 @@ struct JoinOutcome {
     let paths: SetupPaths
     let id: NodeID
 
+    /// What sentences call this machine: `db2`, or `peer 2` if the hosts have no names.
+    let machine: String
+
     /// Whether the new file lists this machine's peer.
     var isListed = true
 
@@ -37,7 +40,7 @@ struct JoinOutcome {
     /// What `join` says.
     var sentences: [String] {
         let done =
-            "This machine has \(hasReloaded ? "reloaded" : "started") peer \(id) of \(paths.name)."
+            "This machine has \(hasReloaded ? "reloaded" : "started") raftd@\(paths.name) as \(machine)."
         return [done] + differences + [restart, leaving].compactMap(\.self) + warnings
     }
 
@@ -70,7 +73,8 @@ struct JoinOutcome {
 
     private var leaving: String? {
         guard !isListed else { return nil }
-        return "The file no longer lists this machine. When raftctl members --wait has returned, "
+        return
+            "\(paths.configuration) no longer lists this machine. When raftctl members --wait has returned, "
             + "type here: raftctl leave \(paths.name)"
     }
 }

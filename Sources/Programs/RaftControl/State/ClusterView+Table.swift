@@ -9,11 +9,11 @@ extension ClusterView {
     /// The table of the peers, and the verdict below it, a line each.
     ///
     /// To fit into 80 columns if possible, it omits empty columns. A reason that all peers share
-    /// appears once, below the table.
-    func table(_ paint: Paint) -> [String] {
+    /// appears once, below the table. With the `width` of a terminal, no line is wider.
+    func table(_ paint: Paint, width: Int? = nil) -> [String] {
         // The last column is for reasons that differ.
         let verdict = verdict
-        let columns = StateColumn.all(verdict).dropLast(sharedCause == nil ? 0 : 1).filter {
+        let columns = StateColumn.all(verdict).dropLast(causes.count > 1 ? 0 : 1).filter {
             column in
             column.isTold.map { reports.contains(where: $0) } ?? true
         }
@@ -23,15 +23,23 @@ extension ClusterView {
         // Only `history` can tell a hand-over after a failure from any other.
         let hint =
             verdict.first(of: [.failedBefore]) == nil ? "" : "; raftctl history has the failures"
-        let reason = sharedCause.map { ["elected because \($0)\(hint)"] } ?? []
-        return table.lines(paint) + [""] + reason + verdict.lines(paint)
+        let reason = sharedCause.map { [$0 + hint] } ?? []
+        return table.lines(paint, width: width) + [""]
+            + (reason + verdict.lines(paint)).wrapped(to: width)
     }
+
+    private var causes: Set<String> { Set(reports.compactMap(\.cause)) }
 
     /// The reason for the last change of leader, if all peers that give one give the same.
     private var sharedCause: String? {
-        let causes = Set(reports.compactMap(\.cause))
-        guard causes.count == 1, agreement.leadership != nil else { return nil }
-        return causes.first.flatMap(ElectionCause.init)?.description
+        guard causes.count == 1, let cause = causes.first else { return nil }
+        guard agreement.leadership == nil else { return "elected because \(cause.causeInWords)" }
+        // Peers that still name a lost leader give the reason for its election, which is outdated.
+        guard reports.allSatisfy({ $0.leader == nil }), cause != ElectionCause.firstStart.rawValue
+        else {
+            return nil
+        }
+        return "without a leader because \(cause.causeInWords)"
     }
 }
 
@@ -73,9 +81,9 @@ private struct StateColumn: Sendable {
                 "\($0.command?.heldAddresses ?? "-")"
             },
             Self(title: "COMMAND", isTold: { $0.command != nil }) {
-                .init($0.command?.text ?? "-", verdict.activity(of: $0).colour)
+                .init(verdict.commandText(of: $0), verdict.activity(of: $0).colour)
             },
-            Self(title: "WHY", isTold: { $0.cause != nil }) { "\($0.cause?.causeInWords ?? "")" },
+            Self(title: "WHY") { "\($0.cause?.causeInWords ?? "")" },
         ]
     }
 }
@@ -85,8 +93,22 @@ extension PeerView {
         let name: [Table.Cell] = ["\(id)", "\(peer.address)"]
         return switch status {
         case .answered(let report): name + columns.map { $0.cell(report) }
-        case .unreachable(let reason): name + [verdict.cell(of: self), "\(reason)"]
+        case .unreachable: name + [verdict.cell(of: self)]
         }
+    }
+}
+
+extension Verdict {
+    /// The cell in the column `COMMAND`, without the details that a finding below the table gives.
+    fileprivate func commandText(of peer: StateReport) -> String {
+        guard var command = peer.command else { return "-" }
+        let codes = problems.filter { $0.peers.contains(peer.id) }.map(\.code)
+        if codes.contains(.cleanupFailed) { command.cleanup = nil }
+        let quotingTrouble: Set<Finding.Code> = [.serviceFails, .cannotStart, .networkUnfit]
+        guard !quotingTrouble.isDisjoint(with: codes) else {
+            return command.text
+        }
+        return command.nextTry.map { "next try in \($0.inWords)" } ?? activity(of: peer).text
     }
 }
 

@@ -9,6 +9,7 @@ internal import RaftWire
 /// How far the members are from the peers of this machine's file, as the peers report it.
 struct MembersStatus {
     private let file: ClusterConfiguration
+    private let fileName: String
     private let reports: [MembersReport]
 
     /// The newest record; `nil` if the cluster is fixed, or if no peer answers.
@@ -20,10 +21,16 @@ struct MembersStatus {
     /// The peers that have answered, but not at their addresses in the file.
     var moved: [MovedPeer] = []
 
-    init(_ file: ClusterConfiguration, _ reports: [MembersReport]) {
-        (self.file, self.reports) = (file, reports)
+    init(_ file: ClusterConfiguration, named fileName: String, _ reports: [MembersReport]) {
+        self.file = file
+        self.fileName = fileName.printable
+        self.reports = reports
         record = reports.compactMap(\.record).max { $0.version < $1.version }
     }
+
+    var machines: Machines { Machines(file) }
+
+    private func name(_ id: NodeID) -> String { machines.names([id]) }
 
     private var wanted: [NodeID] { file.listed.map(\.id).sorted() }
 
@@ -50,27 +57,41 @@ struct MembersStatus {
 
     /// What is missing until the committed members are the wanted ones, each with its present disk,
     /// and no other cluster of this name is heard.
-    var waitingFor: [String] {
+    var waitingFor: [String] { reasons(ignoring: []) }
+
+    /// The other machines that have not taken their invitation yet: new ones that do not answer,
+    /// and those whose file has other ids.
+    func uninvited(besides own: NodeID) -> (new: [NodeID], outdated: [NodeID]) {
+        guard let record, report(of: own).map(hasSameIDs) == true else { return ([], []) }
+        let new = wanted.filter { record[$0]?.votes != true && report(of: $0) == nil }
+        return (new, reports.filter { !hasSameIDs($0) }.map(\.id))
+    }
+
+    /// Like ``waitingFor``, without what is normal while some machines await their invitation.
+    func reasons(ignoring uninvited: [NodeID]) -> [String] {
         // To a new disk, the old one is a stranger; beside a leader, that holds up no recovery.
         let hearing = reports.filter { report in
             report.stranger?.kind != .member || !isLeaderHeard || !hasNewDisk(report)
         }
         let misplaced = moved.filter { wanted.contains($0.id) }.map {
-            "peer \($0.id) answers only at \($0.address); restart it with this file, or start its new machine"
+            "\(name($0.id)) answers only at \($0.address); restart it with \(fileName), or start its new machine"
         }
         let strangers = Stranger.findings(hearing.map { ($0.id, $0.stranger) })
-        return strangers.map(ClusterView(of: states, in: file).verdict.text) + unfinished
-            + misplaced
+        var view = ClusterView(of: states, in: file)
+        view.fileName = fileName
+        return strangers.map(view.verdict.text) + unfinished(ignoring: uninvited) + misplaced
     }
 
-    private var unfinished: [String] {
+    private func unfinished(ignoring uninvited: [NodeID]) -> [String] {
         guard !reports.isEmpty else { return ["no peer answers, or all run an earlier version"] }
         guard let record else {
             let silent = wanted.filter { report(of: $0) == nil }
             return silent.isEmpty
-                ? otherFiles + ["the cluster is fixed until it has a leader that hears all peers"]
+                ? otherFiles(ignoring: []) + [
+                    "the cluster is fixed until it has a leader that hears all peers"
+                ]
                 : silent.map {
-                    "the cluster is fixed: peer \($0) does not answer, or runs an earlier version"
+                    "the cluster is fixed: \(name($0)) does not answer, or runs an earlier version"
                 }
         }
         let newDisks = reports.filter(hasNewDisk)
@@ -82,9 +103,13 @@ struct MembersStatus {
         guard record.ids != wanted || record.phase != .settled || !newDisks.isEmpty || !isCommitted
         else { return [] }
         let absent = wanted.filter { record[$0]?.votes != true && report(of: $0) == nil }
-        var reasons = absent.map { "peer \($0) does not answer" }
-        if record.ids != wanted { reasons += otherFiles }
-        reasons += reports.compactMap(\.waitingFor).filter { !reasons.contains($0) }
+        var reasons = absent.filter { !uninvited.contains($0) }.map {
+            "\(name($0)) does not answer"
+        }
+        if record.ids != wanted { reasons += otherFiles(ignoring: uninvited) }
+        reasons += reports.compactMap(\.waitingFor)
+            .filter { !isRoutine($0, whileAwaiting: uninvited) }
+            .map(machines.replacingIDs).filter { !reasons.contains($0) }
         // Only one at a time, because the old disks may be the majority.
         reasons += newDisks.compactMap { oldDisk(of: $0.id) }.prefix(1)
         if !hasMajority, !isLeaderHeard {
@@ -93,9 +118,25 @@ struct MembersStatus {
         } else if !hasMajority, reasons.isEmpty, newDisks.isEmpty {
             reasons.append("there is a leader, but too few members answer this machine")
         }
-        guard reasons.isEmpty else { return reasons }
-        return newDisks.map { "the new disk of peer \($0.id) has no vote yet" }
+        guard reasons.isEmpty, uninvited.isEmpty else { return reasons }
+        return newDisks.map { "the new disk of \(name($0.id)) has no vote yet" }
             + (newDisks.isEmpty ? ["the leader has not finished the change"] : [])
+    }
+
+    /// Whether the leader's reason to wait goes away by itself, or with the remaining invitations.
+    ///
+    /// The leader reports only a sentence. One that is not listed here counts as a real obstacle.
+    private func isRoutine(_ reason: String, whileAwaiting uninvited: [NodeID]) -> Bool {
+        guard !uninvited.isEmpty else { return false }
+        let progress = [
+            "is getting the log", "has not answered for 2 s yet",
+            "a majority has not saved the members and the log yet",
+        ]
+        return progress.contains(where: reason.hasSuffix)
+            || uninvited.contains {
+                reason == "peer \($0) does not answer"
+                    || reason.hasPrefix("peer \($0) has other ids")
+            }
     }
 
     /// Whether ``states`` can change what the members wait for.
@@ -126,19 +167,19 @@ struct MembersStatus {
     /// Where the member still runs under whose id a new disk answers; `nil` if no peer hears it.
     private func oldDisk(of id: NodeID) -> String? {
         states.flatMap(\.moved).first { $0.id == id }.map {
-            "the old disk of peer \(id) still runs at \($0.address); stop it, and the new one gets "
+            "the old disk of \(name(id)) still runs at \($0.address); stop it, and the new one gets "
                 + "its vote"
         }
     }
 
-    private var otherFiles: [String] {
+    private func otherFiles(ignoring uninvited: [NodeID]) -> [String] {
         guard reports.contains(where: hasSameIDs) else {
             return [
-                "no peer has the ids of this machine's file; invite from the machine with the right file, or copy it and reload"
+                "no peer has the ids of this machine's \(fileName); invite from the machine with the right file, or copy it and reload"
             ]
         }
-        return reports.filter { !hasSameIDs($0) }.map {
-            "peer \($0.id) has other ids in its file than this machine; invite it, or copy the right file and reload"
+        return reports.filter { !hasSameIDs($0) && !uninvited.contains($0.id) }.map {
+            "\(name($0.id)) has other ids in its file than this machine; invite it, or copy the right file and reload"
         }
     }
 
@@ -149,7 +190,7 @@ struct MembersStatus {
         return member.part == .voter ? "member" : member.part.rawValue
     }
 
-    func lines(_ paint: Paint) -> [String] {
+    func lines(_ paint: Paint, width: Int? = nil) -> [String] {
         let rows = file.peers.map { peer -> [Table.Cell] in
             let kind: Table.Cell =
                 switch report(of: peer.id) {
@@ -166,10 +207,14 @@ struct MembersStatus {
             columns: [("ID", true), ("ADDRESS", false), ("PART", false), ("FILE", false)],
             rows: rows)
         let waits = waitingFor.map { paint("waiting: \($0.printable)", .doubtful) }
-        let present = record == nil ? [] : ["the members are \(members.listed)"]
-        let done = paint("the members are \(members.listed), as in this file", .good)
-        let remarks = reports.compactMap(\.waitingFor).map { paint($0.printable, .doubtful) }
-        return table.lines(paint) + [""] + (waits.isEmpty ? remarks + [done] : present + waits)
+        let names = machines.areNamed ? machines.names(members) : members.listed
+        let present = record == nil ? [] : ["the members are \(names)"]
+        let done = paint("the members are \(names), as in \(fileName)", .good)
+        let remarks = reports.compactMap(\.waitingFor).map {
+            paint(machines.replacingIDs(in: $0).printable, .doubtful)
+        }
+        return table.lines(paint, width: width) + [""]
+            + (waits.isEmpty ? remarks + [done] : present + waits).wrapped(to: width)
     }
 
     var json: String {

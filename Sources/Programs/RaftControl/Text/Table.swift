@@ -23,13 +23,36 @@ struct Table {
     }
 
     /// The lines of the table, titles first; no line ends in spaces.
-    func lines(_ paint: Paint) -> [String] {
+    ///
+    /// If the table is wider than `width`, the cells of the column at the edge wrap. The columns that
+    /// still do not fit continue in another table below, which repeats the first column.
+    func lines(_ paint: Paint, width: Int? = nil) -> [String] {
         let all = [columns.map { Cell($0.title, .faint) }] + rows
-        let widths = columns.indices.map { column in
+        var widths = columns.indices.map { column in
             all.compactMap { $0.width(ofCell: column, of: columns.count) }.max() ?? 0
         }
-        return all.map { row in line(row, widths, paint) }
+        func end(of column: Int) -> Int { widths[...column].reduce(0, +) + 2 * column }
+        guard let width,
+            let edge = columns.indices.dropFirst().first(where: { end(of: $0) > width })
+        else { return all.map { line($0, widths, paint) } }
+        let room = width - end(of: edge - 1) - 2
+        let wrapsEdge = edge == 1 || room >= Self.narrowestWrappedColumn
+        let count = wrapsEdge ? edge + 1 : edge
+        if wrapsEdge { widths[edge] = room }
+        let upper = all.flatMap { row -> [[Cell]] in
+            guard wrapsEdge, row.count == columns.count else { return [Array(row.prefix(count))] }
+            return row.prefix(count).wrappingLastCell(to: room)
+        }
+        let top = Table(columns: Array(columns.prefix(count)), rows: [])
+        let lines = upper.map { top.line($0, widths, paint) }
+        guard count < columns.count else { return lines }
+        let rest = Table(
+            columns: [columns[0]] + columns.dropFirst(count),
+            rows: rows.filter { $0.count > count }.map { [$0[0]] + $0.dropFirst(count) })
+        return lines + [""] + rest.lines(paint, width: width)
     }
+
+    private static let narrowestWrappedColumn = 20
 
     private func line(_ row: [Cell], _ widths: [Int], _ paint: Paint) -> String {
         let lastFilled = row.lastIndex { !$0.text.isEmpty } ?? 0
@@ -38,10 +61,21 @@ struct Table {
             let painted = paint(text, row[column].colour)
             let isNote = row.count < columns.count && column == row.count - 1
             if isNote { return painted }
-            let space = String(repeating: " ", count: widths[column] - text.count)
+            let space = String(repeating: " ", count: max(0, widths[column] - text.count))
             if columns[column].isNumber { return space + painted }
             return column == lastFilled ? painted : painted + space
         }.joined(separator: "  ")
+    }
+}
+
+extension ArraySlice<Table.Cell> {
+    /// The row, and below it a row for each further line of its last cell.
+    fileprivate func wrappingLastCell(to width: Int) -> [[Table.Cell]] {
+        guard let last else { return [] }
+        let blanks = [Table.Cell](repeating: "", count: count - 1)
+        return last.text.wrapped(to: width).enumerated().map { index, text in
+            (index == 0 ? Array(dropLast()) : blanks) + [Table.Cell(text, last.colour)]
+        }
     }
 }
 

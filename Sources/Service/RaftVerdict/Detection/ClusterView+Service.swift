@@ -1,5 +1,6 @@
 package import Raft
 package import RaftClient
+internal import RaftCommandLine
 package import RaftWire
 
 // Whether the service runs on the leader, and whether another peer could run it.
@@ -46,6 +47,25 @@ extension ClusterView {
             + find(
                 .strayAddress,
                 by: { $0.command.flatMap { $0.hasStrayAddress ? $0.addresses : nil } })
+    }
+
+    /// What people call the service: its systemd unit, or else the name of the cluster.
+    ///
+    /// It is `nil` if no peer that answers has a service.
+    package var serviceName: String? {
+        let commands = ([leaderReport] + reports).compactMap { $0?.command }
+        return commands.first.map { $0.unit?.printable ?? cluster }
+    }
+
+    /// The successors of which nothing suggests that they could not take over the service.
+    var serviceSuccessors: [StateReport] {
+        let failed = failedFollowers.flatMap(\.peers)
+        return successors.filter { peer in
+            guard let command = peer.command else { return !peer.lacksCommand }
+            return !command.isUnable && command.obstacleToStart == nil && command.cleanup == nil
+                && command.failing != .stuck && !failed.contains(peer.id)
+                && command.addresses == leaderReport?.command?.addresses
+        }
     }
 
     /// Whether a peer is a member, and no witness.

@@ -194,7 +194,8 @@ extension RealProcesses {
             let lines = [
                 "the members are changing (a change waits, because a majority has not saved",
                 "peer \(wiped) may not vote yet: wait for peer \(other)\n",
-                "2 of 3 peers agree; the cluster cannot lose another peer; peer \(other) does not answer\n",
+                "peer \(other) does not answer within ",
+                "2 of 3 peers agree; the cluster cannot lose another peer\n",
             ]
             try cluster.wait(for: "\(lines)", upTo: .seconds(5)) { _ in
                 let state = try raftctl(cluster, "state").output

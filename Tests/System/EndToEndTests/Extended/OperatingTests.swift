@@ -28,7 +28,7 @@ extension RealProcesses {
                     + "\(second.term)\n")
             let state = try raftctl(cluster, "state")
             #expect(state.output.contains("follower, drained"))
-            #expect(state.output.hasSuffix("; peer \(first.leader) is drained\n"))
+            #expect(state.output.contains("! peer \(first.leader) is drained: "))
             try cluster[first.leader].kill()
             try cluster[first.leader].start()
             #expect(try cluster.waitForLeader() == second)
@@ -160,8 +160,7 @@ extension RealProcesses {
             let state = try raftctl(cluster, "state")
             #expect(state.exit == .status(1))
             #expect(
-                state.output.hasSuffix(
-                    "no agreed leader: only peers of priority 0 are left\n"), "\(state.output)")
+                state.output.contains("✗ only peers of priority 0 are left: "), "\(state.output)")
             try cluster[first.leader].start()
             #expect(try cluster.waitForLeader(after: first.term).leader == first.leader)
         }

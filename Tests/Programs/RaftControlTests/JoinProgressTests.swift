@@ -1,0 +1,88 @@
+import Raft
+import RaftConfiguration
+import RaftWire
+import Testing
+
+@testable import RaftClient
+@testable import RaftControl
+@testable import RaftVerdict
+
+@Suite("What raftctl join and members say about the other machines")
+struct JoinProgressTests {
+    private let invitation = "Still to join: db3. Next: raftctl invite web | ssh db3 raftctl join"
+
+    /// What db2 learns from the peers that answer, in a file of three machines of which db1 leads.
+    private func progress(
+        members: [UInt64], answering: [UInt64], outdated: UInt64? = nil, leaderSays: String? = nil
+    ) throws -> JoinProgress {
+        let file = try cluster(of: 3) { "db\($0)" }
+        let record = MembershipRecord(
+            history: 7, version: .init(Term(1), 1),
+            members: members.map {
+                .init(NodeID($0), disk: $0, address: "db\($0):7001", priority: 1)
+            })
+        let reports = try answering.map { id in
+            var digest = try id == outdated ? cluster(of: 4).digest : file.digest
+            digest.standing = Standing(disk: id, history: 7, version: record.version)
+            return MembersReport(
+                id: NodeID(id), file: digest, waitingFor: id == 1 ? leaderSays : nil,
+                record: members.contains(id) ? record : nil, stranger: nil)
+        }
+        let status = MembersStatus(file, named: "/etc/raft/web.json", reports)
+        return JoinProgress(cluster: "web", own: NodeID(2), members: status)
+    }
+
+    @Test(
+        "a machine that has not joined yet is the next step, not an obstacle",
+        arguments: ["peer 3 does not answer", "peer 2 is getting the log"])
+    func newMachine(leaderSays: String) throws {
+        let progress = try progress(members: [1], answering: [1, 2], leaderSays: leaderSays)
+        #expect(progress.linesAboutMembers == [invitation])
+    }
+
+    @Test("a machine that still has the old file is the next step, not an obstacle")
+    func oldFile() throws {
+        let progress = try progress(members: [1, 2, 3, 4], answering: [1, 2, 3], outdated: 3)
+        #expect(progress.linesAboutMembers == [invitation])
+    }
+
+    @Test("a real obstacle keeps its reason, with the name of the machine")
+    func stuck() throws {
+        let unheard = try progress(
+            members: [1], answering: [1, 2], leaderSays: "peer 2 does not answer")
+        #expect(
+            unheard.linesAboutMembers == ["The cluster waits: db2 does not answer.", invitation])
+        let alone = try progress(members: [1], answering: [2])
+        #expect(alone.linesAboutMembers.first?.contains("db1 does not answer") == true)
+        let slow = try progress(
+            members: [1], answering: [1, 2, 3], leaderSays: "peer 2 is getting the log")
+        #expect(slow.linesAboutMembers == ["The cluster waits: db2 is getting the log."])
+    }
+
+    @Test("a service that is starting is no obstacle, but one that fails is")
+    func service() throws {
+        let progress = try progress(members: [1, 2, 3], answering: [1, 2, 3])
+        func lines(_ state: CommandReport.State) throws -> [String] {
+            progress.lines(about: try servingView { $0[0].command?.state = state }.verdict)
+        }
+        #expect(try lines(.running) == [])
+        #expect(try lines(.starting).map { $0.hasPrefix("The cluster is getting ready") } == [true])
+        #expect(try lines(.failingCheck).map { $0.hasPrefix("The cluster waits: ") } == [true])
+    }
+
+    @Test("members names the machines and the file")
+    func members() throws {
+        let status = try progress(members: [1, 2, 3], answering: [1, 2, 3]).members
+        #expect(
+            status.lines(Paint(isOn: false)).last
+                == "the members are db1, db2 and db3, as in /etc/raft/web.json")
+    }
+
+    @Test("an error that a peer quotes keeps its ids")
+    func quotedError() throws {
+        let machines = Machines(try cluster(of: 3) { "db\($0)" })
+        #expect(
+            machines.replacingIDs(in: "peer 2 has refused its new file: peer 3 runs there")
+                == "db2 has refused its new file: peer 3 runs there")
+    }
+}

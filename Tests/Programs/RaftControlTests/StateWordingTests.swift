@@ -1,0 +1,181 @@
+import Raft
+import RaftConfiguration
+import RaftWire
+import Testing
+
+@testable import RaftClient
+@testable import RaftControl
+@testable import RaftVerdict
+
+@Suite("The output of raftctl state fits a terminal, and states each fact once")
+struct StateWordingTests {
+    private let plain = Paint(isOn: false)
+
+    /// A cluster whose service runs on peer 1, without its last peers, which are lost for these reasons.
+    private func serving(_ count: Int, losing reasons: [UnreachableReason]) throws -> ClusterView {
+        var view = try servingView(of: count) { $0[0].command?.since = .seconds(3_599) }
+        for (index, reason) in zip((count - reasons.count)..., reasons) {
+            view.peers[index].status = .unreachable(reason)
+        }
+        return view
+    }
+
+    /// The same cluster on the machines db1, db2 and so on.
+    private func named(_ view: ClusterView) throws -> ClusterView {
+        let file = try cluster(of: view.peers.count) { "db\($0)" }
+        var view = view
+        view.peers = zip(file.peers, view.peers).map { PeerView(peer: $0, status: $1.status) }
+        view.fileName = "/etc/raft/web.json"
+        return view
+    }
+
+    private func count(_ text: String, in lines: [String]) -> Int {
+        lines.joined(separator: "\n").ranges(of: text).count
+    }
+
+    @Test(
+        "each lost peer has a short row, and its reason appears once below",
+        arguments: [
+            (3, [.refused]), (3, [.noAnswer]), (3, [.refused, .refused]),
+            (3, [.refused, .noAnswer]),
+            (3, [.refused, .refused, .refused]), (5, [.refused, .refused]),
+            (5, [.noAnswer, .refused]), (5, [.refused, .refused, .noAnswer]),
+        ] as [(Int, [UnreachableReason])])
+    func lostPeers(size: Int, reasons: [UnreachableReason]) throws {
+        let lines = try serving(size, losing: reasons).table(plain)
+        #expect(lines.count { $0.hasSuffix("  unreachable") } == reasons.count)
+        #expect(lines.prefix(size + 1).allSatisfy { $0.count <= 80 })
+        #expect(count("connection refused", in: lines) == (reasons.contains(.refused) ? 1 : 0))
+        #expect(["firewall", "power", "network"].allSatisfy { count($0, in: lines) == 0 })
+    }
+
+    @Test("a machine on the network still gets advice about its firewall")
+    func remoteAdvice() throws {
+        #expect(
+            try named(serving(5, losing: [.noRoute, .refused])).texts == [
+                "db4 does not answer (no route to that host): check the power, the network and the firewall there",
+                "db5 does not answer (connection refused): start raftd there, or open its port in the firewall",
+            ])
+    }
+
+    @Test("no line is wider than the terminal, and no word is lost", arguments: [60, 80])
+    func width(_ width: Int) throws {
+        func words(_ lines: [String]) -> Set<Substring> {
+            Set(lines.flatMap { $0.split(separator: " ") })
+        }
+        for view in try faultyViews().prefix(300) {
+            let lines = view.table(plain, width: width)
+            #expect(lines.filter { $0.count > width } == [])
+            #expect(words(lines) == words(view.table(plain)))
+            let painted = view.table(Paint(isOn: true), width: width)
+            #expect(painted.map(\.visibleWidth) == lines.map(\.count))
+        }
+    }
+
+    @Test("columns that do not fit continue below the table, in their order")
+    func continuedTable() throws {
+        var view = try servingView { reports in
+            for index in reports.indices {
+                reports[index].key = "ebae9045"
+                reports[index].command?.addresses = "10.0.1.99"
+            }
+            reports[0].command?.holdsAddresses = true
+        }
+        view.peers[1].status = .unreachable(.refused)
+        #expect(
+            view.table(plain, width: 80).prefix(8).joined(separator: "\n") == """
+                ID  ADDRESS         ROLE      TERM  LEADER  VOTE  LEASE  KEY       FLOATING IP
+                 1  127.0.0.1:7001  leader       4       1     1  held   ebae9045  10.0.1.99
+                 2  127.0.0.1:7002  unreachable
+                 3  127.0.0.1:7003  follower     4       1     1  -      ebae9045  -
+
+                ID  COMMAND
+                 1  running for 0 ms
+                 3  idle
+                """)
+    }
+
+    @Test("the summary repeats no finding, but the last line of check names the worst")
+    func summaries() throws {
+        for verdict in try faultyViews().map(\.verdict) {
+            let causes = verdict.problems.map { verdict.sentence(for: $0).cause }
+            #expect(causes.filter(verdict.summary.contains) == [])
+            #expect(causes.prefix(1).allSatisfy(verdict.summaryWithCause.hasSuffix))
+        }
+    }
+
+    @Test("the summary starts with the unit, and says where it runs or that it is down")
+    func service() throws {
+        func summary(_ view: ClusterView) throws -> String {
+            try named(view.changingReports { $0.command?.unit = "nginx" }).verdict.summary
+        }
+        #expect(
+            try summary(servingView())
+                == "nginx runs on db1; 3 of 3 peers agree; the cluster can lose 1 more peer")
+        #expect(
+            try summary(servingView { $0[0].command?.state = .backingOff })
+                == "nginx is down; db1 leads term 4; 3 of 3 peers agree")
+        #expect(
+            try summary(servingView { $0[0].command?.isUnchecked = true })
+                .hasPrefix("nginx is starting on db1; "))
+        func alone(_ reason: UnreachableReason) throws -> ClusterView {
+            try serving(3, losing: [reason, reason]).changingReports {
+                $0.role = .follower
+                $0.leader = nil
+                $0.command?.state = .idle
+            }
+        }
+        #expect(
+            try summary(alone(.refused))
+                == "nginx is down; no agreed leader; a leader needs 2 of the 3 peers")
+        #expect(try summary(alone(.noAnswer)).hasPrefix("nginx is down, unless it runs out of "))
+    }
+
+    @Test("the cluster can lose a peer only if another one could run the service")
+    func redundancy() throws {
+        let faults: [(inout StateReport) -> Void] = [
+            { $0.command = nil }, { $0.command?.state = .cannotStart },
+            { $0.command?.failing = .check }, { $0.command?.standby = .warming },
+            {
+                $0.command = CommandReport(
+                    state: .backingOff, since: .seconds(60), exits: 1, lastStatus: 1)
+            },
+        ]
+        for fault in faults {
+            func summary(of size: Int, faulty: Range<Int>) throws -> String {
+                try servingView(of: size) { for index in faulty { fault(&$0[index]) } }.verdict
+                    .summary
+            }
+            #expect(
+                try summary(of: 3, faulty: 1..<2).hasSuffix("; the cluster can lose 1 more peer"))
+            #expect(
+                try summary(of: 3, faulty: 1..<3).hasSuffix("may not survive the loss of peer 1"))
+            #expect(
+                try summary(of: 5, faulty: 1..<4).hasSuffix(
+                    "can lose 1 more peer, because only peer 5 could run the service then"))
+        }
+    }
+
+    @Test("named machines are never called by their ids, and the file has its real name")
+    func names() throws {
+        for var view in try faultyViews().map(named) {
+            view.waitingFor = "peer 1 is getting the log"
+            // A peer of another cluster has no name in this file.
+            guard view.reports.allSatisfy({ $0.stranger == nil }) else { continue }
+            // So has a member that the file omits.
+            guard view.peers.count > 1 else { continue }
+            let text = view.table(plain).joined(separator: "\n")
+            #expect(!text.contains(/peers? \d/) && !text.contains("cluster.json"), "\(text)")
+        }
+    }
+
+    @Test("a reason that all peers share is given once, and only while it is current")
+    func sharedReason() throws {
+        func lines(naming leader: UInt64?) throws -> [String] {
+            try view([.follows(leader, 4), .follows(leader, 4), .refuses, .refuses, .refuses])
+                .changingReports { $0.cause = "refused" }.table(plain)
+        }
+        #expect(try count("the leader's process died", in: lines(naming: nil)) == 1)
+        #expect(try count("the leader's process died", in: lines(naming: 3)) == 0)
+    }
+}
