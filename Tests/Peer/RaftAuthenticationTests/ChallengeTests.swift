@@ -26,7 +26,8 @@ struct ChallengeTests {
         var (one, two) = (Peer(1), Peer(2))
         let challenge = two.receive(one.sign(1, to: two), from: one).reply
         #expect(one.receive(challenge, from: two).verdict == .answeredChallenge)
-        #expect(one.receive(challenge, from: two) == Reception(.dropped(.replayed)))
+        let repeated = Reception(.dropped(.replayed), isExpectedReplay: true)
+        #expect(one.receive(challenge, from: two) == repeated)
         one = Peer(1, incarnation: 1)
         _ = one.sign(2, to: two)
         #expect(one.receive(challenge, from: two) == Reception(.dropped(.replayed)))
@@ -39,7 +40,8 @@ struct ChallengeTests {
         let held = two.receive(opening, from: one).reply
         two = Peer(2, incarnation: 1)
         meet(&one, &two)
-        #expect(one.receive(held, from: two) == Reception(.dropped(.replayed)))
+        let late = Reception(.dropped(.replayed), isExpectedReplay: true)
+        #expect(one.receive(held, from: two) == late)
         #expect(exchange(one.sign(2, to: two), from: &one, to: &two).carried == 1)
         #expect(exchange(two.sign(3, to: one), from: &two, to: &one).carried == 1)
     }

@@ -54,6 +54,7 @@ struct ClientAuthenticator: Hashable, Sendable {
     /// The sessions of clients that answered a challenge, least recently used first.
     private var sessions: [Open] = []
     private var limiter = ChallengeLimiter()
+    private var handshakes = RecentHandshakes()
 
     init(_ keys: PairKeys, using generator: inout some RandomNumberGenerator) {
         self.keys = keys
@@ -104,10 +105,15 @@ struct ClientAuthenticator: Hashable, Sendable {
         guard asker.bytes >= keys.challengeBytes, limiter.allows(asker.session, at: now) else {
             return nil
         }
+        handshakes.add(asker.session, at: now)
         let offered = SessionID.drawn(using: &generator)
         if open.count == Self.openCount { open.removeFirst() }
         open.append(Open(name: offered, client: asker.session, time: now))
         return keys.challenge(asker.session, counter: asker.counter, offering: offered)
+    }
+
+    func isInHandshake(_ asker: Asker, at now: Duration) -> Bool {
+        handshakes.contains(asker.session, at: now)
     }
 
     func sign(_ reply: [UInt8], to asker: Asker) -> [UInt8] {

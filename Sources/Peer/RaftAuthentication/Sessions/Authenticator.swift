@@ -160,6 +160,11 @@ extension Authenticator {
     ) -> [UInt8]? {
         clients.challenge(asker, at: now, using: &generator)
     }
+
+    /// Whether a client got its first challenge a moment ago, so that its repeats are expected.
+    package func isInHandshake(_ asker: Asker, at now: Duration) -> Bool {
+        clients.isInHandshake(asker, at: now)
+    }
 }
 
 /// The result of checking a datagram: a verdict, and the datagrams to send in answer.
@@ -169,9 +174,13 @@ package struct Reception: Hashable, Sendable {
     /// Signed datagrams to send back to the address that it came from, in this order.
     package let replies: [[UInt8]]
 
-    init(_ verdict: Verdict, replies: [[UInt8]] = []) {
+    /// Whether it is dropped as a replay that healthy peers cause too, so that it needs no warning.
+    package let isExpectedReplay: Bool
+
+    init(_ verdict: Verdict, replies: [[UInt8]] = [], isExpectedReplay: Bool = false) {
         self.verdict = verdict
         self.replies = replies
+        self.isExpectedReplay = isExpectedReplay
     }
 }
 

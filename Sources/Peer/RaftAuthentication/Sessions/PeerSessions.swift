@@ -27,6 +27,10 @@ struct PeerSessions: Hashable, Sendable {
     /// The last datagrams: if the peer does not accept them, they are sent again in the next session.
     private var sent: [Sent] = []
     private var limiter = ChallengeLimiter()
+    /// The peer's names that this process has challenged, and its own names that it has given up.
+    private var handshakes = RecentHandshakes()
+    /// When the peer's last will was accepted in the current session.
+    private var willAcceptedAt: Duration?
     /// How many sessions have begun.
     private(set) var count: UInt64 = 0
 
@@ -64,6 +68,9 @@ struct PeerSessions: Hashable, Sendable {
     }
 
     private mutating func replaceCurrent(by session: Session) {
+        // The peer may still challenge the datagrams that were sent under the old name.
+        if let last = sent.last { handshakes.add(current.mine, at: last.time) }
+        willAcceptedAt = nil
         current = session
         offered = nil
         sent = []
@@ -93,11 +100,12 @@ extension PeerSessions {
         using generator: inout some RandomNumberGenerator
     ) -> Reception {
         let claims = signature.claims
-        guard let relation = relation(of: claims) else { return Reception(.dropped(.replayed)) }
+        guard let relation = relation(of: claims) else { return dropReplay(signature, at: now) }
         guard keys.verify(signature) else { return Reception(.dropped(.unauthenticated)) }
         switch relation {
         case .fresh:
             current.take(claims.counter)
+            if claims.counter >= Session.firstCounterAhead { willAcceptedAt = now }
             return Reception(.accepted)
         case .begins(var session):
             session.take(claims.counter)
@@ -112,8 +120,10 @@ extension PeerSessions {
             return Reception(.answeredChallenge, replies: begin(session, resending: lost, at: now))
         case .unknown:
             guard bytes >= keys.challengeBytes, limiter.allows(claims.sender, at: now) else {
-                return Reception(.dropped(.replayed))
+                let isExpected = handshakes.contains(claims.sender, at: now)
+                return Reception(.dropped(.replayed), isExpectedReplay: isExpected)
             }
+            handshakes.add(claims.sender, at: now)
             let name = offered ?? .drawn(using: &generator)
             offered = name
             let challenge = keys.challenge(claims.sender, counter: claims.counter, offering: name)
@@ -136,6 +146,23 @@ extension PeerSessions {
             let session = Session(mine: offered, theirs: claims.sender)
             return session.isFresh(claims.counter) ? .begins(session) : nil
         }
+    }
+
+    /// Drops a datagram that was accepted before, or a challenge of a session that is over.
+    ///
+    /// Healthy peers cause two kinds: a second challenge while a session opens, and the copies of
+    /// a will, which the guard sends several times. An old counter of any other message is never
+    /// expected, because its sender may be a machine that was reverted to a snapshot.
+    private func dropReplay(_ signature: Signature, at now: Duration) -> Reception {
+        let claims = signature.claims
+        var isExpected = false
+        if claims.kind == .challenge {
+            isExpected = handshakes.contains(claims.receiver, at: now)
+        } else if claims.counter >= Session.firstCounterAhead, let willAcceptedAt {
+            isExpected = now - willAcceptedAt < RecentHandshakes.gracePeriod
+        }
+        return Reception(
+            .dropped(.replayed), isExpectedReplay: isExpected && keys.verify(signature))
     }
 
     /// Begins a session, and signs the lost datagrams again unless they are too old.

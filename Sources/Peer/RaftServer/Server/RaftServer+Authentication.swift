@@ -3,7 +3,7 @@ internal import Raft
 internal import RaftWire
 
 extension RaftServer {
-    /// The evidence for a datagram; `nil` if it was a challenge, which is answered already.
+    /// The evidence for a datagram; `nil` if it was a challenge or an expected replay.
     mutating func prove(
         _ datagram: ArrivedDatagram, from speaker: NodeID?, _ turn: inout Turn
     ) throws(DropReason) -> Proof? {
@@ -48,6 +48,10 @@ extension RaftServer {
         case .acceptedUnsigned: return .unsignedAccepted
         case .answeredChallenge: return nil
         case .challenged: throw .challenged
+        case .dropped where reception.isExpectedReplay:
+            overhear(datagram, .replayed, &turn)
+            countExpectedReplay()
+            return nil
         case .dropped(let reason):
             if trust.authenticator?.knows(claimed.key) == false {
                 turn.note(trust.complain(.otherKey(speaker, claimed.key), at: turn.now))
@@ -80,7 +84,12 @@ extension RaftServer {
             guard
                 let challenge = trust.authenticator?.challenge(
                     client, at: turn.now - .zero, using: &turn.secrets)
-            else { throw .replayed }
+            else {
+                guard trust.authenticator?.isInHandshake(client, at: turn.now - .zero) == true
+                else { throw .replayed }
+                countExpectedReplay()
+                return nil
+            }
             post(challenge, to: datagram.source, &turn)
             return nil
         case .client(let client), .freshClient(let client): asker = client

@@ -24,6 +24,9 @@ extension RaftServer {
         if reason != .challenged { drops.note(reason, from: source, at: now) }
     }
 
+    /// Counts a replay in the metric, but not in the log, because healthy clusters cause it too.
+    mutating func countExpectedReplay() { counters.dropped[.replayed, default: 0] += 1 }
+
     /// The cheap checks come first, and a signature is verified before anything is decoded.
     private mutating func take(
         _ datagram: ArrivedDatagram, _ turn: inout Turn

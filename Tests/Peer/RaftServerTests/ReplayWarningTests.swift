@@ -1,0 +1,152 @@
+import RaftAuthentication
+import Raft
+import RaftWire
+import Testing
+
+@testable import RaftServer
+
+@Suite("The warning about replayed datagrams")
+struct ReplayWarningTests {
+    private var keyed = KeyedRig()
+
+    @Test("a restarted peer that sends several datagrams before its challenge causes no warning")
+    mutating func burstAfterRestart() {
+        for _ in 1...3 {
+            keyed.restart(2)
+            for _ in 1...3 { keyed.deliver(heartbeat(), from: 2) }
+            keyed.rig.pass(.milliseconds(50))
+            openSession()
+            keyed.rig.pass(.seconds(5))
+        }
+        #expect(keyed.rig.dropped(.replayed) == "6")
+        #expect(warnings() == [])
+    }
+
+    @Test("a handshake that never ends causes the warning after its first two seconds")
+    mutating func endlessHandshake() {
+        for _ in 1...10 {
+            for _ in 1...2 { keyed.deliver(heartbeat(), from: 2) }
+            keyed.rig.pass(.seconds(1))
+        }
+        #expect(keyed.rig.dropped(.replayed) == "10")
+        #expect(warnings() == [warning(about: 8)])
+    }
+
+    @Test("a second challenge causes no warning, even if a key was removed since the datagram")
+    mutating func secondChallenge() throws {
+        let challenge = try challengeFromPeer2()
+        for _ in 1...2 { keyed.deliver(challenge, from: 2) }
+        #expect(keyed.rig.dropped(.replayed) == "1")
+        #expect(warnings() == [])
+
+        keyed = KeyedRig(ring: .test(1, 2))
+        let outdated = try challengeFromPeer2()
+        keyed.rig.take(.keysRead(.test(1)))
+        keyed.deliver(outdated, from: 2)
+        #expect(keyed.rig.dropped(.replayed) == "1")
+        #expect(warnings() == [])
+    }
+
+    @Test("a challenge that is repeated long after its handshake causes the warning")
+    mutating func lateChallenge() throws {
+        let challenge = try challengeFromPeer2()
+        keyed.deliver(challenge, from: 2)
+        keyed.rig.pass(.seconds(2))
+        keyed.deliver(challenge, from: 2)
+        #expect(warnings() == [warning(about: 1)])
+    }
+
+    @Test("the copies of a dead leader's will cause no warning")
+    mutating func copiesOfWill() throws {
+        let will = try willOfPeer2()
+        for _ in 1...3 {
+            keyed.deliver(will, from: 2)
+            keyed.rig.pass(.milliseconds(10))
+        }
+        #expect(keyed.rig.dropped(.replayed) == "2")
+        #expect(warnings() == [])
+    }
+
+    @Test("a will that keeps arriving causes the warning after two seconds")
+    mutating func lastingWill() throws {
+        let will = try willOfPeer2()
+        for _ in 1...5 {
+            keyed.deliver(will, from: 2)
+            keyed.rig.pass(.seconds(1))
+        }
+        #expect(warnings() == [warning(about: 3)])
+    }
+
+    @Test("a copy of a will with a wrong tag causes the warning")
+    mutating func damagedWill() throws {
+        var will = try willOfPeer2()
+        keyed.deliver(will, from: 2)
+        will[20] ^= 1
+        keyed.deliver(will, from: 2)
+        #expect(warnings() == [warning(about: 1)])
+    }
+
+    @Test("a reverted peer gets no answer and causes the warning, even right after a handshake")
+    mutating func revertedPeer() throws {
+        let will = try willOfPeer2()
+        keyed.deliver(will, from: 2)
+        let snapshot = keyed.others[2]
+        for _ in 1...3 { keyed.deliver(heartbeat(), from: 2) }
+        keyed.others[2] = snapshot
+        for _ in 1...3 {
+            keyed.deliver(heartbeat(), from: 2)
+            #expect(keyed.rig.actions.datagrams.isEmpty)
+        }
+        #expect(warnings() == [warning(about: 3)])
+    }
+
+    @Test("a client's repeats cause the warning only if they go on after its handshake")
+    mutating func repeatingClient() {
+        var client = keyed.client()
+        let query = KeyedRig.query(.transfer(to: NodeID(2)))
+        for _ in 1...3 { keyed.deliver(client.sign(query), from: 2, at: Rig.client) }
+        #expect(keyed.rig.dropped(.replayed) == "2")
+        #expect(warnings() == [])
+        for _ in 1...3 { keyed.deliver(client.sign(query), from: 2, at: Rig.client) }
+        #expect(warnings() == [warning(about: 2, from: "127.0.0.1")])
+    }
+
+    private mutating func heartbeat() -> [UInt8] {
+        keyed.signed(KeyedRig.heartbeat(from: 2), from: 2)
+    }
+
+    private mutating func openSession() {
+        let accepted = keyed.converse(heartbeat(), with: 2).believed
+        #expect(!accepted.isEmpty)
+    }
+
+    /// Lets peer 1 start an election, and returns peer 2's challenge of its first datagram.
+    private mutating func challengeFromPeer2() throws -> [UInt8] {
+        keyed.rig.now = keyed.rig.server.node.deadline
+        let sent = keyed.rig.take(.tick).datagrams.first { $0.destination == Rig.endpoint(2) }
+        let bytes = try #require(sent).bytes
+        let reception = keyed.others[2]?.receive(
+            bytes, from: 1, at: .zero, using: &keyed.rig.generator)
+        return try #require(reception?.replies.first)
+    }
+
+    /// Opens a session with peer 2, and returns a message that it has signed ahead.
+    private mutating func willOfPeer2() throws -> [UInt8] {
+        openSession()
+        let datagram = Datagram.peer(
+            from: NodeID(2), to: NodeID(1), sequence: 8, .probe(Probe(term: Term(5))),
+            configuration: keyed.rig.introduction(of: 2))
+        let signed = keyed.others[2]?.signAhead(try Rig.codec.encode(datagram), to: 1)
+        return try #require(signed)
+    }
+
+    /// Waits until a summary is due, and returns all summaries so far.
+    private mutating func warnings() -> [String] {
+        keyed.rig.pass(DropSummary.interval)
+        return keyed.rig.messages(of: "datagramsRefused")
+    }
+
+    private func warning(about count: Int, from host: String = "10.0.0.2") -> String {
+        "refused \(count) datagrams within a minute: \(count) from \(host) (replayed)"
+    }
+}
