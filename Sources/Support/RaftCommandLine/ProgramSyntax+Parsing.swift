@@ -100,7 +100,8 @@ extension ProgramSyntax {
     private func existing(_ name: String?) throws(UsageError) -> CommandSyntax? {
         guard let name else { return nil }
         if let command = command(name) { return command }
-        let hint = name.suggestion(from: commands.map(\.name)) ?? "; \(commandList)"
+        let meant = suggestedCommands[name] ?? name
+        let hint = meant.suggestion(from: commands.map(\.name)) ?? "; \(commandList)"
         throw UsageError("there is no command \(name.printable)\(hint)")
     }
 

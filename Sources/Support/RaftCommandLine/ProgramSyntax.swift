@@ -30,6 +30,9 @@ package struct ProgramSyntax: Sendable {
 
     let commands: [CommandSyntax]
 
+    /// The command to suggest for a word that other programs use, such as `state` for `status`.
+    let suggestedCommands: [String: String]
+
     /// Whether the program cannot run without a command.
     let needsCommand: Bool
 
@@ -49,8 +52,9 @@ package struct ProgramSyntax: Sendable {
     package init(
         _ name: String, _ summary: String, explanation: String, flags: [Flag],
         withoutCommand flagsWithoutCommand: [Flag] = [], commands: [CommandSyntax] = [],
-        needsCommand: Bool = false, rest: Section? = nil, sections: [Section], examples: [String],
-        manualSection: Int = 1, reference: [Section] = []
+        suggestedCommands: [String: String] = [:], needsCommand: Bool = false,
+        rest: Section? = nil, sections: [Section], examples: [String], manualSection: Int = 1,
+        reference: [Section] = []
     ) {
         self.name = name
         self.summary = summary
@@ -58,6 +62,7 @@ package struct ProgramSyntax: Sendable {
         self.flags = flags
         self.flagsWithoutCommand = flagsWithoutCommand
         self.commands = commands
+        self.suggestedCommands = suggestedCommands
         self.needsCommand = needsCommand
         self.rest = rest
         self.sections = sections

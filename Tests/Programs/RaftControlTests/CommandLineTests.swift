@@ -37,6 +37,7 @@ struct CommandLineTests {
         arguments: [
             ([], "a command is missing; \(list)", usage),
             (["stat"], "there is no command stat; did you mean state?", usage),
+            (["status"], "there is no command status; did you mean state?", usage),
             (["a\nb"], "there is no command a\\nb; \(list)", usage),
             (["help", "me"], "there is no command me; \(list)", usage),
             (["state", "now"], "unexpected argument \"now\"", stateUsage),

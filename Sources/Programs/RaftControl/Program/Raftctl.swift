@@ -79,6 +79,7 @@ package enum Raftctl {
             + "anywhere on the line.",
         flags: [.configuration, .cluster, .keyFile, .timeout, .json],
         commands: commands.map(\.syntax),
+        suggestedCommands: ["status": "state"],
         needsCommand: true,
         sections: [
             .init(
