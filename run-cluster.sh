@@ -1,10 +1,18 @@
 #!/usr/bin/env bash
 # Runs a cluster of raftd peers on this machine: see usage below, or run-cluster.sh help.
 #
-# Its files are in .run beside this script: a log, a pid file and a data directory for each peer. A
-# pid counts only while that process is the raftd with that data directory, so stale or reused pids
-# need no manual clean-up.
+# Its files are in .run beside this script:
+#
+#   ID.log, ID.pid, data/  the log, the process id and the data directory of each peer
+#   cluster-N.json         cluster.json as it was last applied, with exactly N peers
+#   running.json           a link to the cluster-N.json of the running cluster
+#   cluster.json           the link that the peers read, which also identifies their processes
+#   settings               what else is needed to restart a peer
+#
+# Only start, demo, restart and resize read the checkout's cluster.json, so a bad edit never puts
+# the peers out of reach. raftctl finds the cluster by these files too: see ScriptCluster.swift.
 set -euo pipefail
+shopt -s nullglob
 given_locale=${LC_ALL:-}
 export LC_ALL=C
 
@@ -12,24 +20,32 @@ top=$(cd -- "$(dirname -- "$(readlink -f -- "${BASH_SOURCE[0]}")")" && pwd)
 run=$top/.run
 me=$0
 page=''
+# The directory with the programs.
+bin=''
 # The command that runs on the leader, and the directory in which it runs.
 service=()
 service_directory=$PWD
+# The ids of the cluster's peers, and the address of each id.
+ids=()
+declare -A addresses=()
 
 usage() {
     cat <<EOF
 usage: $me [start] [N] [-- COMMAND...]
-           start a cluster of N peers, 3 to 5 (default 3), and run COMMAND on the leader only
-       $me status          who leads, as each peer sees it
+           start the peers of cluster.json, or N peers (3 to 5), and run
+           COMMAND on the leader only
+       $me status, state   who leads, as each peer sees it
        $me kill ID         kill -9 a peer
+       $me freeze ID       suspend a peer with SIGSTOP, as if it hung
+       $me thaw ID         let a frozen peer continue
        $me restart ID      stop a peer if it runs, and start it
-       $me resize N        grow or shrink the running cluster to N peers, 3 to 5
+       $me resize N        grow or shrink the cluster to 3 to 5 peers
        $me pid ID          print the process id of a peer
-       $me logs [-f] [ID]  print the logs, with COMMAND's output; -f follows them
+       $me logs [-f] [ID]  print the logs; -f follows them
        $me stop            stop all peers
        $me demo [--page] [N] [-- COMMAND...]
-           kill -9 the leader three times, and measure the time without one;
-           --page shows it in a browser as well
+           kill three leaders and freeze a fourth, and show how each one is
+           replaced; --page shows it in a browser as well
        $me install [--prefix DIR]
            build a release, and install programs, manual pages, completions and
            systemd units (default /usr/local)
@@ -38,11 +54,12 @@ usage: $me [start] [N] [-- COMMAND...]
        $me package [FILE]
            make a Debian package or, if FILE ends in .tar.gz, an archive
 
-For kill, restart and pid, ID is the id of a peer or the word "leader".
+ID is the id of a peer, or the word "leader" or "follower".
+restart and resize also apply your edits of cluster.json.
 EOF
 }
 
-# Words -----------------------------------------------------------------------------------------
+# Messages --------------------------------------------------------------------------------------
 
 bold='' dim='' green='' red='' plain=''
 if [[ -t 1 && -t 2 && -z ${NO_COLOR:-} && ${TERM:-dumb} != dumb ]]; then
@@ -63,24 +80,41 @@ misused() {
     # A script with Windows line endings adds a carriage return to its arguments.
     local reason=${*//$'\r'/\\r}
     printf '%s%s: %s%s\n' "$red" "${me##*/}" "${reason//[[:cntrl:]]/?}" "$plain" >&2
-    usage >&2
+    printf 'For help, run: %s help\n' "$me" >&2
     exit 64
 }
 
 # Prints a path as you would type it: relative if possible, quoted if necessary.
 typed() { printf '%q' "$(realpath --no-symlinks --relative-base="$PWD" -- "$1")"; }
 
+# Prints the arguments with commas between them.
+comma_separated() {
+    local text
+    printf -v text '%s, ' "$@"
+    say "${text%, }"
+}
+
+# Whether `$1` is one of the other arguments.
+is_among() {
+    local candidate
+    for candidate in "${@:2}"; do
+        if [[ $candidate == "$1" ]]; then return 0; fi
+    done
+    return 1
+}
+
 # The programs ----------------------------------------------------------------------------------
 
 # Whether both programs exist and no source is newer than `$2` (by default, than either program).
+# The documentation in Sources is no part of the programs.
 is_built() {
-    local bin=$1 stamp=${2:-}
+    local bin=$1 stamp=${2:-} since newer
     [[ -x $bin/raftd && -x $bin/raftctl ]] || return 1
-    local since
     for since in "${stamp:-$bin/raftd}" "${stamp:-$bin/raftctl}"; do
         [[ -e $since ]] || return 1
-        [[ -z $(find "$top/Package.swift" "$top/Sources" -type f -newer "$since" -print -quit) ]] ||
-            return 1
+        newer=$(find "$top/Package.swift" "$top/Sources" -name '*.docc' -prune -o \
+            -type f ! -name '*.md' -newer "$since" -print -quit)
+        [[ -z $newer ]] || return 1
     done
 }
 
@@ -103,142 +137,290 @@ build() {
     if is_built "$bin" "$run/built"; then return; fi
     command -v swift >/dev/null ||
         refuse 69 "needs Swift 6.3 or later to build raftd: https://www.swift.org/install"
-    say "${dim}Building raftd and raftctl; the first time takes a minute or two.$plain" >&2
-    touch "$run/building"
-    local product
-    for product in raftd raftctl; do
-        quietly swift build --package-path "$top" --product "$product" >&2 ||
-            refuse 70 "$product could not be built; see above"
+    if [[ -x $bin/raftd ]]; then
+        say "${dim}Building raftd and raftctl, as far as their sources have changed.$plain" >&2
+    else
+        say "${dim}Building raftd and raftctl; the first time takes a minute or two.$plain" >&2
+    fi
+    # The stamp has the time at which the build began, so an edit during the build counts as newer.
+    touch "$run/building.$$"
+    if ! quietly env RAFT_ONLY=raftd,raftctl swift build --package-path "$top" >&2; then
+        rm "$run/building.$$"
+        refuse 70 "raftd and raftctl could not be built; see above"
+    fi
+    mv "$run/building.$$" "$run/built"
+}
+
+# Builds only if raftctl is gone: a look at the cluster must not wait for a changed source.
+need_raftctl() { [[ -x $bin/raftctl ]] || build; }
+
+# Runs raftctl as a user in the checkout would, so that both see the same cluster.
+ctl() { env --chdir="$top" --unset=RAFT_CONFIG "$bin/raftctl" "$@"; }
+
+# JSON ------------------------------------------------------------------------------------------
+
+# Sets the array `items` to the members of a JSON object or the elements of a list, without the
+# white space between their tokens. It does not look for mistakes: raftctl does that.
+split_json() {
+    local rest=$1 token item='' depth=0
+    local next_token='"([^"\\]|\\.)*"|[][{}:,]|[-+.[:alnum:]]+'
+    items=()
+    while [[ $rest =~ $next_token ]]; do
+        token=${BASH_REMATCH[0]}
+        rest=${rest#*"$token"}
+        if [[ $token == [\]\}] ]]; then depth=$((depth - 1)); fi
+        if ((depth > 1)) || [[ $depth == 1 && $token != , ]]; then
+            item+=$token
+        elif [[ -n $item ]]; then
+            items+=("$item")
+            item=''
+        fi
+        if [[ $token == [\[\{] ]]; then depth=$((depth + 1)); fi
     done
-    mv "$run/building" "$run/built"
 }
 
-ctl() { "$bin/raftctl" --config "$config" "$@"; }
-
-# The cluster -----------------------------------------------------------------------------------
-
-# Prints the values of a key in a JSON file, one per line; good enough for the flat cluster.json.
-values() {
-    tr '\n' ' ' <"$2" | grep -oE "\"$1\"[[:space:]]*:[[:space:]]*(\"[^\"]*\"|[0-9]+)" |
-        sed -E 's/^"[^"]*"[[:space:]]*:[[:space:]]*"?//; s/"$//'
+# Prints the member `$1` of the JSON object `$2`, without quotation marks; nothing if it is null.
+json_value() {
+    local items member value
+    split_json "$2"
+    for member in "${items[@]}"; do
+        if [[ $member == "\"$1\":"* && $member != "\"$1\":null" ]]; then
+            value=${member#*:}
+            value=${value#\"}
+            say "${value%\"}"
+            return 0
+        fi
+    done
 }
 
-# Writes a file with more peers than cluster.json has, on the ports after the last one: a cluster of
-# five has to be configured as five, or its majority would be wrong.
+# The configuration -----------------------------------------------------------------------------
+
+# Prints the id and the address of each peer of a configuration, one peer per line.
+peers_in() {
+    local items entry
+    split_json "$(json_value peers "$1")"
+    for entry in "${items[@]}"; do
+        say "$(json_value id "$entry") $(json_value address "$entry")"
+    done
+}
+
+# Whether a host is this machine. If no tool lists the machine's addresses, raftd will find out.
+is_local() {
+    local host=${1//[][]/} own address
+    if [[ $host =~ ^(127\.[0-9.]+|::1|localhost)$ ]]; then return 0; fi
+    own=$(ip -o address 2>/dev/null || hostname -I 2>/dev/null) || return 0
+    for address in "${host%\%*}" $(getent ahosts "$host" | cut -d ' ' -f 1); do
+        if [[ $address =~ ^127\.[0-9.]+$ || " ${own//\// } " == *" $address "* ]]; then return 0; fi
+    done
+    return 1
+}
+
+# Sets `file_text` and `file_checksum` from cluster.json; exits if a peer is on another machine.
+read_file() {
+    local file=$top/cluster.json id address
+    [[ -e $file ]] || refuse 78 "$(typed "$file") is missing; git can restore it"
+    [[ -f $file && -r $file ]] || refuse 78 "$(typed "$file") cannot be read"
+    file_checksum=$(cksum <"$file")
+    # raftd also accepts UTF-16, in which some Windows editors save.
+    case $(od -An -tx1 -N2 "$file") in
+    ' ff fe' | ' fe ff') file_text=$(iconv -f UTF-16 -t UTF-8 "$file" || true) ;;
+    *) file_text=$(tr -d '\0' <"$file") ;;
+    esac
+    while read -r id address; do
+        if [[ $address =~ ^(.+):[0-9]+$ ]] && ! is_local "${BASH_REMATCH[1]}"; then
+            refuse 78 "peer $id in $(typed "$file") is at $address, which is not on this machine." \
+                "This script starts all peers here, so give them addresses such as 127.0.0.1:7001"
+        fi
+    done < <(peers_in "$file_text")
+}
+
+# Sets `file_size` to the number of peers in cluster.json; exits if the file cannot be used.
+check_file() {
+    local file=$top/cluster.json answer status=0
+    # raftctl exits with 78 for a mistake in the file or its key file, and describes the mistake.
+    answer=$(ctl --config cluster.json --timeout 1ms leader 2>&1) || status=$?
+    if ((status == 78)); then
+        answer=${answer#raftctl: }
+        refuse 78 "${answer%; name another file*}"
+    fi
+    file_size=$(peers_in "$file_text" | wc -l)
+    ((file_size >= 3 && file_size <= 5)) ||
+        refuse 78 "$(typed "$file") must list 3 to 5 peers for this script, but lists $file_size"
+}
+
+# Prints the `peers` of cluster.json for a cluster of `$1`, one per line: the first ones of the
+# file, and then new ones on the ports after the highest one.
+derive_peers() {
+    local items count id address highest_id=0 highest_port=0 host
+    split_json "$(json_value peers "$file_text")"
+    printf '%s\n' "${items[@]:0:$1}"
+    while read -r id address; do
+        host=${address%:*}
+        if ((id > highest_id)); then highest_id=$id; fi
+        if ((10#${address##*:} > highest_port)); then highest_port=$((10#${address##*:})); fi
+    done < <(peers_in "$file_text")
+    for ((count = 1; count <= $1 - file_size; count++)); do
+        printf '{"id":%d,"address":"%s:%d"}\n' $((highest_id + count)) "$host" $((highest_port + count))
+    done
+}
+
+# Prints cluster.json for a cluster of `$1` peers, as a file in .run. A cluster of five has to be
+# configured as five, or its majority would be wrong.
 derive() {
-    local size=$1 text tail id port count
-    text=$(<"$top/cluster.json")
-    tail=]${text##*]}
-    [[ ${tail//[[:space:]]/} == ']}' ]] ||
-        refuse 78 "cluster.json must end with its peers, so that a cluster of $size can be derived"
-    text=${text%]*}
-    text=${text%"${text##*[![:space:]]}"}
-    port=$(values address "$top/cluster.json" | sed 's/.*://' | sort -n | tail -n 1)
-    id=$(values id "$top/cluster.json" | sort -n | tail -n 1)
-    for ((count = 4; count <= size; count++)); do
-        ((id += 1, port += 1))
-        text+=$(printf ',\n    { "id": %d, "address": "127.0.0.1:%d" }' "$id" "$port")
+    local items member directory=${top//\\/\\\\}
+    directory=${directory//\"/\\\"}
+    say '{'
+    split_json "$file_text"
+    for member in "${items[@]}"; do
+        case $member in
+        '"peers":'*) continue ;;
+        '"probing":'*) if [[ $command == demo ]]; then continue; fi ;;
+        '"keyFile":"'[!/]*) member="\"keyFile\":\"$directory/${member#*:\"}" ;;
+        esac
+        say "  $member,"
     done
-    printf '%s\n  %s\n' "$text" "$tail" >"$run/cluster-$size.json.new"
-    mv "$run/cluster-$size.json.new" "$run/cluster-$size.json"
+    # With probing, the followers would notice a frozen leader before their election timeout.
+    if [[ $command == demo ]]; then say '  "probing":false,'; fi
+    say '  "peers":['
+    derive_peers "$1" | sed 's/^/    /; $!s/$/,/'
+    say '  ]'
+    say '}'
 }
 
-# Sets `size`, `config`, `ids` and `data` for a cluster of this size, which began with `first` peers.
-choose() {
-    size=$1
-    config=$top/cluster.json
-    if [[ $size != 3 ]]; then
-        config=$run/cluster-$size.json
-        if [[ ${2:-} == anew || ! -e $config ]]; then derive "$size"; fi
-    fi
-    [[ -r $config ]] || refuse 78 "$(typed "$config") cannot be read"
-    mapfile -t ids < <(values id "$config")
-    [[ ${#ids[@]} == "$size" ]] ||
-        refuse 78 "$(typed "$top/cluster.json") must list 3 peers; more are added to it here"
-    data=$run/data/$(values cluster "$config")-$first
+# Makes a derived configuration the one that the peers read at their next start or SIGHUP.
+write_configuration() {
+    local name target
+    name=cluster-$(peers_in "$1" | wc -l).json
+    say "$1" >"$run/$name.new"
+    mv "$run/$name.new" "$run/$name"
+    ln -sfn "$name" "$run/running.json"
+    load_configuration
+    # If possible, the peers read cluster.json itself, so that an edit and SIGHUP reload them.
+    target=$name
+    if ((size == file_size)) && [[ $command != demo ]]; then target=../cluster.json; fi
+    ln -sfn "$target" "$run/cluster.json"
+    applied_checksum=$file_checksum
 }
 
-# Selects the most recently started cluster; fails if it was stopped.
-recall() {
-    [[ -r $run/size ]] || return 1
-    local recorded
-    read -r recorded first <"$run/size" && [[ $recorded =~ ^[3-5]$ ]] || return 1
-    first=${first:-$recorded}
-    choose "$recorded"
-    bin=$top/.build/debug
-    if is_built "$top/.build/release"; then bin=$top/.build/release; fi
+# Sets `configuration`, `ids`, `addresses` and `size` to those of the running cluster.
+load_configuration() {
+    local id address
+    configuration=$(<"$run/running.json")
+    ids=()
+    while read -r id address; do
+        ids+=("$id")
+        addresses[$id]=$address
+    done < <(peers_in "$configuration")
+    size=${#ids[@]}
 }
 
-# Records the size, and leads the link that the peers read to its file.
-record_size() {
-    printf '%s %s\n' "$size" "$first" >"$run/size"
-    ln -sfn "$config" "$run/cluster.json"
+save_settings() {
+    printf '%s\0' "$bin" "$data" "$applied_checksum" "$service_directory" "${service[@]}" \
+        >"$run/settings"
 }
 
-# Records the service, so that a peer that is restarted runs the same one.
-save_service() { printf '%s\0' "$service_directory" "${service[@]}" >"$run/service"; }
-
-recall_service() {
-    [[ -r $run/service ]] || return 0
-    mapfile -d '' -t service <"$run/service"
-    service_directory=${service[0]}
-    service=("${service[@]:1}")
+load_settings() {
+    local settings
+    mapfile -d '' -t settings <"$run/settings"
+    bin=${bin:-${settings[0]}}
+    data=${settings[1]}
+    applied_checksum=${settings[2]}
+    service_directory=${settings[3]}
+    service=("${settings[@]:4}")
 }
 
+# Loads the cluster that was started and not stopped since; exits if there is none.
 need_cluster() {
-    recall || refuse 1 "no cluster is running; $me starts one"
+    if [[ -r $run/running.json && -r $run/settings ]]; then
+        load_configuration
+        load_settings
+    elif [[ -n $(running) ]]; then
+        refuse 1 "peers are running, but their files in $(typed "$run") are gone; $me stop stops them"
+    else
+        refuse 1 "no cluster is running; $me starts one"
+    fi
 }
 
-# Sets `peer` to the id of a peer of the running cluster; `$1` is an id or the word "leader".
-need_peer() {
-    need_cluster
-    if [[ $1 == leader ]]; then
-        learn_leader || refuse 1 "there is no leader; $me status says why"
-        peer=$leader
-        return
-    fi
-    for peer in "${ids[@]}"; do
-        if [[ $peer == "$1" ]]; then return; fi
+# Prints a setting of a configuration, or its default.
+setting() {
+    local value
+    value=$(json_value "$1" "$2")
+    case $1 in
+    heartbeatMilliseconds) say "${value:-100}" ;;
+    electionTimeoutMilliseconds) say "${value:-[300,600]}" ;;
+    *) say "$value" ;;
+    esac
+}
+
+# Exits unless the running cluster can change to the derived configuration `$1` without a stop.
+check_change() {
+    local key shared file advice="To apply that, run $me stop and then $me"
+    file=$(typed "$top/cluster.json")
+    for key in cluster heartbeatMilliseconds electionTimeoutMilliseconds keyFile; do
+        [[ $(setting "$key" "$1") == "$(setting "$key" "$configuration")" ]] ||
+            refuse 78 "\"$key\" has changed in $file, and all peers must agree on it. $advice"
     done
-    misused "there is no peer $1; this cluster has ${ids[*]}"
+    # Peers may join or leave, but not both at once, and the others keep their addresses.
+    shared=$({ peers_in "$1" && peers_in "$configuration"; } | sort | uniq -d | wc -l)
+    ((shared == size || shared == $(peers_in "$1" | wc -l))) ||
+        refuse 78 "the ids or addresses in $file differ from those of the running peers. $advice"
 }
 
 # The processes ---------------------------------------------------------------------------------
 
-# Whether process `$2` is the raftd of peer `$1`.
-is_peer() {
-    local arguments argument
-    { mapfile -d '' -t arguments <"/proc/$2/cmdline"; } 2>/dev/null || return 1
-    [[ ${arguments[0]:-} == */raftd && ${arguments[1]:-} != --guard ]] || return 1
-    for argument in "${arguments[@]}"; do
-        # A bare return in a trap would give the status from before the trap.
-        if [[ $argument == "$data/$1" ]]; then return 0; fi
-    done
-    return 1
+# Prints the id of the peer that process `$1` is; fails for any other process.
+peer_of_process() {
+    local arguments
+    { mapfile -d '' -t arguments <"/proc/$1/cmdline"; } 2>/dev/null || return 1
+    [[ ${arguments[0]:-} == */raftd && ${arguments[*]:1:3} == "--config $run/cluster.json --id" ]] ||
+        return 1
+    say "${arguments[4]}"
 }
+
+# Prints the id and the pid of each running peer. It needs none of the files in .run.
+peer_processes() {
+    local path pid id
+    for path in $(grep -lsxzF -- "$run/cluster.json" /proc/[0-9]*/cmdline || true); do
+        pid=${path//[^0-9]/}
+        if id=$(peer_of_process "$pid"); then say "$id $pid"; fi
+    done
+}
+
+# Prints the ids of the running peers.
+running() { peer_processes | cut -d ' ' -f 1 | sort -nu; }
 
 # Prints the pid of a running peer. Searches all processes if the pid file is wrong or missing.
 pid_of() {
     local pid=''
     { read -r pid <"$run/$1.pid"; } 2>/dev/null || true
-    if [[ $pid =~ ^[0-9]+$ ]] && is_peer "$1" "$pid"; then
-        printf '%s\n' "$pid"
-        return 0
+    if [[ ! $pid =~ ^[0-9]+$ || $(peer_of_process "$pid") != "$1" ]]; then
+        pid=$(peer_processes | awk -v id="$1" '$1 == id && !found++ { print $2 }')
     fi
-    for pid in /proc/[0-9]*; do
-        pid=${pid#/proc/}
-        if is_peer "$1" "$pid"; then
-            printf '%s\n' "$pid"
-            return 0
-        fi
-    done
-    return 1
+    # A bare return in a trap would give the status from before the trap.
+    [[ -n $pid ]] || return 1
+    say "$pid"
 }
 
-running() {
+is_frozen() {
+    local pid
+    pid=$(pid_of "$1") && grep -qs '^State:.T' "/proc/$pid/status"
+}
+
+# Prints the ids of the frozen peers.
+frozen() {
     local id
-    for id in "${ids[@]}"; do
-        if pid_of "$id" >/dev/null; then printf '%s\n' "$id"; fi
+    for id in $(running); do
+        if is_frozen "$id"; then say "$id"; fi
+    done
+}
+
+# Sends SIGCONT to the stopped processes in the session of raftd `$1`: to raftd itself, and to its
+# guard and its service if somebody has stopped those too.
+resume_session() {
+    local path
+    kill -CONT "$1" 2>/dev/null || true
+    for path in $(grep -lsE "\) T [0-9]+ [0-9]+ $1 " /proc/[0-9]*/stat || true); do
+        kill -CONT "${path//[^0-9]/}" 2>/dev/null || true
     done
 }
 
@@ -246,11 +428,11 @@ running() {
 # session, so that the terminal's input and signals reach only this script. The service finds
 # raftctl in its PATH.
 launch() {
-    local id
+    local id key keys=()
     local -A child=()
-    # The name of a key file is relative to cluster.json, not to the link.
-    local key keys=()
-    if key=$(values keyFile "$config") && [[ $key != /* ]]; then keys=(--key-file "$top/$key"); fi
+    # raftd would look for a relative key file beside the link, not beside cluster.json.
+    key=$(json_value keyFile "$configuration")
+    if [[ -n $key ]]; then keys=(--key-file "$(LC_ALL=C.UTF-8 printf '%b' "${key//\\\"/\"}")"); fi
     for id in "$@"; do
         setsid env --chdir="$service_directory" LC_ALL="$given_locale" PATH="$bin:$PATH" \
             "$bin/raftd" --config "$run/cluster.json" --id "$id" --data-dir "$data/$id" "${keys[@]}" \
@@ -271,33 +453,27 @@ launch() {
 # Whether a process has the socket of a peer.
 listens() {
     local inode
-    for inode in $(sockets_at "$(address_of "$2")"); do
+    for inode in $(sockets_at "${addresses[$2]}"); do
         if [[ -n $(find "/proc/$1/fd" -lname "socket:\[$inode\]" 2>/dev/null) ]]; then return; fi
     done
     return 1
 }
 
-# Prints why a peer did not start, and exits with the matching status.
-explain() {
-    local line address holder
-    line=$(tail -n 1 "$run/$1.log")
-    address=$(address_of "$1")
-    holder=$(holder_of "$address")
-    if [[ -n $holder ]]; then
-        refuse 71 "port ${address##*:} is taken by $holder; stop that first, or change the addresses in" \
+# Exits if another process has the port of an address.
+refuse_if_taken() {
+    local holder
+    holder=$(holder_of "$1")
+    [[ -z $holder ]] ||
+        refuse 71 "port ${1##*:} is taken by $holder; stop that first, or change the addresses in" \
             "$(typed "$top/cluster.json")"
-    fi
-    refuse 1 "peer $1 did not start: ${line#raftd: }"
 }
 
-# The address of a peer, as HOST:PORT.
-address_of() {
-    local place
-    for place in "${!ids[@]}"; do
-        if [[ ${ids[place]} == "$1" ]]; then
-            values address "$config" | sed -n "$((place + 1))p"
-        fi
-    done
+# Prints why a peer did not start, and exits with the matching status.
+explain() {
+    local line
+    refuse_if_taken "${addresses[$1]}"
+    line=$(tail -n 1 "$run/$1.log")
+    refuse 1 "peer $1 did not start: ${line#raftd: }"
 }
 
 # Prints the inodes of the sockets bound to an address's UDP port, one per line. For an IPv4
@@ -329,27 +505,44 @@ holder_of() {
     printf 'process %s (%s)' "$pid" "${command:0:70}"
 }
 
-# Waits until a process is gone; fails after this many hundredths of a second.
-await_end() {
-    local id=$1 patience=$2
-    while pid_of "$id" >/dev/null; do
-        ((patience-- > 0)) || return 1
+# Waits until a peer's process is gone; fails after `$2` seconds.
+await_exit() {
+    local deadline=$(($(milliseconds) + $2 * 1000))
+    while pid_of "$1" >/dev/null; do
+        (($(milliseconds) < deadline)) || return 1
         sleep 0.01
     done
 }
 
+milliseconds() { say $((${EPOCHREALTIME/[.,]/} / 1000)); }
+
 # Asks these peers to stop, and kills those that do not within 15 s: a service may take 10 s.
-end() {
+stop_peers() {
     local id pid
     for id in "$@"; do
-        if pid=$(pid_of "$id"); then kill -TERM "$pid" 2>/dev/null || true; fi
+        if pid=$(pid_of "$id"); then
+            kill -TERM "$pid" 2>/dev/null || true
+            # A frozen process handles SIGTERM only when it runs again.
+            resume_session "$pid"
+        fi
     done
     for id in "$@"; do
-        if ! await_end "$id" 1500 && pid=$(pid_of "$id"); then
-            kill -KILL "$pid" 2>/dev/null || true
-            await_end "$id" 100 || true
+        if ! await_exit "$id" 2; then
+            say "${dim}Waiting up to 15 s for peer $id to stop; its service may need the time.$plain" >&2
+            if ! await_exit "$id" 13 && pid=$(pid_of "$id"); then
+                kill -KILL "$pid" 2>/dev/null || true
+                await_exit "$id" 1 || true
+            fi
         fi
-        rm -f "$run/$id.pid"
+        rm -f "$run/$id.pid" "$run/$id.frozen"
+    done
+}
+
+# Sends SIGHUP to the running peers, which then read their configuration again.
+reload_peers() {
+    local id pid
+    for id in $(running); do
+        if pid=$(pid_of "$id"); then kill -HUP "$pid"; fi
     done
 }
 
@@ -357,37 +550,80 @@ end() {
 lock() {
     mkdir -p "$run" || refuse 73 "$run cannot be made"
     exec 9>>"$run/lock"
-    flock -w 3 9 || refuse 75 "$(<"$run/lock") is at work; try again when it is done"
-    printf '%s (process %d)\n' "$1" $$ >"$run/lock"
+    flock -w 3 9 || refuse 75 "$(<"$run/lock") is still running; wait for it, or interrupt it"
+    printf '%s %s (process %d)\n' "$me" "$command" $$ >"$run/lock"
 }
 
 # What the peers say ------------------------------------------------------------------------------
 
-# Sets `leader` and `term` to those that a majority agrees on.
-learn_leader() {
+# Sets `leader` and `term` to those that a majority agrees on. The arguments go to `raftctl wait`.
+await_leader() {
     local answer
-    answer=$(ctl leader --json 2>/dev/null) || return 1
-    leader=$(values id <(say "$answer")) && term=$(values term <(say "$answer"))
+    answer=$(ctl wait --json "$@" 2>/dev/null) || return 1
+    leader=$(json_value id "$answer")
+    term=$(json_value term "$answer")
 }
 
-# Prints how many peers, including the leader, name `leader` as their leader.
-agreeing() { ctl state --json | grep -oE "\"leader\":${leader}[,}]" | wc -l; }
+# Prints the id of a peer that says that it is a follower.
+find_follower() {
+    local items report
+    split_json "$(ctl state --json 2>/dev/null)"
+    for report in "${items[@]}"; do
+        if [[ $(json_value role "$report") == follower ]]; then
+            json_value id "$report"
+            return 0
+        fi
+    done
+    return 1
+}
 
+# Sets `peer` to the id of a peer of the running cluster; `$1` is an id, "leader" or "follower".
+need_peer() {
+    local alive
+    need_cluster
+    mapfile -t alive < <(running)
+    case $1 in
+    leader)
+        need_raftctl
+        # An election may be under way, for example just after another kill.
+        await_leader --timeout 2s || refuse 1 "there is no leader; $me status says why"
+        peer=$leader
+        ;;
+    follower)
+        need_raftctl
+        peer=$(find_follower) || refuse 1 "no follower answers; $me status says why"
+        ;;
+    *)
+        is_among "$1" "${ids[@]}" "${alive[@]}" ||
+            misused "there is no peer $1; this cluster has $(comma_separated "${ids[@]}")"
+        peer=$1
+        ;;
+    esac
+}
+
+# Sets `pid` to the process of `peer`; exits if the peer is not running.
+need_process() {
+    pid=$(pid_of "$peer") || refuse 1 "peer $peer is not running; $me restart $peer starts it"
+}
+
+# Waits until all peers follow the same leader, and sets `leader` and `term`.
 await_agreement() {
-    local patience=250
-    until [[ $(agreeing) == "$size" ]]; do
-        ((patience-- > 0)) || refuse 1 "not all peers follow peer $leader after 5 s; see $me logs"
+    local deadline=$((SECONDS + 15))
+    until await_leader && (($(ctl state --json | grep -cE "\"leader\":${leader}[,}]") == size)); do
+        ((SECONDS < deadline)) ||
+            refuse 1 "the peers do not agree on a leader after 15 s; $me logs says why"
         sleep 0.02
     done
 }
 
-# Waits until the leader has started the service, or without one holds the lease; exits if it cannot be started.
+# Waits until the leader has started the service, or holds the lease if there is no service.
+# Exits if the service cannot be started.
 await_service() {
     if ((${#service[@]} == 0)); then
         ctl --timeout 5000 wait --here "$leader" >/dev/null || true
         return
     fi
-    local patience=250 report
+    local deadline=$((SECONDS + 15)) report
     while true; do
         report=$(ctl state --json || true)
         case $report in
@@ -396,51 +632,69 @@ await_service() {
             ;;
         *'"state":"running"'* | *'"state":"backing-off"'*) return ;;
         esac
-        ((patience-- > 0)) || refuse 1 "peer $leader does not start the service; see $me logs"
+        ((SECONDS < deadline)) || refuse 1 "peer $leader does not start the service; see $me logs"
         sleep 0.02
     done
 }
 
-microseconds() { printf '%s' "${EPOCHREALTIME/[.,]/}"; }
-
 # The commands ------------------------------------------------------------------------------------
 
 refuse_if_running() {
-    if recall && [[ -n $(running) ]]; then
-        refuse 1 "a cluster of $size is running already; stop it first: $me stop"
-    fi
+    [[ -z $(running) ]] ||
+        refuse 1 "a cluster is already running; $me status shows it, and $me stop stops it"
+}
+
+# Stops all peers, and sets `stopped` to their ids.
+stop_cluster() {
+    mapfile -t stopped < <(running)
+    stop_peers "${stopped[@]}"
+    rm -f "$run/running.json" "$run"/*.pid "$run"/*.frozen
 }
 
 # Stops everything that the script started, however the script exits.
 clean_up() {
     trap '' INT TERM HUP PIPE
     if [[ -n $page ]]; then kill "$page" 2>/dev/null || true; fi
-    end "${ids[@]}" || true
-    rm -f "$run/size"
+    stop_cluster || true
 }
 
-# Starts all peers and waits for a leader. The peers are stopped when the script exits, unless the
-# caller clears the EXIT trap.
+# Sets `data`. A cluster keeps its data from one start to the next, but the data remembers the
+# members, so peers with other ids need their own.
+choose_data_directory() {
+    local id
+    data=$run/data/$(json_value cluster "$configuration")-$size
+    [[ -d $data ]] || return 0
+    for id in "${ids[@]}"; do
+        if [[ ! -d $data/$id ]]; then
+            data+=$(printf -- '-%s' "${ids[@]}")
+            return 0
+        fi
+    done
+}
+
+# Starts `$1` peers, or those of cluster.json, and waits for a leader. The peers are stopped when
+# the script exits, unless the caller clears the EXIT trap.
 start_all() {
     refuse_if_running
+    read_file
     mkdir -p "$run" || refuse 73 "$run cannot be made"
     build
-    lock "$me $command"
+    lock
     refuse_if_running
-    first=$1
-    choose "$1" anew
+    check_file
     trap clean_up EXIT
     trap 'exit 130' INT
     trap 'exit 143' TERM
     trap 'exit 129' HUP
     trap 'exit 141' PIPE
-    rm -f "$run"/*.log "$run"/*.pid
-    record_size
-    save_service
+    rm -f "$run"/*.log "$run"/*.pid "$run"/*.frozen
+    write_configuration "$(derive "${1:-$file_size}")"
+    choose_data_directory
+    save_settings
     launch "${ids[@]}"
-    if ! ctl --timeout 10000 wait >/dev/null || ! learn_leader; then
-        refuse 1 "no leader after 10 s; the logs are in $(typed "$run")"
-    fi
+    await_leader --timeout 15s || refuse 1 "no leader after 15 s; $me logs says why"
+    # If the last run was resized, its data still has the members of that size.
+    ctl members --wait --timeout 5s >/dev/null 2>&1 || true
     await_agreement
     await_service
 }
@@ -448,16 +702,16 @@ start_all() {
 start() {
     start_all "$1"
     trap - EXIT
-    local ask
-    ask=$(typed "$bin/raftctl")
-    if [[ $size != 3 || ! cluster.json -ef $config ]]; then
-        ask+=" --config $(typed "$config")"
+    local raftctl
+    raftctl=$(typed "$bin/raftctl")
+    if [[ ! . -ef $top || -n ${RAFT_CONFIG:-} ]]; then
+        raftctl+=" --config $(typed "$run/running.json")"
     fi
     ctl state
     cat <<EOF
 
 ${bold}Next:$plain
-  $ask state
+  $raftctl state
   $me kill leader
   $me restart $leader
   $me resize $((size == 5 ? 3 : 5))
@@ -467,70 +721,162 @@ EOF
 }
 
 status() {
+    local id
     need_cluster
     [[ -n $(running) ]] || refuse 1 "no peer is running any more; $me starts a cluster"
+    need_raftctl
+    for id in $(frozen); do
+        say "${dim}Peer $id is frozen; $me thaw $id lets it continue.$plain" >&2
+    done
     ctl state
 }
 
 stop() {
-    lock "$me stop"
-    if ! recall; then
-        say "No cluster is running."
-        return
-    fi
-    local alive
-    mapfile -t alive < <(running)
-    end "${ids[@]}"
-    # After a resize that had to wait, peers that leave may still run.
-    local file id
-    for file in "$run"/*.pid; do
-        id=${file##*/}
-        if [[ -e $file ]]; then end "${id%.pid}"; fi
-    done
-    rm -f "$run/size"
-    say "Stopped ${#alive[@]} peers."
+    lock
+    stop_cluster
+    case ${#stopped[@]} in
+    0) say "No cluster is running." ;;
+    1) say "Stopped 1 peer." ;;
+    *) say "Stopped ${#stopped[@]} peers." ;;
+    esac
 }
 
 print_pid() {
     need_peer "$1"
-    pid_of "$peer" || refuse 1 "peer $peer is not running; $me restart $peer starts it"
+    need_process
+    say "$pid"
 }
 
 kill_peer() {
+    lock
     need_peer "$1"
-    lock "$me kill"
-    local pid
-    pid=$(print_pid "$peer")
+    need_process
     kill -KILL "$pid"
-    await_end "$peer" 500 || refuse 1 "process $pid does not end"
+    await_exit "$peer" 5 || refuse 1 "process $pid does not end"
+    rm -f "$run/$peer.frozen"
     say "Killed peer $peer (process $pid)."
 }
 
-restart() {
+freeze() {
+    lock
     need_peer "$1"
+    need_process
+    if is_frozen "$peer"; then
+        say "Peer $peer is already frozen (process $pid)."
+        return
+    fi
+    kill -STOP "$pid"
+    # A frozen peer cannot tell its role, which "thaw leader" needs.
+    say "$1" >"$run/$peer.frozen"
+    say "Froze peer $peer (process $pid); $me thaw $peer lets it continue."
+}
+
+# Sets `peer` to the peer that was frozen as "leader" or "follower", or else to the only one that
+# was frozen by its id or by hand.
+need_frozen_peer() {
+    local id role all candidates=()
+    mapfile -t all < <(frozen)
+    ((${#all[@]} > 0)) || refuse 1 "no peer is frozen"
+    for id in "${all[@]}"; do
+        role=$(cat "$run/$id.frozen" 2>/dev/null || true)
+        case $role in
+        "$1")
+            peer=$id
+            return
+            ;;
+        leader | follower) ;;
+        *) candidates+=("$id") ;;
+        esac
+    done
+    ((${#candidates[@]} == 1)) ||
+        refuse 1 "no peer was frozen as the $1; name a frozen peer: $(comma_separated "${all[@]}")"
+    peer=${candidates[0]}
+}
+
+thaw() {
+    lock
+    case $1 in
+    leader | follower) need_frozen_peer "$1" ;;
+    *) need_peer "$1" ;;
+    esac
+    need_process
+    if is_frozen "$peer"; then
+        resume_session "$pid"
+        say "Thawed peer $peer (process $pid)."
+    else
+        say "Peer $peer is not frozen."
+    fi
+    rm -f "$run/$peer.frozen"
+}
+
+# Gives an edited cluster.json to all running peers, so that they do not differ from a restarted
+# one. Exits if that needs more than a reload.
+apply_edits() {
+    local derived
+    read_file
+    [[ $file_checksum != "$applied_checksum" ]] || return 0
+    check_file
+    if [[ $run/cluster.json -ef $top/cluster.json ]] && ((file_size != size)); then
+        refuse 78 "$(typed "$top/cluster.json") now lists $file_size peers, and the cluster has" \
+            "$size. To apply that, run $me resize $file_size"
+    fi
+    derived=$(derive "$size")
+    check_change "$derived"
+    write_configuration "$derived"
+    reload_peers
+    say "The peers reload the edited $(typed "$top/cluster.json")."
+}
+
+restart() {
+    need_cluster
     build
-    lock "$me restart"
-    recall_service
-    end "$peer"
+    lock
+    need_peer "$1"
+    is_among "$peer" "${ids[@]}" ||
+        refuse 1 "peer $peer is leaving the cluster; $me resize $size completes that"
+    apply_edits
+    save_settings
+    stop_peers "$peer"
     launch "$peer"
     say "Peer $peer runs (process $(pid_of "$peer"))."
 }
 
-# Changes the members as the manual says: the new file, a reload, and a start of the newcomers.
+# Changes the members as the manual says: the new file, a reload, and a start of the new peers.
 resize() {
+    local derived id address joining=() leaving=()
     need_cluster
     build
-    lock "$me resize"
-    recall_service
-    local before=("${ids[@]}") id pid
-    choose "$1" anew
-    record_size
-    for id in "${before[@]}"; do
-        if pid=$(pid_of "$id"); then kill -HUP "$pid"; fi
+    lock
+    need_cluster
+    [[ -n $(running) ]] || refuse 1 "no peer is running any more; $me $1 starts a cluster of $1"
+    read_file
+    check_file
+    derived=$(derive "$1")
+    check_change "$derived"
+    while read -r id address; do
+        if ! is_among "$id" "${ids[@]}" && ! pid_of "$id" >/dev/null; then
+            refuse_if_taken "$address"
+            joining+=("$id")
+        fi
+    done < <(peers_in "$derived")
+    for id in $(frozen); do
+        resume_session "$(pid_of "$id")"
+        rm -f "$run/$id.frozen"
+        say "Thawed peer $id, so that it takes part in the change."
     done
-    for id in "${ids[@]:${#before[@]}}"; do launch "$id"; done
-    ctl members --wait --timeout 15s || refuse 1 "the change goes on when it no longer has to wait"
-    end "${before[@]:size}"
+    await_leader --timeout 5s ||
+        refuse 1 "only a leader can change the members, and there is none; $me status says why"
+    write_configuration "$derived"
+    save_settings
+    reload_peers
+    launch "${joining[@]}"
+    ctl members --wait --timeout 15s ||
+        refuse 1 "the members have not changed yet; fix the above, and run $me resize $size again"
+    for id in $(running); do
+        if ! is_among "$id" "${ids[@]}"; then leaving+=("$id"); fi
+    done
+    stop_peers "${leaving[@]}"
+    for id in "${leaving[@]}"; do say "Stopped peer $id, which is no longer a member."; done
 }
 
 # Prints logs in the order of time. A line of the service has no time, so it follows the line
@@ -542,60 +888,97 @@ merge() {
 }
 
 logs() {
-    local follow=''
-    if [[ ${1:-} == -f ]]; then
-        follow=yes
-        shift
+    local files=("$run"/[0-9]*.log) peer=$1
+    ((${#files[@]} > 0)) || refuse 1 "no cluster has been started yet; $me starts one"
+    if [[ $peer == leader || $peer == follower ]]; then need_peer "$peer"; fi
+    if [[ -n $peer ]]; then
+        files=("$run/$peer.log")
+        [[ -e ${files[0]} ]] || misused "there is no log of a peer $peer"
     fi
-    (($# <= 1)) || misused "logs takes one id"
-    local files
-    shopt -s nullglob
-    files=("$run"/[0-9]*.log)
-    [[ -n ${files[*]} ]] || refuse 1 "no cluster has been started yet; $me starts one"
-    if (($# == 1)); then
-        files=("$run/$1.log")
-        [[ $1 =~ ^[0-9]+$ && -e ${files[0]} ]] || misused "there is no log of a peer $1"
-    fi
-    if [[ -n $follow ]]; then
+    if is_among -f "${options[@]}"; then
         exec tail -q -n +1 -F "${files[@]}" 2>/dev/null
     fi
     merge "${files[@]}"
 }
 
-# Kills the leader at a random moment between two heartbeats, and waits for the next leader; sets
-# `span` to the milliseconds that took.
+# The demo --------------------------------------------------------------------------------------
+
+# Prints the entry of `raftctl history` about the leader of a term.
+history_of_term() {
+    local items entry
+    split_json "$(ctl history --json)"
+    for entry in "${items[@]}"; do
+        if [[ $(json_value term "$entry") == "$1" ]]; then say "$entry"; fi
+    done
+}
+
+# Prints how the peers found out that they needed a leader, given an entry of `raftctl history`.
+describe_cause() {
+    local cause
+    cause=$(json_value cause "$1")
+    case $cause in
+    # Probing is off, so only the guard can have reported the death.
+    refused) say "its guard process saw it die and sent TimeoutNow, so nobody had to time out" ;;
+    timeout) say "nobody told the others: they heard no heartbeat for an election timeout" ;;
+    *) say "raftctl history gives the cause of the election as \"${cause:-unknown}\"" ;;
+    esac
+}
+
+# Prints how long there was no leader, given an entry of `raftctl history`.
+describe_gap() {
+    local gap bound=''
+    gap=$(json_value nobodyBeforeMilliseconds "$1")
+    case $(json_value nobodyBeforeIs "$1") in
+    atMost) bound='at most ' ;;
+    atLeast) bound='at least ' ;;
+    esac
+    if [[ -n $gap ]]; then
+        say "no leader for $green$bound$gap ms$plain"
+    else
+        say "no leader for an unknown time"
+    fi
+}
+
+# Round `$1` of the demo: sends the signal `$2`, KILL or STOP, to the leader at a random moment
+# between two heartbeats, reports the election, and brings the peer back.
 fail_over() {
-    local old=$leader pid begun
-    pid=$(pid_of "$old") || refuse 1 "peer $old is gone before it was killed; see $me logs"
-    say "${bold}$1.$plain kill -9 peer $old, the leader of term $term (process $pid)"
+    local old=$leader pid action='kill -9' entry
+    if [[ $2 == STOP ]]; then action='freeze (kill -STOP)'; fi
+    pid=$(pid_of "$old") || refuse 1 "peer $old has exited unexpectedly; see $me logs"
+    say "${bold}$1.$plain $action peer $old, the leader of term $term (process $pid)"
     sleep "0.$((RANDOM % 900 + 100))"
-    begun=$(microseconds)
-    kill -KILL "$pid"
-    ctl --timeout 10000 wait --term-after "$term" --not "$old" >/dev/null ||
-        refuse 1 "no new leader after 10 s"
-    span=$((($(microseconds) - begun) / 1000))
-    learn_leader || refuse 1 "the new leader is gone again"
-    say "   after $green$span ms$plain the others agree: peer $leader leads term $term"
+    kill "-$2" "$pid"
+    await_leader --timeout 15s --term-after "$term" --not "$old" ||
+        refuse 1 "no new leader after 15 s; see $me logs"
+    entry=$(history_of_term "$term")
+    say "   $(describe_cause "$entry")"
+    say "   $(describe_gap "$entry"), then the others agree: peer $leader leads term $term"
     await_service
     if ((${#service[@]} > 0)); then say "   peer $leader has started the service"; fi
-    launch "$old"
+    if [[ $2 == STOP ]]; then kill -CONT "$pid"; else launch "$old"; fi
     await_agreement
-    say "   peer $old is back and follows peer $leader"
+    if [[ $leader == "$old" ]]; then
+        say "   peer $old is back and leads again"
+    else
+        say "   peer $old is back and follows peer $leader"
+    fi
 }
 
 # Serves the live page until the script exits, and prints its URL.
 serve_page() {
-    local patience=500
-    "$bin/raftctl" serve --json --config "$config" --listen 127.0.0.1:0 \
+    local deadline=$((SECONDS + 10)) url=''
+    : >"$run/page"
+    "$bin/raftctl" serve --json --config "$run/running.json" --listen 127.0.0.1:0 \
         >"$run/page" 2>&1 </dev/null 9>&- &
     page=$!
-    until [[ -n $(values url "$run/page") ]]; do
-        if ! kill -0 "$page" 2>/dev/null || ((patience-- <= 0)); then
+    until [[ -n $url ]]; do
+        if ! kill -0 "$page" 2>/dev/null || ((SECONDS >= deadline)); then
             refuse 1 "there is no page: $(tail -n 1 "$run/page")"
         fi
         sleep 0.01
+        url=$(json_value url "$(grep '^{' "$run/page" || true)")
     done
-    say "${bold}Open $(values url "$run/page")$plain and watch."
+    say "${bold}Open $url$plain and watch."
 }
 
 # Waits for Enter on a terminal, and otherwise for one second.
@@ -608,64 +991,124 @@ await_viewer() {
 }
 
 demo() {
-    local spans=() round
+    local round=0 signal
     start_all "$1"
     say "Peer $leader leads term $term of a cluster of $size."
-    if [[ -n $2 ]]; then
+    say "${dim}Probing is off, so a silent leader is noticed only by an election timeout.$plain"
+    if is_among --page "${options[@]}"; then
         serve_page
         await_viewer "kill the leader"
     fi
-    for round in 1 2 3; do
-        if [[ -n $2 && $round != 1 ]]; then sleep 3; fi
-        fail_over "$round"
-        spans+=("$span")
+    for signal in KILL KILL KILL STOP; do
+        round=$((round + 1))
+        if [[ -n $page ]] && ((round > 1)); then sleep 3; fi
+        fail_over "$round" "$signal"
     done
-    say "${bold}Killed three leaders; there was no leader for ${spans[0]}, ${spans[1]} and ${spans[2]} ms.$plain"
-    if [[ -n $2 ]]; then await_viewer "stop"; fi
+    say "${bold}Killed three leaders and froze one; the others elected a new one each time.$plain"
+    if [[ -n $page ]]; then await_viewer "stop"; fi
 }
 
-# Takes [N] [-- COMMAND...], and sets `wanted` and `service`.
-take_cluster() {
-    wanted=3
-    if (($# > 0)) && [[ $1 != -- ]]; then
-        [[ $1 =~ ^[3-5]$ ]] || misused "N is from 3 to 5, not $1"
-        wanted=$1
+# The command line ------------------------------------------------------------------------------
+
+# Sets `command`, `options`, `operands` and `service`. Options may stand anywhere before "--".
+parse_arguments() {
+    command=''
+    options=()
+    operands=()
+    while (($# > 0)); do
+        case $1 in
+        --)
+            [[ -n ${2:-} ]] || misused "a command must follow --"
+            service=("${@:2}")
+            break
+            ;;
+        --prefix | --from)
+            options+=("${@:1:2}")
+            shift $(($# > 1))
+            ;;
+        [0-9]* | -[0-9]*) operands+=("$1") ;;
+        -*) options+=("$1") ;;
+        *) if [[ -z $command ]]; then command=$1; else operands+=("$1"); fi ;;
+        esac
         shift
-    fi
-    (($# > 0)) || return 0
-    [[ $1 == -- ]] || misused "$command takes one number; write -- before a command"
-    [[ -n ${2:-} ]] || misused "a command must follow --"
-    service=("${@:2}")
+    done
+    command=${command:-start}
 }
 
-take_id() {
-    if (($# != 1)) || [[ ! $1 =~ ^([0-9]+|leader)$ ]]; then
-        misused "$command takes the id of a peer, or the word \"leader\""
+# Exits if there is an option other than the arguments, or a service for a command that starts none.
+allow_options() {
+    local option
+    for option in "${options[@]}"; do
+        is_among "$option" "$@" || misused "$command has no option $option"
+    done
+    if ((${#service[@]} > 0)) && ! is_among "$command" start demo; then
+        misused "only start and demo take a command after --"
     fi
 }
 
-take_nothing() { (($# == 0)) || misused "$command takes no argument, but got \"$1\""; }
+expect_optional_size() {
+    [[ $operand =~ ^(-?[0-9]|$) && ${#operands[@]} -le 1 ]] ||
+        misused "$command takes one number; write -- before a command"
+    [[ $operand =~ ^[3-5]?$ ]] || misused "N is from 3 to 5, not $operand"
+}
 
-command=${1:-start}
-if [[ $command =~ ^(-?[0-9]+|--)$ ]]; then command=start; else shift $(($# > 0)); fi
+expect_id() {
+    [[ ${operands[*]} =~ ^([0-9]+|leader|follower)$ ]] ||
+        misused "$command takes the id of a peer, or the word \"leader\" or \"follower\""
+}
+
+expect_no_operand() {
+    ((${#operands[@]} == 0)) || misused "$command takes no argument, but got \"$operand\""
+}
+
+parse_arguments "$@"
+operand=${operands[0]:-}
+if is_among "$command" install uninstall package; then
+    # The installer checks its own options.
+    allow_options "${options[@]}"
+    RAFT_COMMAND=$me exec "$top/.packaging/install.sh" "$command" "${operands[@]}" "${options[@]}"
+fi
+if is_among -h "${options[@]}" || is_among --help "${options[@]}"; then command=help; fi
 case $command in
-start) take_cluster "$@" && start "$wanted" ;;
+start)
+    expect_optional_size
+    allow_options
+    start "$operand"
+    ;;
 demo)
-    shows=''
-    if [[ ${1:-} == --page ]]; then shows=yes && shift; fi
-    take_cluster "$@" && demo "$wanted" "$shows"
+    expect_optional_size
+    allow_options --page
+    demo "$operand"
     ;;
-status) take_nothing "$@" && status ;;
-stop) take_nothing "$@" && stop ;;
-kill) take_id "$@" && kill_peer "$1" ;;
-pid) take_id "$@" && print_pid "$1" ;;
-restart) take_id "$@" && restart "$1" ;;
+status | state | stop)
+    expect_no_operand
+    allow_options
+    if [[ $command == stop ]]; then stop; else status; fi
+    ;;
+kill | freeze | thaw | restart | pid)
+    allow_options
+    expect_id
+    case $command in
+    kill) kill_peer "$operand" ;;
+    freeze) freeze "$operand" ;;
+    thaw) thaw "$operand" ;;
+    restart) restart "$operand" ;;
+    pid) print_pid "$operand" ;;
+    esac
+    ;;
 resize)
-    [[ $* =~ ^[3-5]$ ]] || misused "resize takes a number from 3 to 5"
-    resize "$1"
+    allow_options
+    [[ ${operands[*]} =~ ^[3-5]$ ]] || misused "resize takes a number from 3 to 5"
+    resize "$operand"
     ;;
-logs) logs "$@" ;;
-install | uninstall | package) RAFT_COMMAND=$me exec "$top/.packaging/install.sh" "$command" "$@" ;;
-help | -h | --help) usage ;;
-*) misused "there is no command $command" ;;
+logs)
+    allow_options -f
+    if ((${#operands[@]} > 0)); then expect_id; fi
+    logs "$operand"
+    ;;
+help) usage ;;
+*)
+    if [[ ${1:-} == [0-9]* ]]; then misused "start takes one number; write -- before a command"; fi
+    misused "there is no command $command"
+    ;;
 esac

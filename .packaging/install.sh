@@ -39,7 +39,7 @@ refuse() {
 
 misused() {
     printf '%s: %s\n' "${me##*/}" "$*" >&2
-    usage >&2
+    printf 'For help, run: %s help\n' "$me" >&2
     exit 64
 }
 

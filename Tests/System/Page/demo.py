@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Runs `run-cluster.sh demo --page` as a user does.
 
-The page must show a leader, its kill and the next leader, three times. At the end, no process may be left.
+The page must show a leader, its failure and the next leader: after three kills, and after a freeze, which only an
+election timeout reveals. At the end, no process may be left.
 
 usage: demo.py RAFTD RAFTCTL
 
@@ -19,6 +20,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Kit"))
 
@@ -83,7 +85,7 @@ class Demo:
 
     def __init__(self, directory):
         self.process = subprocess.Popen(
-            ["bash", "run-cluster.sh", "demo", "--page"], cwd=directory, text=True,
+            ["bash", "run-cluster.sh", "demo", "3", "--page"], cwd=directory, text=True,
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         self.lines = []
 
@@ -98,17 +100,25 @@ class Demo:
 
 
 def watches(demo, events, browser):
-    """The page must show each kill that the script reports, and the next leader."""
-    for count in range(3):
-        killed = int(demo.until(r"kill -9 peer (\d+), the leader of term \d+")[1])
-        leader, term = map(int, demo.until(r"agree: peer (\d+) leads term (\d+)").groups())
+    """The page must show each failure that the script reports, and the next leader."""
+    for count, action in enumerate(["kill -9"] * 3 + [r"freeze \(kill -STOP\)"]):
+        failed = int(demo.until(action + r" peer (\d+), the leader of term \d+")[1])
+        cause = demo.until(".+")[0]
+        gap, leader, term = demo.until(r"no leader for (.*), then .*agree: peer (\d+) leads term (\d+)").groups()
+        leader = int(leader)
+        term = int(term)
+        if action == "kill -9":
+            check("TimeoutNow" in cause and re.fullmatch(r"\d+ ms", gap), f"the guard reports a kill: {cause}, {gap}")
+        else:
+            check("election timeout" in cause and re.fullmatch(r"at most \d+ ms", gap),
+                  f"only a timeout reveals a freeze: {cause}, {gap}")
         wait(lambda: (term, leader) in events.leaders, f"the stream has peer {leader} lead term {term}")
         if browser:
             browser.wait(f"player.recording.lives[{IDS.index(leader)}].some((event) => event.says.some("
                          f"(line) => line.text.startsWith('leads term {term},')))")
-        check(killed != leader, f"peer {killed} is dead and leads")
-        print(f"{count + 1}: peer {killed} is killed, and the page shows peer {leader} in term {term}")
-    return demo.until(r"Killed three leaders; there was no leader for (\d+), (\d+) and (\d+) ms")
+        check(failed != leader, f"peer {failed} has failed and leads")
+        print(f"{count + 1}: peer {failed} fails, and the page shows peer {leader} in term {term}")
+    return demo.until(r"Killed three leaders and froze one")
 
 
 def processes(directory):
@@ -131,6 +141,8 @@ def main():
     demo = None
     try:
         copy(directory, *sys.argv[1:3])
+        configuration = Path(directory, "cluster.json")
+        original = configuration.read_bytes()
         demo = Demo(directory)
         first = int(demo.until(r"Peer (\d+) leads term \d+ of a cluster of 3")[1])
         port = int(demo.until(r"Open http://127\.0\.0\.1:(\d+)/ and watch")[1])
@@ -144,7 +156,7 @@ def main():
                         "put", "a", "1"], check=True)
         watches(demo, events, browser)
         terms = [term for term, _ in events.leaders]
-        check(terms == sorted(set(terms)) and len(terms) >= 4, f"four leaders: {events.leaders}")
+        check(terms == sorted(set(terms)) and len(terms) >= 5, f"five leaders: {events.leaders}")
         if browser:
             status = "document.getElementById('headline').innerText"
             browser.wait(f"{status}.startsWith('Peer {events.leaders[-1][1]} leads')")
@@ -155,6 +167,7 @@ def main():
         if browser:
             browser.wait("document.getElementById('headline').innerText.startsWith('Cannot tell: no connection')")
         wait(lambda: not processes(directory), "nothing is left running")
+        check(configuration.read_bytes() == original, "cluster.json is unchanged")
         print("the demo ends, and nothing is left")
     finally:
         if demo and demo.process.poll() is None:
