@@ -87,7 +87,8 @@ package enum Raftctl {
                 """
                 Without --config and --cluster, this is the file that RAFT_CONFIG names, else
                 cluster.json in the working directory, else /etc/raft/cluster.json, else the
-                only *.json in /etc/raft.
+                only *.json in /etc/raft. In a checkout where run-cluster.sh has a cluster
+                running, that cluster comes before cluster.json.
 
                 If the cluster has keys and raftctl can read the key file, it signs its
                 requests and accepts only signed replies. If this user may not read the

@@ -81,6 +81,13 @@ package enum WholeFile {
         unsafe access(path.systemString, W_OK) == 0
     }
 
+    /// Whether this process's user owns the entry at this path; a symbolic link is not followed.
+    package static func isOwnedByThisUser(_ path: String) -> Bool {
+        var status = stat()
+        guard unsafe lstat(path.systemString, &status) == 0 else { return false }
+        return status.st_uid == geteuid()
+    }
+
     /// Creates a directory that everybody may read, such as a web server, unless it exists.
     package static func makeReadableDirectory(_ path: String) throws(SystemError) {
         guard !exists(path) else { return }

@@ -1,0 +1,267 @@
+#!/usr/bin/env python3
+"""Tests run-cluster.sh with three to five peers, an edited cluster.json and frozen peers.
+
+usage: script.py RAFTD RAFTCTL
+
+Each test runs a copy of the script with free ports, beside programs that are already built.
+"""
+
+import json
+import os
+import re
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from contextlib import ExitStack, suppress
+from pathlib import Path
+
+TOP = Path(__file__).resolve().parents[3]
+sys.path.insert(0, str(TOP / "Tests/System/Kit"))
+
+from cluster import check, free_ports, wait  # noqa: E402, RUF100
+
+
+def five_free_ports():
+    """Consecutive UDP ports, because the script puts further peers on the ports after the last one."""
+    while True:
+        first = free_ports(1, socket.SOCK_DGRAM)[0]
+        with suppress(OSError, OverflowError), ExitStack() as sockets:
+            for port in range(first, first + 5):
+                sockets.enter_context(socket.socket(socket.AF_INET, socket.SOCK_DGRAM)).bind(("127.0.0.1", port))
+            return list(range(first, first + 5))
+
+
+class Checkout:
+    """A directory with the script, finished programs and a cluster.json of three peers."""
+
+    def __init__(self, directory, programs):
+        self.directory = Path(directory).resolve()
+        self.programs = self.directory / ".build/release"
+        self.programs.mkdir(parents=True)
+        (self.directory / "Sources").mkdir()
+        (self.directory / "Package.swift").touch()
+        for program in programs:
+            shutil.copy(program, self.programs)
+        shutil.copy(TOP / "run-cluster.sh", self.directory)
+        self.file = self.directory / "cluster.json"
+        self.peers = [{"address": f"127.0.0.1:{port}", "id": id} for id, port in enumerate(five_free_ports(), 1)]
+        self.write()
+
+    def write(self, size=3, **settings):
+        """Writes cluster.json, with its keys in an unusual order and a comment that looks like peers."""
+        comment = {"peers": [{"id": 9, "address": 'a ] } " ,'}]}
+        content = {"_old": comment, "peers": self.peers[:size], "cluster": "test"} | settings
+        self.file.write_text(json.dumps(content, indent=2))
+
+    def run(self, *arguments, status=0, directory=".", **variables):
+        """Checks the exit status unless that is None, and returns the output."""
+        environment = {name: value for name, value in os.environ.items() if name != "RAFT_CONFIG"}
+        done = subprocess.run(
+            list(map(str, arguments)), cwd=self.directory / directory, env=environment | variables, text=True,
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=120, check=False)
+        check(status in (None, done.returncode), f"{arguments} exits with {done.returncode}:\n{done.stdout}")
+        return done.stdout
+
+    def script(self, *arguments, **options):
+        return self.run(self.directory / "run-cluster.sh", *arguments, **options)
+
+    def raftctl(self, *arguments, **options):
+        return self.run(self.programs / "raftctl", *arguments, **options)
+
+    def state(self, *arguments, **options):
+        return json.loads(self.raftctl("state", "--json", *arguments, status=None, **options))
+
+    def pid(self, peer):
+        return int(self.script("pid", peer))
+
+    def digests(self):
+        """The digests of the configurations that the peers have loaded."""
+        return {peer.get("configuration") for peer in self.state()}
+
+    def await_healthy(self, size):
+        """Waits until a plain `raftctl state` shows this many peers and no finding."""
+        def is_healthy():
+            output = self.raftctl("state", status=None)
+            return len(re.findall(r" (leader|follower) +\d", output)) == size and not re.search("(?m)^[✗!]", output)
+        wait(is_healthy, f"raftctl state shows {size} healthy peers", pause=0.1)
+
+    def processes(self):
+        """The peers and their guards."""
+        found = []
+        for link in Path("/proc").glob("[0-9]*"):
+            with suppress(OSError):
+                if (link / "exe").readlink() == self.programs / "raftd":
+                    found.append(int(link.name))
+        return found
+
+
+def is_frozen(pid):
+    return "State:\tT" in Path(f"/proc/{pid}/status").read_text()
+
+
+def plain_raftctl_sees_the_cluster_while_one_of_its_peers_is_alive(checkout):
+    checkout.script(5)
+    checkout.await_healthy(5)
+    check(len(checkout.state(directory="Sources")) == 5, "a subdirectory belongs to the checkout")
+    check(len(checkout.state("--config", ".run/cluster-5.json")) == 5, "the derived file can be named")
+    for peer in (1, 2, 3, 4):
+        checkout.script("kill", peer)
+    check([peer["reachable"] for peer in checkout.state()] == [False] * 4 + [True], "peer 5 is shown")
+    check(len(checkout.state("--config", "cluster.json")) == 3, "--config wins")
+    check(len(checkout.state(RAFT_CONFIG="cluster.json")) == 3, "RAFT_CONFIG wins")
+    checkout.script("kill", 5)
+    # After a reboot, a pid file may name any process.
+    (checkout.directory / ".run/5.pid").write_text(f"{os.getpid()}\n")
+    check(len(checkout.state()) == 3, "files that were left behind do not count")
+
+
+def a_file_of_five_peers_starts_five_or_fewer(checkout):
+    checkout.write(5)
+    checkout.script()
+    checkout.await_healthy(5)
+    checkout.script("resize", 4)
+    checkout.await_healthy(4)
+    check(checkout.script("stop") == "Stopped 4 peers.\n", "peer 5 has left")
+    checkout.script(3)
+    checkout.await_healthy(3)
+
+
+def the_peers_stay_within_reach_whatever_the_file_says(checkout):
+    checkout.script()
+    first = checkout.pid(1)
+    edits = (
+        (lambda: checkout.write(5), "resize 5"),
+        (lambda: checkout.write(cluster="other"), '"cluster" has changed'),
+        (lambda: checkout.write(electionTimeoutMilliseconds=[400, 800]), "electionTimeoutMilliseconds"),
+        (lambda: checkout.write(peers=checkout.peers[2:]), "ids or addresses"),
+        (lambda: checkout.file.write_text('{"peers": ['), "cluster.json"),
+        (checkout.file.unlink, "is missing"))
+    for edit, reason in edits:
+        edit()
+        checkout.await_healthy(3)
+        refusal = checkout.script("restart", 1, status=78)
+        check(reason in refusal, refusal)
+        check(checkout.pid(1) == first, "a refused restart leaves the peer running")
+    check("follower" in checkout.script("state"), "state is another name for status")
+    check("peer 2" in checkout.script("logs", 2), "the log is printed")
+    checkout.script("kill", "follower")
+    shutil.rmtree(checkout.directory / ".run")
+    check(checkout.script("stop") == "Stopped 2 peers.\n", "stop needs no file at all")
+    wait(lambda: not checkout.processes(), "no process is left")
+
+
+def sighup_restart_and_resize_apply_an_edited_file(checkout):
+    def await_reload(before):
+        wait(lambda: len(checkout.digests() - before) == len(checkout.digests()) == 1, "all peers reload")
+
+    (checkout.directory / "the key").write_text(checkout.raftctl("keygen"))
+    (checkout.directory / "the key").chmod(0o600)
+    checkout.write(keyFile="the key")
+    checkout.script(directory="Sources")
+    before = checkout.digests()
+    checkout.write(keyFile="the key", probing=False)
+    for peer in (1, 2, 3):
+        os.kill(checkout.pid(peer), signal.SIGHUP)
+    await_reload(before)
+    checkout.await_healthy(3)
+
+    checkout.script("resize", 4)
+    before = checkout.digests()
+    checkout.write(keyFile="the key", preempt=True)
+    checkout.script("restart", "follower")
+    await_reload(before)
+    checkout.await_healthy(4)
+    # Only a signed request may change the store.
+    checkout.raftctl("put", "a", "1", "--timeout", "10s")
+
+    checkout.write(5, keyFile="the key")
+    checkout.script("resize", 5)
+    checkout.await_healthy(5)
+
+
+def frozen_peers_thaw_and_stop_without_being_killed(checkout):
+    checkout.script(5, "--", "sleep", "1d")
+    leader = int(re.search(r"process (\d+)", checkout.script("freeze", "leader"))[1])
+    checkout.raftctl("wait", "--timeout", "10s")
+    follower = int(re.search(r"process (\d+)", checkout.script("freeze", "follower"))[1])
+    wait(lambda: is_frozen(leader) and is_frozen(follower), "both peers are frozen")
+    checkout.script("thaw", "leader")
+    check(not is_frozen(leader) and is_frozen(follower), "only the former leader continues")
+    checkout.script("thaw", "follower")
+    checkout.await_healthy(5)
+
+    for peer, command in ((2, ["restart", 2]), (5, ["resize", 4]), (1, ["stop"])):
+        checkout.script("freeze", peer)
+        if command == ["stop"]:
+            for pid in checkout.processes():
+                os.kill(pid, signal.SIGSTOP)
+        checkout.script(*command)
+        # A peer that had to be killed does not log its stop.
+        check(f"peer {peer}: stopped" in checkout.script("logs", peer), f"{command} lets peer {peer} stop")
+    wait(lambda: not checkout.processes(), "no process is left")
+
+
+def a_file_that_cannot_be_started_gets_a_reason(checkout):
+    checkout.write(2)
+    check("must list 3 to 5 peers" in checkout.script(status=78), "two peers are too few")
+    checkout.write(keyFile="no-such-key")
+    check("no-such-key" in checkout.script(status=78), "the key file is named")
+    # With these stand-ins, nothing is sent to the other machines even if the script is wrong.
+    for name in ("raftd", "raftctl"):
+        (checkout.programs / name).write_text("#!/bin/sh\nexit 1\n")
+    checkout.write(peers=[{"id": id, "address": f"192.0.2.{id}:7001"} for id in (1, 2, 3)])
+    check("192.0.2.1:7001, which is not on this machine" in checkout.script(status=78), "the peer is named")
+
+
+def a_mistake_prints_its_cause_and_how_to_get_help(checkout):
+    for line, cause in (("demo 6 --page", "N is from 3 to 5"), ("--page demo 6", "N is from 3 to 5"),
+                        ("5 --page", "start has no option --page"), ("freeze", "takes the id of a peer"),
+                        ("logs one -f", "takes the id of a peer"), ("stop -- true", "only start and demo"),
+                        ("stpo", "there is no command stpo")):
+        lines = checkout.script(*line.split(), status=64).splitlines()
+        check(len(lines) == 2 and cause in lines[0] and lines[1].endswith("run-cluster.sh help"), lines)
+
+
+def one_build_makes_both_programs_and_only_a_changed_source_repeats_it(checkout):
+    checkout.programs.rename(checkout.programs.with_name("debug"))
+    checkout.programs = checkout.programs.with_name("debug")
+    builds = checkout.directory / "builds"
+    swift = checkout.directory / "swift"
+    swift.write_text('#!/bin/sh\necho "$RAFT_ONLY $1" >>builds\n')
+    swift.chmod(0o755)
+    # The script builds before it counts the peers, so no cluster has to be started.
+    checkout.write(2)
+    for name, count in (("main.swift", 1), ("README.md", 1), ("Manual.docc/page.png", 1), ("page.html", 2)):
+        source = checkout.directory / "Sources" / name
+        source.parent.mkdir(exist_ok=True)
+        source.touch()
+        if builds.exists():
+            os.utime(source, (time.time() + 60,) * 2)
+        checkout.script(status=78, PATH=f"{checkout.directory}:{os.environ['PATH']}")
+        check(builds.read_text() == "raftd,raftctl build\n" * count, f"{count} builds after a change of {name}")
+
+
+def main():
+    for test in (plain_raftctl_sees_the_cluster_while_one_of_its_peers_is_alive,
+                 a_file_of_five_peers_starts_five_or_fewer,
+                 the_peers_stay_within_reach_whatever_the_file_says,
+                 sighup_restart_and_resize_apply_an_edited_file,
+                 frozen_peers_thaw_and_stop_without_being_killed,
+                 a_file_that_cannot_be_started_gets_a_reason,
+                 a_mistake_prints_its_cause_and_how_to_get_help,
+                 one_build_makes_both_programs_and_only_a_changed_source_repeats_it):
+        with tempfile.TemporaryDirectory(prefix="a checkout ") as directory:
+            checkout = Checkout(directory, sys.argv[1:3])
+            try:
+                test(checkout)
+            finally:
+                checkout.script("stop")
+        print(test.__name__.replace("_", " "), flush=True)
+
+
+if __name__ == "__main__":
+    main()
