@@ -558,8 +558,12 @@ lock() {
 
 # Sets `leader` and `term` to those that a majority agrees on. The arguments go to `raftctl wait`.
 await_leader() {
-    local answer
-    answer=$(ctl wait --json "$@" 2>/dev/null) || return 1
+    local answer status=0
+    answer=$(ctl wait --json "$@" 2>&1) || status=$?
+    # For example, the key file is gone. That says nothing about the leader.
+    if ((status == 78)); then refuse 78 "${answer#raftctl: }"; fi
+    ((status == 0)) || return 1
+    answer=$(grep '^{' <<<"$answer")
     leader=$(json_value id "$answer")
     term=$(json_value term "$answer")
 }

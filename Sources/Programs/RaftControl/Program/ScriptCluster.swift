@@ -84,9 +84,9 @@ struct ScriptCluster {
             current.keyFile.map(WholeFile.resolved) == applied.keyFile.map(WholeFile.resolved)
         else { return false }
         let digest = current.digest
-        if digest == applied.digest { return true }
+        if digest.isSameFile(as: applied.digest) { return true }
         let isReloaded = { (view: ClusterView) in
-            view.reports.contains { $0.configuration == digest }
+            view.reports.contains { $0.configuration?.isSameFile(as: digest) == true }
         }
         let view = try? ClusterClient(applied).view(
             until: .now + Self.queryTimeout, isEnough: isReloaded)
