@@ -289,15 +289,26 @@ derive() {
 
 # Makes a derived configuration the one that the peers read at their next start or SIGHUP.
 write_configuration() {
-    local name target
+    local name key target
     name=cluster-$(peers_in "$1" | wc -l).json
     say "$1" >"$run/$name.new"
     mv "$run/$name.new" "$run/$name"
     ln -sfn "$name" "$run/running.json"
     load_configuration
-    # If possible, the peers read cluster.json itself, so that an edit and SIGHUP reload them.
-    target=$name
-    if ((size == file_size)) && [[ $command != demo ]]; then target=../cluster.json; fi
+    key=$(json_value keyFile "$file_text")
+    if ((size == file_size)) && [[ $command != demo ]]; then
+        # The peers read cluster.json itself, so that an edit and SIGHUP reload them.
+        target=../cluster.json
+    elif [[ $key == [!/]* ]]; then
+        # The peers keep the relative path, or after a resize they would take it for a new key file.
+        target=relative-key.json
+        {
+            say "{\"keyFile\":\"$key\","
+            sed '1d; /^  "keyFile":/d' "$run/$name"
+        } >"$run/$target"
+    else
+        target=$name
+    fi
     ln -sfn "$target" "$run/cluster.json"
     applied_checksum=$file_checksum
 }

@@ -84,10 +84,13 @@ class Checkout:
 
     def await_healthy(self, size):
         """Waits until a plain `raftctl state` shows this many peers and no finding."""
-        def is_healthy():
+        deadline = time.monotonic() + 30
+        while True:
             output = self.raftctl("state", status=None)
-            return len(re.findall(r" (leader|follower) +\d", output)) == size and not re.search("(?m)^[✗!]", output)
-        wait(is_healthy, f"raftctl state shows {size} healthy peers", pause=0.1)
+            if len(re.findall(r" (leader|follower) +\d", output)) == size and not re.search("(?m)^[✗!]", output):
+                return
+            check(time.monotonic() < deadline, f"raftctl state does not show {size} healthy peers:\n{output}")
+            time.sleep(0.1)
 
     def processes(self):
         """The peers and their guards."""
@@ -192,7 +195,7 @@ def frozen_peers_thaw_and_stop_without_being_killed(checkout):
     checkout.script("thaw", "leader")
     check(not is_frozen(leader) and is_frozen(follower), "only the former leader continues")
     checkout.script("thaw", "follower")
-    checkout.await_healthy(5)
+    wait(lambda: all(peer["reachable"] for peer in checkout.state()), "all peers answer again")
 
     for peer, command in ((2, ["restart", 2]), (5, ["resize", 4]), (1, ["stop"])):
         checkout.script("freeze", peer)

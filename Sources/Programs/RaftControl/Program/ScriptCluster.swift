@@ -13,7 +13,7 @@ internal import RaftWire
 /// - `ID.pid` has the process id of a peer.
 /// - `running.json` is a link to the configuration as the script last applied it.
 /// - `cluster.json` is the link that the peers read. It points at the checkout's `cluster.json` if
-///   the script did not have to change anything, and otherwise at the same file as `running.json`.
+///   the script did not have to change anything, and otherwise at a derived file.
 struct ScriptCluster {
     /// How long to wait for a peer on this machine to say which configuration it has loaded.
     private static let queryTimeout = Duration.milliseconds(500)
