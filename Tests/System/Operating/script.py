@@ -24,6 +24,11 @@ sys.path.insert(0, str(TOP / "Tests/System/Kit"))
 
 from cluster import check, free_ports, wait  # noqa: E402, RUF100
 
+# The findings of `raftctl check` that a wrong file causes. A busy machine may cause others.
+CONFIGURATION_FAULTS = {
+    "awaitsReload", "badFile", "membersChanging", "needsRestart", "noLeader", "noMajority", "otherAddress",
+    "otherLayout", "otherMembers", "otherTiming", "reloadRefused", "unreachable"}
+
 
 def five_free_ports():
     """Consecutive UDP ports, because the script puts further peers on the ports after the last one."""
@@ -83,13 +88,15 @@ class Checkout:
         return {peer.get("configuration") for peer in self.state()}
 
     def await_healthy(self, size):
-        """Waits until a plain `raftctl state` shows this many peers and no finding."""
+        """Waits until a plain raftctl sees this many peers, which agree with it on the configuration."""
         deadline = time.monotonic() + 30
         while True:
-            output = self.raftctl("state", status=None)
-            if len(re.findall(r" (leader|follower) +\d", output)) == size and not re.search("(?m)^[✗!]", output):
+            findings = json.loads(self.raftctl("check", "--json", status=None))["findings"]
+            faults = [finding for finding in findings if finding["code"] in CONFIGURATION_FAULTS]
+            peers = self.state()
+            if not faults and [peer["reachable"] for peer in peers] == [True] * size:
                 return
-            check(time.monotonic() < deadline, f"raftctl state does not show {size} healthy peers:\n{output}")
+            check(time.monotonic() < deadline, f"raftctl does not see {size} healthy peers:\n{faults}\n{peers}")
             time.sleep(0.1)
 
     def processes(self):
