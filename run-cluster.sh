@@ -118,13 +118,26 @@ is_built() {
     done
 }
 
-# Shows the output of a build only if it fails, or on a terminal, where its progress takes one line.
+# Copies a build's output. On a terminal, it also shows the latest step in one line, which it erases
+# at the end.
+show_progress() {
+    local line
+    if [[ ! -t 2 || ${TERM:-dumb} == dumb ]]; then
+        cat
+        return
+    fi
+    while IFS= read -r line; do
+        say "$line"
+        if [[ $line == \[[0-9]* ]]; then printf '\r\e[K%s' "${line:0:70}" >&2; fi
+    done
+    printf '\r\e[K' >&2
+}
+
+# Runs a build, and prints its output only if it fails. The compiler's remarks would only confuse.
 quietly() {
     local output
-    if [[ -t 1 ]]; then
-        "$@"
-    elif ! output=$("$@" 2>&1); then
-        printf '%s\n' "$output"
+    if ! output=$("$@" 2>&1 | show_progress); then
+        say "$output"
         return 1
     fi
 }

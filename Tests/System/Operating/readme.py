@@ -111,16 +111,24 @@ def the_compiler_is_heard_only_if_the_build_fails(clone):
     check("Building" in output and not re.search("Compiling|Linking", output), output)
 
 
+def a_terminal_shows_the_progress_of_a_build_without_remarks(clone):
+    (clone.directory / ".run/built").unlink()
+    (clone.directory / "swift").write_text("#!/bin/sh\necho '[1/2] Compiling Raft'; echo 'remark: Incremental'\n")
+    output = clone.paste("chmod +x swift; TERM=xterm PATH=$PWD:$PATH script -qec ./run-cluster.sh /dev/null")
+    check("[1/2] Compiling Raft" in output and "remark" not in output, output)
+
+
 def the_demo_shows_the_service_move(clone):
     output = clone.paste("./run-cluster.sh demo -- sleep 1d")
     moves = re.findall(r"agree: peer (\d) leads term \d+\n +peer \1 has started the service\n", output)
-    check(len(moves) == 3, output)
+    check(len(moves) == 4, output)
 
 
 def main():
     for test in (the_readme_shows_what_its_commands_print, a_restarted_peer_runs_the_same_service_in_the_same_directory,
                  a_cluster_grows_and_shrinks_under_its_service, a_service_that_cannot_start_leaves_no_cluster,
                  wrong_usage_starts_nothing, the_compiler_is_heard_only_if_the_build_fails,
+                 a_terminal_shows_the_progress_of_a_build_without_remarks,
                  a_second_start_shows_a_leader_with_its_lease, the_demo_shows_the_service_move):
         with tempfile.TemporaryDirectory() as directory:
             clone = Clone(directory, sys.argv[1:3])
