@@ -165,6 +165,9 @@ struct InvitationTests {
             paths: paths, id: NodeID(2), machine: "db2", restartKeys: ["keyFile"],
             isServiceOutdated: true)
         #expect(outcome.sentences == ["This machine has started raftd@web as db2."])
+        var leaving = outcome
+        leaving.isListed = false
+        #expect(leaving.sentences[0] == "This machine has started raftd@web.")
         outcome.hasReloaded = true
         #expect(
             outcome.sentences[1].hasPrefix("The change of keyFile and the service needs a restart"))

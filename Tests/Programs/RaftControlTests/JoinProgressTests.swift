@@ -9,7 +9,7 @@ import Testing
 
 @Suite("What raftctl join and members say about the other machines")
 struct JoinProgressTests {
-    private let invitation = "Still to join: db3. Next: raftctl invite web | ssh db3 raftctl join"
+    private let invitation = "Still to invite: db3. Next: raftctl invite web | ssh db3 raftctl join"
 
     /// What db2 learns from the peers that answer, in a file of three machines of which db1 leads.
     private func progress(

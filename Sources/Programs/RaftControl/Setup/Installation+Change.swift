@@ -75,9 +75,7 @@ extension Installation {
     /// How the running peer differs from the installed files; only the view shows an edit by hand.
     func outcome(of file: ClusterConfiguration, _ view: ClusterView?) throws -> JoinOutcome {
         let id = try ownID(in: file, owner: traces.owner)
-        // A machine that the new file omits has its name only in the view.
-        let machines = file.peer(id) == nil ? view?.machines : nil
-        let machine = (machines ?? Machines(file)).names([id])
+        let machine = Machines(file).names([id])
         var outcome = JoinOutcome(
             paths: paths, id: id, machine: machine, isListed: file.peer(id) != nil)
         guard let process = try process() else { return outcome }

@@ -39,8 +39,10 @@ struct JoinOutcome {
 
     /// What `join` says.
     var sentences: [String] {
+        // A file that omits this machine has no name for it.
+        let name = isListed ? " as \(machine)" : ""
         let done =
-            "This machine has \(hasReloaded ? "reloaded" : "started") raftd@\(paths.name) as \(machine)."
+            "This machine has \(hasReloaded ? "reloaded" : "started") raftd@\(paths.name)\(name)."
         return [done] + differences + [restart, leaving].compactMap(\.self) + warnings
     }
 

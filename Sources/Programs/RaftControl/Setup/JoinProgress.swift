@@ -57,7 +57,7 @@ struct JoinProgress {
         guard let next = ids.first else { return [] }
         let host = members.machines.areShared ? "MACHINE" : members.machines.name(of: next).inShell
         return [
-            "Still to join: \(members.machines.names(ids)). "
+            "Still to invite: \(members.machines.names(ids)). "
                 + "Next: raftctl invite \(cluster) | ssh \(host) raftctl join"
         ]
     }
