@@ -151,7 +151,7 @@ build() {
     command -v swift >/dev/null ||
         refuse 69 "needs Swift 6.3 or later to build raftd: https://www.swift.org/install"
     if [[ -x $bin/raftd ]]; then
-        say "${dim}Building raftd and raftctl, as far as their sources have changed.$plain" >&2
+        say "${dim}Rebuilding raftd and raftctl, because their sources may have changed.$plain" >&2
     else
         say "${dim}Building raftd and raftctl; the first time takes a minute or two.$plain" >&2
     fi
@@ -164,7 +164,7 @@ build() {
     mv "$run/building.$$" "$run/built"
 }
 
-# Builds only if raftctl is gone: a look at the cluster must not wait for a changed source.
+# Builds only if raftctl is gone, so that `status` does not start a rebuild after an edit.
 need_raftctl() { [[ -x $bin/raftctl ]] || build; }
 
 # Runs raftctl as a user in the checkout would, so that both see the same cluster.
@@ -687,17 +687,14 @@ clean_up() {
 }
 
 # Sets `data`. A cluster keeps its data from one start to the next, but the data remembers the
-# members, so peers with other ids need their own.
+# members, so peers with other ids need their own. The file `ids` says whose a directory is.
 choose_data_directory() {
-    local id
+    local members
+    members=$(printf '%s\n' "${ids[@]}" | sort -n | paste -sd -)
     data=$run/data/$(json_value cluster "$configuration")-$size
-    [[ -d $data ]] || return 0
-    for id in "${ids[@]}"; do
-        if [[ ! -d $data/$id ]]; then
-            data+=$(printf -- '-%s' "${ids[@]}")
-            return 0
-        fi
-    done
+    if [[ -e $data/ids && $(<"$data/ids") != "$members" ]]; then data+=-$members; fi
+    mkdir -p "$data"
+    say "$members" >"$data/ids"
 }
 
 # Starts `$1` peers, or those of cluster.json, and waits for a leader. The peers are stopped when
@@ -871,7 +868,7 @@ restart() {
 
 # Changes the members as the manual says: the new file, a reload, and a start of the new peers.
 resize() {
-    local derived id address joining=() leaving=()
+    local derived id address members joining=() leaving=()
     need_cluster
     build
     lock
@@ -881,12 +878,6 @@ resize() {
     check_file
     derived=$(derive "$1")
     check_change "$derived"
-    while read -r id address; do
-        if ! is_among "$id" "${ids[@]}" && ! pid_of "$id" >/dev/null; then
-            refuse_if_taken "$address"
-            joining+=("$id")
-        fi
-    done < <(peers_in "$derived")
     for id in $(frozen); do
         resume_session "$(pid_of "$id")"
         rm -f "$run/$id.frozen"
@@ -894,6 +885,14 @@ resize() {
     done
     await_leader --timeout 5s ||
         refuse 1 "only a leader can change the members, and there is none; $me status says why"
+    # `ids` is no substitute for the members: it has the peers of an earlier resize that failed.
+    read -ra members < <(json_value members "$(ctl members --json)" | tr '[],' '   ')
+    while read -r id address; do
+        if ! is_among "$id" "${members[@]}" && ! pid_of "$id" >/dev/null; then
+            refuse_if_taken "$address"
+            joining+=("$id")
+        fi
+    done < <(peers_in "$derived")
     write_configuration "$derived"
     save_settings
     reload_peers

@@ -140,6 +140,25 @@ def a_file_of_five_peers_starts_five_or_fewer(checkout):
     checkout.await_healthy(3)
 
 
+def a_failed_resize_can_be_repeated(checkout):
+    checkout.script()
+    obstacle = checkout.directory / ".run/data/test-3/4"
+    obstacle.touch()
+    check("peer 4 did not start" in checkout.script("resize", 4, status=1), "a file is no data directory")
+    obstacle.unlink()
+    checkout.script("resize", 4)
+    checkout.await_healthy(4)
+
+
+def the_store_survives_the_loss_of_one_data_directory(checkout):
+    checkout.script()
+    checkout.raftctl("put", "a", "1", "--timeout", "10s")
+    checkout.script("stop")
+    shutil.rmtree(checkout.directory / ".run/data/test-3/2")
+    checkout.script()
+    check(checkout.raftctl("get", "a", "--timeout", "10s") == "1", "the other peers keep their data")
+
+
 def the_peers_stay_within_reach_whatever_the_file_says(checkout):
     checkout.script()
     first = checkout.pid(1)
@@ -258,6 +277,8 @@ def one_build_makes_both_programs_and_only_a_changed_source_repeats_it(checkout)
 def main():
     for test in (plain_raftctl_sees_the_cluster_while_one_of_its_peers_is_alive,
                  a_file_of_five_peers_starts_five_or_fewer,
+                 a_failed_resize_can_be_repeated,
+                 the_store_survives_the_loss_of_one_data_directory,
                  the_peers_stay_within_reach_whatever_the_file_says,
                  sighup_restart_and_resize_apply_an_edited_file,
                  frozen_peers_thaw_and_stop_without_being_killed,
