@@ -29,8 +29,12 @@ jobs:
       - name: Test on this architecture too
         env:
           RAFT_LONG_TESTS: 1
+          RAFT_OPTIMIZE: 1
+          # As in .ci/run, these tests run apart, because they would keep the others from their threads.
+          COMPUTING: '^(Raft|RaftSimulation|RaftExploration|Members)Tests\.'
         run: |
-          swift test
+          swift test --skip "$COMPUTING"
+          swift test --skip-build --filter "$COMPUTING"
           swift test list --skip-build | .ci/check-test-list
       - run: ./run-cluster.sh package
       - name: Check that the tag is the version of the programs
