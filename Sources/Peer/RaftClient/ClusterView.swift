@@ -119,7 +119,7 @@ extension ClusterView {
             return PeerView(
                 peer: peer, status: report.map { .answered($0) } ?? .unreachable(.noAnswer))
         }
-        self.init(cluster: file.cluster, peers: peers)
+        self.init(cluster: file.cluster, peers: peers, fileName: file.fileName)
     }
 }
 

@@ -26,7 +26,7 @@ extension PeerQuery {
                 return PeerView(
                     peer: peer, status: isRefused ? .unreachable(.refused) : statuses[index])
             }, configuration: configuration.digest, hasKeys: configuration.keyFile != nil,
-            mayBootstrap: configuration.mayBootstrap)
+            mayBootstrap: configuration.mayBootstrap, fileName: configuration.fileName)
     }
 
     /// How long to wait for a peer before relying on the other peers' reports about it.

@@ -12,6 +12,7 @@ extension ClusterConfiguration {
             path, atMost: greatestFile, ifMissing: "name another file with --config or RAFT_CONFIG")
         do throws(ConfigurationError) {
             var configuration = try ClusterConfiguration(json: file.bytes, fileName: path)
+            configuration.fileName = path
             if file.isCutOff { configuration.objections.append("\(tooLarge(path))") }
             return configuration
         } catch {

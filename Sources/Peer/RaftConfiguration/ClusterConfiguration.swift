@@ -47,6 +47,9 @@ package struct ClusterConfiguration: Hashable, Sendable {
 
     private var addedCount = 0
 
+    /// What messages call the file: the path that it was loaded from, such as `/etc/raft/web.json`.
+    package var fileName = ClusterConfiguration.localPath
+
     /// The peers that the file itself names.
     package var listed: ArraySlice<Peer> { peers.dropLast(addedCount) }
 

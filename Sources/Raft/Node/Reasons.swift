@@ -145,6 +145,9 @@ public enum ElectionCause: String, Hashable, Sendable, CaseIterable, CustomStrin
     /// The leader ordered it when it handed over (dissertation §3.10).
     case leadershipTransfer = "handover"
 
+    /// Whether an election with this cause may begin with a `TimeoutNow` of the leader or its guard.
+    package var mayFollowTimeoutNow: Bool { self == .refused || self == .leadershipTransfer }
+
     /// The text in logs.
     public var description: String {
         switch self {

@@ -8,9 +8,9 @@ extension Verdict: CustomStringConvertible {
     /// The last line of `raftctl state`: the service or the leader, and how many peers can be lost.
     ///
     /// It repeats no finding, because the findings are printed above it.
-    package var summary: String { summary(beside: findings) }
+    package var summary: String { summary(printedAfter: findings) }
 
-    private func summary(beside printed: [Finding]) -> String {
+    private func summary(printedAfter printed: [Finding]) -> String {
         guard let leadership = view.agreement.leadership else {
             let majority = "a leader needs \(view.quorum) of the \(view.members.count) peers"
             let lacksMajority = first(of: [.noMajority]) != nil && view.members.count > 1
@@ -19,13 +19,13 @@ extension Verdict: CustomStringConvertible {
         // "nginx runs on db2" already says who leads.
         let namesLeader = serviceSummary != nil && serviceHosts == [leadership.leader]
         let leader = namesLeader ? nil : view.machines.describe(leadership)
-        return Self.joined(serviceSummary, leader, agreement, outlook(beside: printed))
+        return Self.joined(serviceSummary, leader, agreement, redundancy(unlessStatedIn: printed))
     }
 
     /// The summary and the worst finding, for a line that is read alone, as the last one of `check`.
     package var summaryWithCause: String {
         guard view.agreement.leadership == nil else {
-            return Self.joined(summary(beside: Array(findings.prefix(1))), worstCause)
+            return Self.joined(summary(printedAfter: Array(findings.prefix(1))), worstCause)
         }
         return Self.joined(serviceSummary, "\(Self.noLeader): \(worstCause ?? "")")
     }
@@ -36,8 +36,8 @@ extension Verdict: CustomStringConvertible {
         guard let leadership = view.agreement.leadership else {
             return "\(Self.noLeader): \(worstCause ?? "")\(remedy)"
         }
-        let outlook = outlook(beside: Array(findings.prefix(1)))
-        return Self.joined(view.machines.describe(leadership), agreement, outlook, worstCause)
+        let spare = redundancy(unlessStatedIn: Array(findings.prefix(1)))
+        return Self.joined(view.machines.describe(leadership), agreement, spare, worstCause)
             + remedy
     }
 
@@ -58,7 +58,7 @@ extension Verdict: CustomStringConvertible {
     }
 
     /// How many peers can be lost; `nil` if one of the printed findings says so.
-    private func outlook(beside printed: [Finding]) -> String? {
+    private func redundancy(unlessStatedIn printed: [Finding]) -> String? {
         printed.contains { $0.code == .noSpare } ? nil : redundancy
     }
 
@@ -108,12 +108,13 @@ extension Verdict: CustomStringConvertible {
         if let leader = view.leaderReport {
             return leader.command == nil && leader.isShortened ? "may be down" : "is down"
         }
-        let silent = view.peers.filter { $0.report == nil && $0.unreachableReason != .refused }
-            .map(\.id)
-        guard !view.machines.areLoopback(silent) else { return "is down" }
+        let unreachable = view.peers.filter { $0.report == nil }
+        guard !view.machines.areLoopback(unreachable.map(\.id)) else { return "is down" }
+        // Even a refusal proves nothing here, because it may come from the leader's firewall.
         if case .leaderSilent = view.agreement { return "may be down" }
-        return silent.count < view.quorum
-            ? "is down" : "is down, unless it runs out of this machine's reach"
+        let silent = unreachable.count { $0.unreachableReason != .refused }
+        return silent < view.quorum
+            ? "is down" : "is down, or runs on a machine that cannot be reached from here"
     }
 }
 

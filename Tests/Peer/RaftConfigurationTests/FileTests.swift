@@ -35,7 +35,9 @@ struct FileTests {
             let path = directory.appending(path: "cluster.json").path
             let json = #"{"cluster":"demo","peers":[{"id":1,"address":"localhost:1"}]}"#
             try json.write(toFile: path, atomically: false, encoding: .utf8)
-            #expect(try ClusterConfiguration.load(path) == configuration(json))
+            var expected = try configuration(json)
+            expected.fileName = path
+            #expect(try ClusterConfiguration.load(path) == expected)
             try "[]".write(toFile: path, atomically: false, encoding: .utf8)
             let error = #expect(throws: ConfigurationError.self) {
                 try ClusterConfiguration.load(path)

@@ -15,7 +15,8 @@ struct JoinProgressTests {
     private func progress(
         members: [UInt64], answering: [UInt64], outdated: UInt64? = nil, leaderSays: String? = nil
     ) throws -> JoinProgress {
-        let file = try cluster(of: 3) { "db\($0)" }
+        var file = try cluster(of: 3) { "db\($0)" }
+        file.fileName = "/etc/raft/web.json"
         let record = MembershipRecord(
             history: 7, version: .init(Term(1), 1),
             members: members.map {
@@ -28,7 +29,7 @@ struct JoinProgressTests {
                 id: NodeID(id), file: digest, waitingFor: id == 1 ? leaderSays : nil,
                 record: members.contains(id) ? record : nil, stranger: nil)
         }
-        let status = MembersStatus(file, named: "/etc/raft/web.json", reports)
+        let status = MembersStatus(file, reports)
         return JoinProgress(cluster: "web", own: NodeID(2), members: status)
     }
 
@@ -54,9 +55,13 @@ struct JoinProgressTests {
             unheard.linesAboutMembers == ["The cluster waits: db2 does not answer.", invitation])
         let alone = try progress(members: [1], answering: [2])
         #expect(alone.linesAboutMembers.first?.contains("db1 does not answer") == true)
+    }
+
+    @Test("a machine that is still getting the log after the last join is no obstacle")
+    func catchingUp() throws {
         let slow = try progress(
             members: [1], answering: [1, 2, 3], leaderSays: "peer 2 is getting the log")
-        #expect(slow.linesAboutMembers == ["The cluster waits: db2 is getting the log."])
+        #expect(slow.linesAboutMembers == ["The cluster is getting ready: db2 is getting the log."])
     }
 
     @Test("a service that is starting is no obstacle, but one that fails is")

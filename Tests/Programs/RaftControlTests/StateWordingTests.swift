@@ -128,7 +128,14 @@ struct StateWordingTests {
         #expect(
             try summary(alone(.refused))
                 == "nginx is down; no agreed leader; a leader needs 2 of the 3 peers")
-        #expect(try summary(alone(.noAnswer)).hasPrefix("nginx is down, unless it runs out of "))
+        #expect(try summary(alone(.noAnswer)).hasPrefix("nginx is down, or runs on a machine "))
+    }
+
+    @Test("the service is not called down if the leader's firewall rejects only this machine")
+    func rejectedByLeader() throws {
+        var view = try named(servingView())
+        view.peers[0] = PeerView(peer: view.peers[0].peer, status: .unreachable(.refused))
+        #expect(view.verdict.summary.hasPrefix("demo may be down; "))
     }
 
     @Test("the cluster can lose a peer only if another one could run the service")

@@ -69,8 +69,7 @@ struct LeaderChanges: Hashable, Sendable {
             guard let last = changes.last?.change, last.leader != nil, last.leader != node.id
             else { return }
             // After an order, or without probing, no suspicion has ended the leadership yet.
-            let isOrdered = cause == .refused || cause == .leadershipTransfer
-            if isOrdered, hasJustHeardLeader(node.timing, at: now) {
+            if cause.mayFollowTimeoutNow, hasJustHeardLeader(node.timing, at: now) {
                 add(nil, in: term, because: cause.rawValue, at: now)
             } else {
                 add(nil, in: last.term, because: cause.rawValue, at: lastLeaderContact)

@@ -83,7 +83,7 @@ extension CommandContext {
     fileprivate func awaitCluster(after outcome: JoinOutcome) throws -> [String] {
         let client = try connect()
         func ask() throws -> JoinProgress {
-            let status = try client.membersStatus(of: configurationPath, within: .milliseconds(500))
+            let status = try client.membersStatus(within: .milliseconds(500))
             return JoinProgress(cluster: outcome.paths.name, own: outcome.id, members: status)
         }
         var progress = try ask()
@@ -96,10 +96,9 @@ extension CommandContext {
         }
         guard progress.members.waitingFor.isEmpty else { return progress.linesAboutMembers }
         let limit = max(min(deadline, .now + .seconds(2)), .now + .milliseconds(500))
-        var view = try client.examine(
+        let view = try client.examine(
             until: limit, patience: .seconds(1), isGood: \.verdict.isReady
         ).view
-        view.fileName = configurationPath
         return progress.lines(about: view.verdict)
     }
 }

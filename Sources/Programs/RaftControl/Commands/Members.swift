@@ -33,7 +33,7 @@ extension Command {
         let context = isWaiting ? given.waitingByDefault(.seconds(60)) : given
         let client = try context.connect()
         let round = isWaiting ? min(context.timeout, .seconds(1)) : context.timeout
-        var status = try client.membersStatus(of: context.configurationPath, within: round)
+        var status = try client.membersStatus(within: round)
         // A member that is just starting may have an empty disk.
         let grace = Instant.now + .seconds(1)
         // New machines that have just founded a cluster hear an older one within two of its rounds.
@@ -49,7 +49,7 @@ extension Command {
                 break
             }
             Poll.pause(for: .milliseconds(20))
-            status = try client.membersStatus(of: context.configurationPath, within: round)
+            status = try client.membersStatus(within: round)
         }
         let lines = status.lines(context.console.paint, width: context.console.width)
         try context.write(json: status.json, lines: lines)
@@ -59,12 +59,10 @@ extension Command {
 
 extension ClusterClient {
     /// Asks the peers of the file, and the members that they name.
-    func membersStatus(of fileName: String, within span: Duration) throws -> MembersStatus {
-        var status = MembersStatus(
-            configuration, named: fileName, try membersReports(until: .now + span))
+    func membersStatus(within span: Duration) throws -> MembersStatus {
+        var status = MembersStatus(configuration, try membersReports(until: .now + span))
         if let record = status.record, follow(record) {
-            status = MembersStatus(
-                configuration, named: fileName, try membersReports(until: .now + span))
+            status = MembersStatus(configuration, try membersReports(until: .now + span))
         }
         status.moved = status.answering.compactMap { id in
             index(of: id).flatMap(otherAddress).map { MovedPeer(id, at: "\($0)") }

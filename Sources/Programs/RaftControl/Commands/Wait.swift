@@ -101,7 +101,6 @@ extension CommandContext {
         } while !view.verdict.isReady && Instant.now < deadline
         guard view.verdict.isReady, let leadership = view.agreement.leadership else {
             try client.addWait(to: &view, until: .now + .milliseconds(500))
-            view.fileName = configurationPath
             let missing = view.verdict.obstaclesToRollout.map(view.verdict.text)
             for line in missing.dropFirst() { console.note(line) }
             throw CommandError("not ready after \(timeout.inWords): \(missing[0])")

@@ -237,8 +237,7 @@ extension LeaderTimeline.Bound {
             // Without an order from the leader or its guard, a follower knows only the leader's
             // last sign of life. That includes a refused datagram, which leaves the term unchanged.
             let cause = change.cause.flatMap(ElectionCause.init)
-            let isOrdered = cause == .refused || cause == .leadershipTransfer
-            if isOrdered, change.term > leadership.term { return nil }
+            if cause?.mayFollowTimeoutNow == true, change.term > leadership.term { return nil }
             self = .atMost
         }
     }

@@ -20,7 +20,13 @@ struct JoinProgress {
     var gracePeriod: Duration { obstacles.isEmpty ? .milliseconds(500) : .seconds(5) }
 
     /// What to say while the members are not those of the file.
-    var linesAboutMembers: [String] { obstacles.map(Self.stuck) + invitations }
+    var linesAboutMembers: [String] {
+        let lines = obstacles.map { reason in
+            reason.hasSuffix(MembersStatus.gettingTheLog)
+                ? "The cluster is getting ready: \(reason)." : Self.stuck(reason)
+        }
+        return lines + invitations
+    }
 
     private var obstacles: [String] {
         let uninvited = members.uninvited(besides: own)

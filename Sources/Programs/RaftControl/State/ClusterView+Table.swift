@@ -104,10 +104,10 @@ extension Verdict {
         guard var command = peer.command else { return "-" }
         let codes = problems.filter { $0.peers.contains(peer.id) }.map(\.code)
         if codes.contains(.cleanupFailed) { command.cleanup = nil }
-        let quotingTrouble: Set<Finding.Code> = [.serviceFails, .cannotStart, .networkUnfit]
-        guard !quotingTrouble.isDisjoint(with: codes) else {
-            return command.text
+        let findingHasDetails = codes.contains {
+            [.serviceFails, .cannotStart, .networkUnfit].contains($0)
         }
+        guard findingHasDetails else { return command.text }
         return command.nextTry.map { "next try in \($0.inWords)" } ?? activity(of: peer).text
     }
 }

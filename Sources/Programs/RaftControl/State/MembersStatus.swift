@@ -9,7 +9,6 @@ internal import RaftWire
 /// How far the members are from the peers of this machine's file, as the peers report it.
 struct MembersStatus {
     private let file: ClusterConfiguration
-    private let fileName: String
     private let reports: [MembersReport]
 
     /// The newest record; `nil` if the cluster is fixed, or if no peer answers.
@@ -21,12 +20,13 @@ struct MembersStatus {
     /// The peers that have answered, but not at their addresses in the file.
     var moved: [MovedPeer] = []
 
-    init(_ file: ClusterConfiguration, named fileName: String, _ reports: [MembersReport]) {
+    init(_ file: ClusterConfiguration, _ reports: [MembersReport]) {
         self.file = file
-        self.fileName = fileName.printable
         self.reports = reports
         record = reports.compactMap(\.record).max { $0.version < $1.version }
     }
+
+    private var fileName: String { file.fileName.printable }
 
     var machines: Machines { Machines(file) }
 
@@ -77,8 +77,7 @@ struct MembersStatus {
             "\(name($0.id)) answers only at \($0.address); restart it with \(fileName), or start its new machine"
         }
         let strangers = Stranger.findings(hearing.map { ($0.id, $0.stranger) })
-        var view = ClusterView(of: states, in: file)
-        view.fileName = fileName
+        let view = ClusterView(of: states, in: file)
         return strangers.map(view.verdict.text) + unfinished(ignoring: uninvited) + misplaced
     }
 
@@ -123,13 +122,16 @@ struct MembersStatus {
             + (newDisks.isEmpty ? ["the leader has not finished the change"] : [])
     }
 
+    /// The end of the leader's sentence about a new peer that is catching up.
+    static let gettingTheLog = "is getting the log"
+
     /// Whether the leader's reason to wait goes away by itself, or with the remaining invitations.
     ///
     /// The leader reports only a sentence. One that is not listed here counts as a real obstacle.
     private func isRoutine(_ reason: String, whileAwaiting uninvited: [NodeID]) -> Bool {
         guard !uninvited.isEmpty else { return false }
         let progress = [
-            "is getting the log", "has not answered for 2 s yet",
+            Self.gettingTheLog, "has not answered for 2 s yet",
             "a majority has not saved the members and the log yet",
         ]
         return progress.contains(where: reason.hasSuffix)
