@@ -36,10 +36,10 @@ usage: $me [start] [N] [-- COMMAND...]
            COMMAND on the leader only
        $me status, state   who leads, as each peer sees it
        $me kill ID         kill -9 a peer
-       $me freeze ID       suspend a peer with SIGSTOP, as if it hung
+       $me freeze ID       suspend a peer, as if it hung (SIGSTOP)
        $me thaw ID         let a frozen peer continue
        $me restart ID      stop a peer if it runs, and start it
-       $me resize N        grow or shrink the cluster to 3 to 5 peers
+       $me resize N        change the number of peers (3 to 5)
        $me pid ID          print the process id of a peer
        $me logs [-f] [ID]  print the logs; -f follows them
        $me stop            stop all peers
@@ -151,7 +151,7 @@ build() {
     command -v swift >/dev/null ||
         refuse 69 "needs Swift 6.3 or later to build raftd: https://www.swift.org/install"
     if [[ -x $bin/raftd ]]; then
-        say "${dim}Rebuilding raftd and raftctl, because their sources may have changed.$plain" >&2
+        say "${dim}Building raftd and raftctl again, because their sources may have changed.$plain" >&2
     else
         say "${dim}Building raftd and raftctl; the first time takes a minute or two.$plain" >&2
     fi
@@ -645,8 +645,9 @@ await_agreement() {
 }
 
 # Waits until the leader has started the service, or holds the lease if there is no service.
-# Exits if the service cannot be started.
+# Exits if the service cannot be started, and sets `service_remark` if it has exited already.
 await_service() {
+    service_remark=''
     if ((${#service[@]} == 0)); then
         ctl --timeout 5000 wait --here "$leader" >/dev/null || true
         return
@@ -658,7 +659,11 @@ await_service() {
         *'"state":"cannot-start"'*)
             refuse 69 "$(sed -n 's/.*\(cannot start .*\); retrying.*/\1/p;T;q' "$run/$leader.log")"
             ;;
-        *'"state":"running"'* | *'"state":"backing-off"'*) return ;;
+        *'"state":"running"'*) return ;;
+        *'"state":"backing-off"'*)
+            service_remark=", which has exited; see $me logs"
+            return
+            ;;
         esac
         ((SECONDS < deadline)) || refuse 1 "peer $leader does not start the service; see $me logs"
         sleep 0.02
@@ -686,15 +691,34 @@ clean_up() {
     stop_cluster || true
 }
 
-# Sets `data`. A cluster keeps its data from one start to the next, but the data remembers the
-# members, so peers with other ids need their own. The file `ids` says whose a directory is.
-choose_data_directory() {
-    local members
-    members=$(printf '%s\n' "${ids[@]}" | sort -n | paste -sd -)
-    data=$run/data/$(json_value cluster "$configuration")-$size
-    if [[ -e $data/ids && $(<"$data/ids") != "$members" ]]; then data+=-$members; fi
+# Whether the peers in `ids` can continue with the data in directory `$1`: they are its last
+# members, only with more or fewer peers.
+can_use_data() {
+    local members id shared=0
+    [[ -e $1/members ]] || return 0
+    read -ra members <"$1/members"
+    for id in "${ids[@]}"; do
+        if is_among "$id" "${members[@]}"; then shared=$((shared + 1)); fi
+    done
+    ((shared == size || shared == ${#members[@]}))
+}
+
+record_members() {
     mkdir -p "$data"
-    say "$members" >"$data/ids"
+    say "${ids[*]}" >"$data/members"
+}
+
+# Sets `data`. A cluster keeps its data from one start to the next, but the data remembers the
+# members, so peers with other ids get a directory of their own.
+choose_data_directory() {
+    local first number=1
+    first=$run/data/$(json_value cluster "$configuration")-$size
+    data=$first
+    until can_use_data "$data"; do
+        number=$((number + 1))
+        data=$first.$number
+    done
+    record_members
 }
 
 # Starts `$1` peers, or those of cluster.json, and waits for a leader. The peers are stopped when
@@ -856,6 +880,8 @@ restart() {
     need_cluster
     build
     lock
+    # If the id is new in cluster.json, this explains how to add the peer.
+    if ! is_among "$1" leader follower "${ids[@]}"; then apply_edits; fi
     need_peer "$1"
     is_among "$peer" "${ids[@]}" ||
         refuse 1 "peer $peer is leaving the cluster; $me resize $size completes that"
@@ -899,6 +925,7 @@ resize() {
     launch "${joining[@]}"
     ctl members --wait --timeout 15s ||
         refuse 1 "the members have not changed yet; fix the above, and run $me resize $size again"
+    record_members
     for id in $(running); do
         if ! is_among "$id" "${ids[@]}"; then leaving+=("$id"); fi
     done
@@ -981,7 +1008,7 @@ fail_over() {
     say "   $(describe_cause "$entry")"
     say "   $(describe_gap "$entry"), then the others agree: peer $leader leads term $term"
     await_service
-    if ((${#service[@]} > 0)); then say "   peer $leader has started the service"; fi
+    if ((${#service[@]} > 0)); then say "   peer $leader has started the service$service_remark"; fi
     if [[ $2 == STOP ]]; then kill -CONT "$pid"; else launch "$old"; fi
     await_agreement
     if [[ $leader == "$old" ]]; then

@@ -44,6 +44,9 @@ package struct ClusterView: Hashable, Sendable {
     /// What sentences call the client's own file, such as `/etc/raft/web.json`.
     package var fileName = ClusterConfiguration.localPath
 
+    /// The path of `run-cluster.sh` if it has started the peers, so that advice can name its commands.
+    package var script: String?
+
     /// How long the peers had to answer; `nil` if that is not known.
     package var patience: Duration?
 

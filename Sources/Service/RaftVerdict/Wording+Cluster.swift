@@ -65,33 +65,43 @@ extension ClusterView {
     private var timeLimit: String { patience.map { " within \($0.inWords)" } ?? "" }
 
     var howFewAnswer: String {
-        let (count, all) = (members.count { report(of: $0) != nil }, members.count)
-        guard all > 1 else { return "the only peer does not answer\(timeLimit)" }
-        guard count > 0 else { return "none of the \(all) peers answer\(timeLimit)" }
-        return "only \(count) of \(all) peers answer\(count == 1 ? "s" : "")\(timeLimit)"
+        let count = members.count { report(of: $0) != nil }
+        let reasons = peers.compactMap(\.unreachableReason).distinct
+        // A refusal comes at once, so a longer time limit would not help.
+        let details = (reasons == [.refused] ? "" : timeLimit) + explanation(of: reasons)
+        guard members.count > 1 else { return "the only peer does not answer\(details)" }
+        guard count > 0 else { return "none of the \(members.count) peers answer\(details)" }
+        return "only \(count) of \(members.count) peers answer\(count == 1 ? "s" : "")\(details)"
     }
 
     func howToGetMajority(from absent: [NodeID]) -> String {
-        let reasons = peers.compactMap(\.unreachableReason).distinct
-        let why = explanation(of: reasons)
-        for case .unresolved in reasons { return "check the name server\(why)" }
+        for case .unresolved? in peers.map(\.unreachableReason) { return "check the name server" }
         guard absent.count == members.count else {
+            let advice = "bring back \(enough(of: absent))"
+            if let script {
+                let command = ids(.refused).isEmpty ? "thaw" : "restart"
+                return "\(advice) with \(script) \(command) ID"
+            }
             let lost = ", or see raftctl recover if they are gone for good"
-            return "bring back \(enough(of: absent))\(why)" + (newestMembers == nil ? "" : lost)
+            return advice + (newestMembers == nil ? "" : lost)
         }
         guard ids(.noAnswer).count == peers.count else {
-            return "start \(absent.count == 1 ? "it" : "them")\(why)"
+            return "start \(absent.count == 1 ? "it" : "them")"
         }
         // Peers drop datagrams that name another cluster, without a reply.
         return "start them; if they run, check that they are in cluster \"\(cluster)\""
             + "\(hasKeys ? " with this machine's key" : ""), or try a longer --timeout"
     }
 
-    /// The reasons why peers are unreachable, in parentheses; each names its peers if they differ.
+    /// The reasons why peers are unreachable, in parentheses.
+    ///
+    /// Each reason names its peers, unless it applies to all peers.
     private func explanation(of reasons: [UnreachableReason]) -> String {
         guard reasons != [.noAnswer] else { return "" }
         let parts = reasons.map { reason in
-            (reasons.count > 1 ? "\(machines.names(ids(reason))): " : "") + text(of: reason)
+            let affected = ids(reason)
+            return (affected.count < peers.count ? "\(machines.names(affected)): " : "")
+                + text(of: reason)
         }
         return parts.isEmpty ? "" : " (\(parts.joined(separator: "; ")))"
     }
@@ -115,12 +125,7 @@ extension ClusterView {
         let checkMachine = "check the power, the network and the firewall there"
         let checkProcess = "see if raftd is frozen or too busy"
         return switch reason {
-        case .refused:
-            (
-                "\(silence) (\(text(of: reason)))",
-                isLoopback
-                    ? "start raftd again" : "start raftd there, or open its port in the firewall"
-            )
+        case .refused: ("\(silence) (\(text(of: reason)))", howToStart(ids))
         case .noAnswer: (silence + timeLimit, isLoopback ? checkProcess : checkMachine)
         case .noRoute:
             (
@@ -129,6 +134,12 @@ extension ClusterView {
             )
         case .unknownHost, .unresolved, .unsigned, .otherPeer, .endless: (silence, text(of: reason))
         }
+    }
+
+    private func howToStart(_ ids: [NodeID]) -> String {
+        if let script { return "run \(script) restart \(ids.count == 1 ? "\(ids[0])" : "ID")" }
+        return machines.areLoopback(ids)
+            ? "start raftd again" : "start raftd there, or open its port in the firewall"
     }
 
     /// The service stops only once if the leader's restart completes a majority with the new timing.

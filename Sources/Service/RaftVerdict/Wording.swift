@@ -17,7 +17,9 @@ extension Verdict {
         let (ids, detail) = (finding.peers, finding.detail.printable)
         let names = view.machines.names(ids)
         let (are, have, s) = ids.count == 1 ? ("is", "has", "s") : ("are", "have", "")
-        let (log, dmesg) = ("see the log there", "see dmesg there")
+        let log = view.script.map { "see \($0) logs" } ?? "see the log there"
+        let dmesg = "see dmesg there"
+        let restart = view.script.map { "run \($0) stop, and then \($0)" } ?? "restart raftd there"
         let sameCommand = "give raftd the same command there, or priority 0"
         let retry = "correct what the log there names, then try it with raftctl transfer"
         let spread =
@@ -195,7 +197,7 @@ extension Verdict {
         case .waitsToJoin: ("\(names) wait\(s) to join, because of \(key)", "see raftctl members")
         case .membersChanging: ("the members are changing\(view.changeWait)", "see raftctl members")
         case .needsRestart:
-            ("\(names) need\(s) a restart to use the reloaded \(detail)", "restart raftd there")
+            ("\(names) need\(s) a restart to use the reloaded \(detail)", restart)
         case .otherLayout:
             (
                 "\(names) \(have) a different \(file), but the same ids and timing",

@@ -31,8 +31,9 @@ struct VerdictTests {
             ),
             (
                 [.leads(4), .follows(1, 4), .nothing, .refuses],
-                "no agreed leader: only 2 of 4 peers answer: bring back peer 3 or peer 4 "
-                    + "(peer 3: no answer in time; peer 4: connection refused)"
+                "no agreed leader: only 2 of 4 peers answer "
+                    + "(peer 3: no answer in time; peer 4: connection refused): "
+                    + "bring back peer 3 or peer 4"
             ),
             (
                 [.leads(4), .nothing, .nothing, .nothing],
@@ -40,8 +41,8 @@ struct VerdictTests {
             ),
             (
                 [.nothing, .refuses, .nothing],
-                "no agreed leader: none of the 3 peers answer: start them "
-                    + "(peers 1 and 3: no answer in time; peer 2: connection refused)"
+                "no agreed leader: none of the 3 peers answer "
+                    + "(peers 1 and 3: no answer in time; peer 2: connection refused): start them"
             ),
             (
                 [.nothing, .nothing],
@@ -50,7 +51,7 @@ struct VerdictTests {
             ),
             (
                 [.refuses],
-                "no agreed leader: the only peer does not answer: start it (connection refused)"
+                "no agreed leader: the only peer does not answer (connection refused): start it"
             ),
             (
                 [.nothing, .follows(1, 4), .follows(1, 4)],
@@ -88,7 +89,7 @@ struct VerdictTests {
 
     @Test("if too few peers answer, it says how long they had")
     func patience() throws {
-        var view = try view([.refuses, .refuses])
+        var view = try view([.nothing, .nothing])
         view.patience = .milliseconds(5)
         #expect(
             view.verdict.description.hasPrefix(

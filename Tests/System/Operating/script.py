@@ -159,6 +159,26 @@ def the_store_survives_the_loss_of_one_data_directory(checkout):
     check(checkout.raftctl("get", "a", "--timeout", "10s") == "1", "the other peers keep their data")
 
 
+def the_first_peers_start_again_after_resizes_have_replaced_them(checkout):
+    checkout.script()
+    checkout.script("resize", 5)
+    checkout.write(peers=checkout.peers[2:])
+    checkout.script("resize", 3)
+    checkout.script("stop")
+    checkout.write()
+    checkout.script()
+    checkout.await_healthy(3)
+
+
+def state_advises_a_command_of_the_script(checkout):
+    checkout.script()
+    checkout.script("kill", 2)
+    wait(lambda: "run ./run-cluster.sh restart 2\n" in checkout.raftctl("state", status=None), "the advice")
+    check("run ../run-cluster.sh restart 2\n" in checkout.raftctl("state", status=None, directory="Sources"), "its path")
+    checkout.write(4)
+    check("resize 4" in checkout.script("restart", 4, status=78), "a new peer needs a resize")
+
+
 def the_peers_stay_within_reach_whatever_the_file_says(checkout):
     checkout.script()
     first = checkout.pid(1)
@@ -279,6 +299,8 @@ def main():
                  a_file_of_five_peers_starts_five_or_fewer,
                  a_failed_resize_can_be_repeated,
                  the_store_survives_the_loss_of_one_data_directory,
+                 the_first_peers_start_again_after_resizes_have_replaced_them,
+                 state_advises_a_command_of_the_script,
                  the_peers_stay_within_reach_whatever_the_file_says,
                  sighup_restart_and_resize_apply_an_edited_file,
                  frozen_peers_thaw_and_stop_without_being_killed,

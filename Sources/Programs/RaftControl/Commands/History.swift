@@ -37,7 +37,8 @@ extension Command {
         try context.write(
             json: timeline.json(of: client.configuration, at: now, clock: clock),
             lines: timeline.lines(
-                context.console.paint, Machines(client.configuration), at: now, clock: clock))
+                context.console.paint, Machines(client.configuration), at: now,
+                width: context.console.width, clock: clock))
         return .done
     }
 }

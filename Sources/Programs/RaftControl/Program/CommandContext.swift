@@ -148,10 +148,11 @@ struct CommandContext {
     /// The verdict on a view, which says how long the peers had to answer.
     func verdict(on view: ClusterView) -> String { annotated(view).verdict.description }
 
-    /// The view with the timeout, which its sentences mention.
+    /// The view with the timeout and the script, which its sentences mention.
     func annotated(_ view: ClusterView) -> ClusterView {
         var view = view
         view.patience = timeout
+        view.script = ScriptCluster.find()?.script(ifItRuns: view.fileName)
         return view
     }
 

@@ -45,6 +45,14 @@ struct ScriptCluster {
         return peersUseEditableFile(appliedPath: appliedPath) ? editablePath : appliedPath
     }
 
+    /// The path of the script; `nil` if this configuration file belongs to another cluster.
+    func script(ifItRuns file: String) -> String? {
+        let isOwn = [editablePath, "\(runDirectory)/running.json"].contains {
+            WholeFile.resolved($0) == WholeFile.resolved(file)
+        }
+        return isOwn ? (checkout.isEmpty ? "./" : checkout) + "run-cluster.sh" : nil
+    }
+
     private var runDirectory: String { checkout + ".run" }
 
     private var editablePath: String { checkout + ClusterConfiguration.localPath }

@@ -125,16 +125,21 @@ struct MembersStatus {
     /// The end of the leader's sentence about a new peer that is catching up.
     static let gettingTheLog = "is getting the log"
 
+    /// Whether the leader's reason to wait is a normal step of every change.
+    private static func isProgress(_ reason: String) -> Bool {
+        let steps = [
+            gettingTheLog, "has not answered for 2 s yet",
+            "a majority has not saved the members and the log yet",
+        ]
+        return steps.contains(where: reason.hasSuffix)
+    }
+
     /// Whether the leader's reason to wait goes away by itself, or with the remaining invitations.
     ///
     /// The leader reports only a sentence. One that is not listed here counts as a real obstacle.
     private func isRoutine(_ reason: String, whileAwaiting uninvited: [NodeID]) -> Bool {
         guard !uninvited.isEmpty else { return false }
-        let progress = [
-            Self.gettingTheLog, "has not answered for 2 s yet",
-            "a majority has not saved the members and the log yet",
-        ]
-        return progress.contains(where: reason.hasSuffix)
+        return Self.isProgress(reason)
             || uninvited.contains {
                 reason == "peer \($0) does not answer"
                     || reason.hasPrefix("peer \($0) has other ids")
@@ -212,7 +217,8 @@ struct MembersStatus {
         let names = machines.areNamed ? machines.names(members) : members.listed
         let present = record == nil ? [] : ["the members are \(names)"]
         let done = paint("the members are \(names), as in \(fileName)", .good)
-        let remarks = reports.compactMap(\.waitingFor).map {
+        // The leader may still report a step of the change that has just been completed.
+        let remarks = reports.compactMap(\.waitingFor).filter { !Self.isProgress($0) }.map {
             paint(machines.replacingIDs(in: $0).printable, .doubtful)
         }
         return table.lines(paint, width: width) + [""]

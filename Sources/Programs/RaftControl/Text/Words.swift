@@ -8,9 +8,10 @@ internal import RaftWire
 
 extension LeaderTimeline {
     /// A line for each tenure and restart, oldest first, and one for a present without a leader.
-    func lines(_ paint: Paint, _ machines: Machines, at now: Instant, clock: (Instant) -> String)
-        -> [String]
-    {
+    func lines(
+        _ paint: Paint, _ machines: Machines, at now: Instant, width: Int? = nil,
+        clock: (Instant) -> String
+    ) -> [String] {
         guard !tenures.isEmpty else { return ["the peers remember no leader"] }
         let numbers = ["TERM", "LEADER", "LED FOR", "GAP BEFORE", "SERVICE GAP"]
         var table = Table(
@@ -27,7 +28,7 @@ extension LeaderTimeline {
         if gaps.allSatisfy({ $0 == nil }), tenures.allSatisfy(\.restarts.isEmpty) {
             table.removeColumn(at: numbers.count)
         }
-        return table.lines(paint)
+        return table.lines(paint, width: width)
     }
 
     /// A JSON array with an object for each tenure.
