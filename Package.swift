@@ -237,7 +237,7 @@ if let names = Context.environment["RAFT_ONLY"], !names.isEmpty {
 
 // MARK: How debug builds are compiled
 
-/// Flags that about halve the time of a first debug build.
+/// Flags that shorten a first debug build.
 ///
 /// They compile each module in one job, without debug information and without the compiler's checks
 /// of its own work. They are here, and not in `run-cluster.sh`, so that the script and `swift test`

@@ -151,7 +151,7 @@ build() {
     command -v swift >/dev/null ||
         refuse 69 "needs Swift 6.3 or later to build raftd: https://www.swift.org/install"
     if [[ -x $bin/raftd ]]; then
-        say "${dim}Building raftd and raftctl again, because their sources may have changed.$plain" >&2
+        say "${dim}Building raftd and raftctl, unless they are up to date.$plain" >&2
     else
         say "${dim}Building raftd and raftctl; the first time takes a minute or two.$plain" >&2
     fi
