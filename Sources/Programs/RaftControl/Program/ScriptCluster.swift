@@ -6,7 +6,7 @@ internal import RaftWire
 
 /// The cluster that `run-cluster.sh` has started in a checkout.
 ///
-/// The checkout's `cluster.json` need not describe that cluster: `./run-cluster.sh 5` adds two
+/// The checkout's `cluster.json` may not describe that cluster: `./run-cluster.sh 5` adds two
 /// peers to a file of three, and the file may have been edited since. So the script keeps these
 /// files in `.run`:
 ///
