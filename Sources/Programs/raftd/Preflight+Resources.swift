@@ -72,8 +72,8 @@ extension Preflight {
                 return nil
             }
         }
-        for doubt in units.flatMap({ $0.rules.doubts(among: units.map(\.name)) }) {
-            checklist.add(.doubtful, doubt)
+        for warning in UnitWarnings(units: units, options: run.service).all {
+            checklist.add(.doubtful, warning)
         }
         return units
     }

@@ -101,6 +101,26 @@ def init_refuses_a_job_and_an_umbrella(setup):
     refuses(host, "raftctl init jobs db1 --unit all", "write --unit part.service instead", 78)
 
 
+def init_and_join_warn_about_units(setup):
+    host = setup.first
+    host.write("/srv/docker", "#!/bin/sh\n", 0o755)
+    for name, text in {
+        # Like nfs-server, it has a part, but does its own work.
+        "box": "[Unit]\nWants=helper.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\n"
+               "ExecStart=sh -c '/srv/docker run -d --restart=always --name web image'\n",
+        "helper": "[Unit]\nPartOf=box.service\n[Service]\nExecStart=sleep infinity\n",
+        "other": "[Service]\nExecStart=sleep infinity\n",
+    }.items():
+        host.write(f"/etc/systemd/system/{name}.service", text)
+    init = host.type("raftctl init box db1 --port 7006 --unit box --unit other --election-timeout 300ms")
+    join = joins(host, host.enter("raftctl", "invite", "box").stdout)
+    for words in ["restart policy", "docker stop web", "also starts helper.service", "TimeoutStartSec=", "After=",
+                  "--check-command"]:
+        check(words in init and words in join, f"{words}: {init}{join}")
+    check("only pulls in" not in host.enter("raftctl", "--cluster", "box", "check").stdout, "box is no umbrella")
+    host.type("raftctl leave box && raftctl leave box --undo && rm -r /var/lib/raft/box.undone")
+
+
 def state(host):
     return host.type("find /etc/raft /etc/systemd/system /var/lib/raft/site ! -type d -printf '%p %l\\n' | sort; "
                      "systemctl is-active server worker raftd@site; ip -brief -4 address")
@@ -224,7 +244,7 @@ def a_former_unit_ends_with_its_peer(setup):
     wait(lambda: first.enter("systemctl", "is-active", "app").returncode, "systemd ends the unit", 30)
 
 
-STEPS = [init_checks_first, init_refuses_a_job_and_an_umbrella,
+STEPS = [init_checks_first, init_refuses_a_job_and_an_umbrella, init_and_join_warn_about_units,
          a_failed_init_leaves_the_machine_as_it_was, the_only_member_returns_to_the_plain_service,
          init_warns_if_names_depend_on_the_address, a_killed_init_can_be_typed_again, join_checks_first,
          a_witness_runs_nothing_and_passes_the_service_on, join_updates, leave_keeps_the_data,

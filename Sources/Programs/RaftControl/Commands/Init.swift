@@ -72,7 +72,7 @@ extension Command {
                 "this machine has \(taken.host) already, from another cluster or DHCP")
         }
         let reservation = try plan.askOthers(besides: id, isForced: context.arguments.has(.force))
-        for doubt in plan.doubts { context.console.note(doubt) }
+        for warning in plan.doubts { context.console.note("warning: \(warning)") }
         try machine.attempt(plan, context.console) {
             try machine.write(
                 keys: plan.files.keys ?? "", to: machine.paths.newKey,

@@ -24,10 +24,10 @@ extension Installation {
         /// Refuses a unit that no lease can hold, unless the cluster has it already.
         func expectSuitableUnits(besides old: [UnitName] = []) throws {
             for unit in units where !old.contains(unit) {
-                guard let objection = try InstalledUnit(unit).rules.objection(among: units) else {
+                guard let reason = try InstalledUnit(unit).rules.reasonToRefuse(among: units) else {
                     continue
                 }
-                throw CommandError(objection, status: .badConfiguration)
+                throw CommandError(reason, status: .badConfiguration)
             }
         }
     }

@@ -11,6 +11,9 @@ enum BusValue: Hashable, Sendable {
 
     /// An element of a list; an empty list if there is none.
     subscript(index: Int) -> BusValue { list.dropFirst(index).first ?? .list([]) }
+
+    /// A value in a dictionary, such as a unit's properties; an empty list if there is none.
+    subscript(key: String) -> BusValue { list.first { $0[0].text == key }?[1] ?? .list([]) }
 }
 
 /// A call of one of systemd's methods, whose arguments are texts or lists of texts.

@@ -93,9 +93,13 @@ extension BusCall {
     }
 
     /// Asks for all properties of a unit.
-    static func properties(of unit: UnitName) -> BusCall {
+    static func properties(of unit: UnitName) -> BusCall { properties(ofAnyUnit: "\(unit)") }
+
+    /// Asks for all properties of a unit that need not be a service.
+    static func properties(ofAnyUnit unit: String) -> BusCall {
         BusCall(
-            path: unit.objectPath, interface: "org.freedesktop.DBus.Properties", member: "GetAll",
+            path: unit.unitObjectPath, interface: "org.freedesktop.DBus.Properties",
+            member: "GetAll",
             arguments: [.text("")])
     }
 
@@ -110,8 +114,12 @@ extension BusCall {
 
 extension UnitName {
     /// The name of the unit on the bus.
-    var objectPath: String {
-        let label = description.utf8.enumerated().map { index, byte in
+    var objectPath: String { description.unitObjectPath }
+}
+
+extension String {
+    fileprivate var unitObjectPath: String {
+        let label = utf8.enumerated().map { index, byte in
             let isKept = byte.isLetterOrDigit && (index > 0 || byte > UInt8(ascii: "9"))
             return isKept ? String(Unicode.Scalar(byte)) : "_\(byte.hexadecimal)"
         }

@@ -2,22 +2,20 @@ internal import RaftCommandLine
 
 /// The settings of a unit, and how far a lease can hold a unit that has them.
 package struct UnitRules: Hashable, Sendable {
-    private let name: UnitName
+    let name: UnitName
     private let properties: BusValue
 
     init(_ name: UnitName, _ properties: BusValue) {
         (self.name, self.properties) = (name, properties)
     }
 
-    subscript(key: String) -> BusValue {
-        properties.list.first { $0[0].text == key }?[1] ?? .list([])
-    }
+    subscript(key: String) -> BusValue { properties[key] }
 
     private func units(_ keys: String..., of kind: String = "service") -> [String] {
         Set(keys.flatMap { self[$0].list.map(\.text) }).filter { $0.hasSuffix(".\(kind)") }.sorted()
     }
 
-    private func commands(_ key: String) -> [[String]] {
+    func commands(_ key: String) -> [[String]] {
         self[key].list.map { $0[1].list.map(\.text) }
     }
 
@@ -26,7 +24,27 @@ package struct UnitRules: Hashable, Sendable {
     }
 
     private var isOneshot: Bool { self["Type"].text == "oneshot" }
-    private var remains: Bool { self["RemainAfterExit"].number != 0 }
+    var remainsAfterExit: Bool { self["RemainAfterExit"].number != 0 }
+
+    /// The units of this type that systemd starts together with this one.
+    func dependencies(ofType type: String = "service") -> [String] {
+        units("Wants", "Requires", "BindsTo", of: type)
+    }
+
+    /// The services that systemd stops together with this one.
+    var dependents: [String] { units("RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf") }
+
+    /// What a setting such as `ExecStart=` runs, also inside `sh -c`.
+    func programs(_ key: String) -> [SimpleCommand] {
+        var reader = CommandReader()
+        return commands(key).flatMap { reader.commands(in: $0) }
+    }
+
+    /// Whether the unit's own commands have no effect, as with `ExecStart=/bin/true`.
+    var doesNothing: Bool {
+        ["ExecStartPre", "ExecStart", "ExecStartPost", "ExecStop"].flatMap(programs)
+            .allSatisfy(\.doesNothing)
+    }
 
     /// Whether systemd has loaded a drop-in with this gate, of any version.
     package func has(_ gate: UnitGate) -> Bool {
@@ -41,28 +59,28 @@ package struct UnitRules: Hashable, Sendable {
 
     /// The units that do the work of this one, and are not among those of the service.
     ///
-    /// systemd starts them before it looks at the gate.
+    /// systemd starts them before it looks at the gate. A unit that does work of its own, such as
+    /// `nfs-server`, has helpers but no workers.
     package func workers(besides held: [UnitName]) -> [String] {
-        guard isOneshot, remains else { return [] }
-        let (wanted, parts) = (units("Wants", "Requires", "BindsTo"), units("ConsistsOf"))
-        let all = ["ExecStartPre", "ExecStart", "ExecStartPost", "ExecStop"].flatMap(commands)
-        let doesNothing = all.allSatisfy {
-            ["true", "echo"].contains($0.first?.split(separator: "/").last)
+        guard isOneshot, remainsAfterExit, programs("ExecStart").allSatisfy(\.doesNothing) else {
+            return []
         }
-        let workers = doesNothing && parts.isEmpty ? wanted : parts.filter(wanted.contains)
+        let parts = units("ConsistsOf")
+        let workers =
+            doesNothing && parts.isEmpty ? dependencies() : dependencies().filter(parts.contains)
         return workers.filter { !held.map(\.description).contains($0) }
     }
 
     /// Why the unit cannot be a part of a service with these units; `nil` if it can.
-    package func objection(among held: [UnitName]) -> String? {
+    package func reasonToRefuse(among held: [UnitName]) -> String? {
         if name.description.hasPrefix("raftd@") { return "\(name) is a peer, and not a service" }
         if case let workers = workers(besides: held), !workers.isEmpty {
             return
                 "\(name) only pulls in \(workers.listed(with: "and")), which would run on any machine: "
-                + "write \(Self.flags(workers)) instead"
+                + "write \(Self.flags(for: workers)) instead"
         }
         let timer = units("TriggeredBy", of: "timer").first
-        if timer != nil && self["Restart"].text != "always" || isOneshot && !remains {
+        if timer != nil && self["Restart"].text != "always" || isOneshot && !remainsAfterExit {
             return
                 "\(name) is a job\(timer.map { " of \($0)" } ?? ""), which the leader would repeat "
                 + "without end: see \"Run a job once a night\" in the manual"
@@ -72,32 +90,7 @@ package struct UnitRules: Hashable, Sendable {
         return "no gate can hold \(name): remove 1 or 254 from its SuccessExitStatus="
     }
 
-    /// A sentence for each thing that does not follow the lease together with these units.
-    package func doubts(among held: [UnitName]) -> [String] {
-        if let objection = objection(among: held) { return [objection] }
-        let companions = units("RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf")
-            .filter { !held.map(\.description).contains($0) }
-        // systemd adds these by itself, as for `PrivateTmp=` and `StateDirectory=`.
-        let usual = ["-", "run", "tmp", "usr", "var", "var-tmp", "var-log"].map { "\($0).mount" }
-        let mounts = units("Wants", "Requires", "BindsTo", of: "mount").filter {
-            !usual.contains($0)
-        }
-        return companions.map {
-            "\($0) stops with \(name), but does not follow the lease: give raftctl update the flags "
-                + "\(Self.flags(held.map(\.description) + companions))"
-        }
-            + mounts.map {
-                "\(name) asks for \($0), which can be mounted on any machine, and outlives a lease: "
-                    + "a shared disk is not protected"
-            }
-            + (remains && !commands("ExecStop").isEmpty
-                ? [
-                    "if \(name) starts work outside its control group, that work outlives a lease until "
-                        + "ExecStop= has ended it"
-                ] : [])
-    }
-
-    private static func flags(_ units: [String]) -> String {
+    static func flags(for units: [String]) -> String {
         units.map { "--unit \($0.inShell)" }.joined(separator: " ")
     }
 }

@@ -1,0 +1,167 @@
+/// A program with its arguments, as a unit or its shell script runs it.
+struct SimpleCommand: Hashable {
+    let words: [String]
+
+    /// The working directory.
+    let directory: String
+
+    /// The variables that the unit and the script have set.
+    let variables: [String: String]
+
+    /// The program's name without its directory.
+    var program: String { words.first?.lastPathComponent ?? "" }
+
+    /// Whether the command at most prints something; with `>`, it may change a file.
+    var doesNothing: Bool {
+        ["true", ":", "exit", "echo", "printf", "logger"].contains(program)
+            && !words.contains { $0.contains(">") }
+    }
+}
+
+/// Finds the programs behind a line such as `ExecStart=/bin/sh -c 'cd /srv && exec docker run app'`.
+///
+/// It understands the common forms only, and runs nothing. An unknown variable stays as it is.
+struct CommandReader {
+    var directory = "/"
+    var variables: [String: String] = [:]
+
+    /// Returns the text of a file, or `nil`; without the text, a script counts as one program.
+    var readFile: (String) -> String? = { _ in nil }
+
+    private static let shells = ["sh", "bash", "dash", "ash"]
+    private static let keywords = [
+        "exec", "export", "if", "then", "elif", "else", "while", "until", "do", "!", "{",
+    ]
+
+    /// Programs that run another program, which follows their own options.
+    private static let wrappers = [
+        "env", "sudo", "runuser", "nice", "ionice", "nohup", "setsid", "flock", "timeout",
+    ]
+
+    /// The commands that these words run, in order.
+    mutating func commands(in line: [String]) -> [SimpleCommand] {
+        var words = line.flatMap { expanded($0) }.drop { Self.keywords.contains($0) }
+        while let word = words.first, assign(word) { words.removeFirst() }
+        if Self.wrappers.contains(words.first?.lastPathComponent ?? "") {
+            let known = Self.shells + ["docker", "docker-compose"]
+            let start = words.firstIndex { known.contains($0.lastPathComponent) }
+            words = words[(start ?? words.startIndex)...]
+        }
+        guard let first = words.first else { return [] }
+        let arguments = words.dropFirst()
+        if first == "cd" {
+            directory = (arguments.first ?? "").resolved(in: directory)
+            return []
+        }
+        let isShell = Self.shells.contains(first.lastPathComponent)
+        if isShell, let flag = arguments.firstIndex(where: Self.isCommandFlag) {
+            // The script's variables are expanded later, after it has been split into words.
+            let position = line.firstIndex(of: arguments[flag]) ?? line.endIndex
+            return commands(inScript: line.dropFirst(position + 1).first ?? "")
+        }
+        let command = SimpleCommand(words: Array(words), directory: directory, variables: variables)
+        let path = isShell ? arguments.first { !$0.hasPrefix("-") } : first
+        guard let path, path.contains("/"), let script = readFile(path.resolved(in: directory)),
+            isShell || Self.isShellScript(script)
+        else { return [command] }
+        // This reader opens no further script, because a script may call itself.
+        let reader = CommandReader(directory: directory, variables: variables)
+        return [command] + reader.commands(inScript: script)
+    }
+
+    /// Records the variables of a file such as `/etc/default/app`.
+    mutating func readVariables(from path: String) {
+        for words in Self.split(readFile(path) ?? "") { assign(words.joined(separator: " ")) }
+    }
+
+    /// Records `NAME=VALUE`, and returns whether the word has that form.
+    @discardableResult
+    mutating func assign(_ word: String) -> Bool {
+        let name = word.prefix(while: \.isPartOfVariableName)
+        guard !name.isEmpty, word.dropFirst(name.count).first == "=" else { return false }
+        variables[String(name)] = String(word.dropFirst(name.count + 1))
+        return true
+    }
+
+    private func commands(inScript script: String) -> [SimpleCommand] {
+        var reader = self
+        return Self.split(script).flatMap { reader.commands(in: $0) }
+    }
+
+    /// Whether a shell's argument is `-c`, alone or as in `-ec`.
+    private static func isCommandFlag(_ word: String) -> Bool {
+        word.hasPrefix("-") && !word.hasPrefix("--") && word.contains { $0 == "c" }
+    }
+
+    private static func isShellScript(_ text: String) -> Bool {
+        guard text.hasPrefix("#!") else { return false }
+        return text.prefix { !$0.isNewline }.split(separator: " ")
+            .contains { shells.contains(String($0).lastPathComponent) }
+    }
+
+    /// Replaces `$NAME` and `${NAME}`; a word that starts with a variable can become several words.
+    private func expanded(_ word: String) -> [String] {
+        let parts = word.split(separator: "$", omittingEmptySubsequences: false)
+        var text = String(parts[0])
+        // An empty part comes from `$$`, which is how a unit passes `$` to a shell.
+        for part in parts.dropFirst() where !part.isEmpty {
+            let hasBraces = part.hasPrefix("{")
+            let name = part.dropFirst(hasBraces ? 1 : 0).prefix(while: \.isPartOfVariableName)
+            if let value = variables[String(name)], !hasBraces || part.hasPrefix("{\(name)}") {
+                text += value + part.dropFirst(name.count + (hasBraces ? 2 : 0))
+            } else {
+                text += "$" + part
+            }
+        }
+        guard word.hasPrefix("$"), !text.hasPrefix("$") else { return [text] }
+        return text.split(separator: " ").map(String.init)
+    }
+
+    /// Splits a shell script into the words of its commands, without quotes and comments.
+    private static func split(_ script: String) -> [[String]] {
+        var commands: [[String]] = [[]]
+        var word: String?
+        var rest = script[...]
+        func endWord() {
+            if let word { commands[commands.count - 1].append(word) }
+            word = nil
+        }
+        func append(upTo end: Character) {
+            let text = rest.prefix { $0 != end }
+            word = (word ?? "") + text
+            rest = rest.dropFirst(text.count + 1)
+        }
+        while let character = rest.popFirst() {
+            switch character {
+            case "\\":
+                if let next = rest.popFirst(), !next.isNewline {
+                    word = (word ?? "") + String(next)
+                }
+            case "'", "\"", "`": append(upTo: character)
+            case "(" where word?.last == "$": append(upTo: ")")
+            case "#" where word == nil: rest = rest.drop { !$0.isNewline }
+            case " ", "\t": endWord()
+            case "\n", ";", "&", "|", "(", ")":
+                endWord()
+                commands.append([])
+            default: word = (word ?? "") + String(character)
+            }
+        }
+        endWord()
+        return commands
+    }
+}
+
+extension Character {
+    fileprivate var isPartOfVariableName: Bool { isLetter || isNumber || self == "_" }
+}
+
+extension String {
+    fileprivate var lastPathComponent: String { String(split(separator: "/").last ?? "") }
+
+    /// This path, as a process with that working directory sees it.
+    func resolved(in directory: String) -> String {
+        if hasPrefix("/") { return self }
+        return directory.hasSuffix("/") ? directory + self : "\(directory)/\(self)"
+    }
+}

@@ -1,0 +1,67 @@
+/// The files that a call of Docker Compose reads.
+struct ComposeProject {
+    enum RestartPolicy: Equatable {
+        case absent
+        case set(path: String)
+        /// A file is missing, or takes settings from elsewhere.
+        case unknown
+    }
+
+    private let directory: String
+
+    /// The files that the call names; empty if Compose looks for the usual names.
+    private let namedFiles: [String]
+
+    init(_ arguments: DockerArguments, of command: SimpleCommand) {
+        let flagged = arguments.values(of: "-f", "--file")
+        let listed = (command.variables["COMPOSE_FILE"] ?? "").split(separator: ":").map(
+            String.init)
+        namedFiles = (flagged.isEmpty ? listed : flagged).map { $0.resolved(in: command.directory) }
+        let given = arguments.values(of: "--project-directory").last
+        directory = given?.resolved(in: command.directory) ?? command.directory
+    }
+
+    func restartPolicy(readFile: (String) -> String?) -> RestartPolicy {
+        let paths = namedFiles.isEmpty ? usualFiles(readFile: readFile) : namedFiles
+        let policies = paths.map { path in
+            readFile(path).map { Self.restartPolicy(in: $0, path: path) } ?? .unknown
+        }
+        if let found = policies.first(where: { $0 != .absent && $0 != .unknown }) { return found }
+        return policies.isEmpty || policies.contains(.unknown) ? .unknown : .absent
+    }
+
+    /// The files that Compose finds by itself; empty if `.env` chooses others.
+    private func usualFiles(readFile: (String) -> String?) -> [String] {
+        func firstFile(endingIn suffix: String) -> String? {
+            ["compose", "docker-compose"]
+                .flatMap { ["\($0)\(suffix).yaml", "\($0)\(suffix).yml"] }
+                .map { $0.resolved(in: directory) }.first { readFile($0) != nil }
+        }
+        let settings = (readFile(".env".resolved(in: directory)) ?? "").split(separator: "\n")
+        guard !settings.contains(where: { $0.hasPrefix("COMPOSE_FILE=") }),
+            let main = firstFile(endingIn: "")
+        else { return [] }
+        return [main] + [firstFile(endingIn: ".override")].compactMap(\.self)
+    }
+
+    /// Looks for `restart: always` and the like, in YAML or JSON.
+    private static func restartPolicy(in text: String, path: String) -> RestartPolicy {
+        var result = RestartPolicy.absent
+        let entries = text.split(whereSeparator: \.isNewline)
+            .flatMap { line in line.prefix { $0 != "#" }.split { "{,".contains($0) } }
+        for entry in entries {
+            let words = entry.split { " \t:\"'}".contains($0) }.map(String.init)
+            guard entry.contains(where: { $0 == ":" }), let key = words.first else { continue }
+            let value = words.dropFirst().first ?? ""
+            switch key {
+            case "restart" where ["always", "unless-stopped", "on-failure"].contains(value):
+                return .set(path: path)
+            // `restart: true` belongs to `depends_on`, and is no restart policy.
+            case "restart" where ["no", "true", "false"].contains(value): break
+            case "restart", "restart_policy", "extends", "include": result = .unknown
+            default: break
+            }
+        }
+        return result
+    }
+}

@@ -1,0 +1,91 @@
+/// A call of Docker's client that creates, starts or changes containers.
+struct DockerCommand {
+    enum Action: String { case run, create, start, update, up }
+
+    let action: Action
+
+    /// The Compose project; `nil` for a command about single containers.
+    let project: ComposeProject?
+
+    private let arguments: DockerArguments
+
+    /// Returns `nil` for another program, and for a call such as `docker pull`.
+    init?(_ command: SimpleCommand) {
+        guard ["docker", "docker-compose"].contains(command.program) else { return nil }
+        var global = DockerArguments(command.words.dropFirst())
+        let isCompose = command.program == "docker-compose" || global.operands.first == "compose"
+        if ["compose", "container"].contains(global.operands.first) {
+            global = DockerArguments(global.operands.dropFirst())
+        }
+        guard let action = global.operands.first.flatMap(Action.init) else { return nil }
+        self.action = action
+        // `-a` has a value after `run`, but not after `start`.
+        let rest = global.operands.dropFirst().filter {
+            action != .start || !["-a", "-ai", "-ia", "--attach"].contains($0)
+        }
+        arguments = DockerArguments(rest[...])
+        project = isCompose ? ComposeProject(global, of: command) : nil
+        // `/etc/init.d/docker start` starts Docker itself.
+        if !isCompose, arguments.operands.isEmpty, action == .start { return nil }
+    }
+
+    /// The value of `--restart`, if it is given.
+    var restartPolicy: String? { arguments.values(of: "--restart").last }
+
+    /// The names of the containers, as far as the command has them.
+    var containers: [String] {
+        action == .run || action == .create ? arguments.values(of: "--name") : arguments.operands
+    }
+
+    var startsContainer: Bool { action != .create && action != .update }
+
+    /// Whether the container has ended when the command returns, like a migration before a start.
+    var waitsForContainer: Bool {
+        action == .run && arguments.values(of: "-d", "--detach").isEmpty
+    }
+}
+
+/// The options of one of Docker's commands, up to its first operand.
+///
+/// What follows belongs to a subcommand or to the container: `docker run app --restart always`
+/// sets no restart policy.
+struct DockerArguments {
+    private var options: [(name: String, value: String)] = []
+    private(set) var operands: [String] = []
+
+    /// The options that have no value; all others have one.
+    private static let switches: Set = [
+        "-d", "-i", "-t", "-P", "-q", "-D", "--detach", "--interactive", "--tty", "--rm", "--init",
+        "--privileged", "--read-only", "--publish-all", "--quiet", "--no-healthcheck",
+        "--oom-kill-disable", "--sig-proxy", "--disable-content-trust", "--use-api-socket",
+        "--debug", "--tls", "--tlsverify", "--verbose", "--no-ansi", "--compatibility",
+        "--skip-hostname-check", "--all-resources",
+    ]
+
+    init(_ words: ArraySlice<String>) {
+        var rest = words
+        // A variable whose value is unknown usually holds further options.
+        while let word = rest.first, word.hasPrefix("-") || word.hasPrefix("$") {
+            rest.removeFirst()
+            if word.hasPrefix("--") {
+                let name = String(word.prefix { $0 != "=" })
+                let isComplete = name != word || Self.switches.contains(name)
+                let value = isComplete ? String(word.dropFirst(name.count + 1)) : rest.popFirst()
+                options.append((name, value ?? ""))
+            } else if word.hasPrefix("-") {
+                // Short options can share a word, as in `-dp 80:80` and `-dp80:80`.
+                let letters = word.dropFirst().prefix { Self.switches.contains("-\($0)") }
+                for letter in letters { options.append(("-\(letter)", "")) }
+                let tail = word.dropFirst(letters.count + 1)
+                guard let letter = tail.first else { continue }
+                let attached = String(tail.dropFirst().drop { $0 == "=" })
+                options.append(("-\(letter)", attached.isEmpty ? rest.popFirst() ?? "" : attached))
+            }
+        }
+        operands = Array(rest)
+    }
+
+    func values(of names: String...) -> [String] {
+        options.filter { names.contains($0.name) }.map(\.value)
+    }
+}

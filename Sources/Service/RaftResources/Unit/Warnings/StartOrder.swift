@@ -1,0 +1,45 @@
+/// The order in which systemd starts units, according to `After=` and `Before=`.
+struct StartOrder {
+    /// Returns the properties of a unit of any type.
+    let properties: (String) -> BusValue
+
+    /// Whether `After=` and `Before=` connect all these units, directly or through other units.
+    ///
+    /// Not every pair needs an order: two servers may both start after the unit that mounts their
+    /// data.
+    func connects(_ units: [String]) -> Bool {
+        // systemd knows only the settings of loaded units, so the search starts from both ends.
+        let earlier = units.map { reachable(from: $0, by: "After") }
+        let later = units.map { reachable(from: $0, by: "Before") }
+        var connected = Array(units.indices.prefix(1))
+        func isOrdered(_ unit: Int) -> Bool {
+            connected.contains {
+                !earlier[unit].isDisjoint(with: later[$0])
+                    || !later[unit].isDisjoint(with: earlier[$0])
+            }
+        }
+        while let next = units.indices.first(where: { !connected.contains($0) && isOrdered($0) }) {
+            connected.append(next)
+        }
+        return connected.count == units.count
+    }
+
+    /// The unit, and all units that a chain of this setting leads to.
+    private func reachable(from unit: String, by setting: String) -> Set<String> {
+        var found: Set = [unit]
+        var pending = [unit]
+        while let next = pending.popLast() {
+            for other in properties(next)[setting].list.map(\.text)
+            where !Self.bootTargets.contains(other) && found.insert(other).inserted {
+                pending.append(other)
+            }
+        }
+        return found
+    }
+
+    /// These targets stay active after a boot, so they make no unit wait at a failover.
+    private static let bootTargets = [
+        "sysinit", "basic", "local-fs-pre", "local-fs", "remote-fs-pre", "remote-fs", "network-pre",
+        "network", "network-online", "nss-lookup", "multi-user", "graphical", "shutdown",
+    ].map { "\($0).target" }
+}

@@ -1,0 +1,91 @@
+internal import RaftCommandLine
+
+/// The Docker containers that a unit starts, which run outside the unit's control group.
+struct UnitContainers {
+    private let unit: UnitRules
+    private let readFile: (String) -> String?
+    private var commands: [DockerCommand] = []
+
+    /// The first command that starts a container which keeps running.
+    private(set) var start: DockerCommand?
+
+    init(of unit: UnitRules, readFile: @escaping (String) -> String?) {
+        self.unit = unit
+        self.readFile = readFile
+        var reader = CommandReader(readFile: readFile)
+        // systemd puts `!` before a directory that may be missing.
+        reader.directory = String(unit["WorkingDirectory"].text.drop { $0 == "!" }).resolved(
+            in: "/")
+        for variable in unit["Environment"].list { reader.assign(variable.text) }
+        for file in unit["EnvironmentFiles"].list { reader.readVariables(from: file[0].text) }
+        for key in ["ExecStartPre", "ExecStart", "ExecStartPost"] {
+            let found = unit.commands(key).flatMap { reader.commands(in: $0) }
+                .compactMap { DockerCommand($0) }
+            commands += found
+            let lasting = found.first {
+                $0.startsContainer && (key == "ExecStart" || !$0.waitsForContainer)
+            }
+            start = start ?? lasting
+        }
+    }
+
+    /// Warns if Docker would start a container by itself when a former leader boots.
+    var restartPolicyWarning: String? {
+        let risk = "Docker can start a second copy when a former leader boots"
+        let repair = "docker update --restart no"
+        for command in commands {
+            let names = Self.names(in: command)
+            if let project = command.project {
+                // `docker compose run` ignores the file's policy.
+                guard command.action != .run else { continue }
+                let remedy = "from the file, and from existing containers with \(repair) NAME"
+                switch project.restartPolicy(readFile: readFile) {
+                case .absent: continue
+                case .set(let path):
+                    return "\(path) gives the containers of \(unit.name) a restart policy, so "
+                        + "\(risk). On every machine, remove \"restart:\" \(remedy)"
+                case .unknown:
+                    return "if the Compose file of \(unit.name) sets a restart policy, \(risk). "
+                        + "On every machine, remove any \"restart:\" or \"restart_policy:\" \(remedy)"
+                }
+            }
+            if let policy = command.restartPolicy, !["no", ""].contains(policy) {
+                return "\(unit.name) gives its container the restart policy \(policy), so \(risk). "
+                    + "On every machine, remove --restart from that command, and from an existing "
+                    + "container with \(repair) \(names)"
+            }
+            if command.action == .start, !command.containers.allSatisfy(choosesPolicy) {
+                return "\(unit.name) starts an existing container. If that has a restart policy, "
+                    + "\(risk). To remove the policy, run on every machine: \(repair) \(names)"
+            }
+        }
+        return nil
+    }
+
+    /// Warns if killing Docker's client would leave the container running.
+    var missingStopWarning: String? {
+        guard let start, unit.commands("ExecStop").isEmpty else { return nil }
+        let remedy =
+            if start.project != nil {
+                "Add an ExecStop= that runs docker compose down for the same project"
+            } else if start.containers.isEmpty {
+                "Give the container a --name, and add an ExecStop= that runs docker stop NAME"
+            } else {
+                "Add an ExecStop= that runs docker stop \(Self.names(in: start))"
+            }
+        return "\(unit.name) has no ExecStop=, so nothing stops its container after a crash of "
+            + "raftd. \(remedy)"
+    }
+
+    /// Whether the unit itself creates this container, or sets its restart policy.
+    private func choosesPolicy(of container: String) -> Bool {
+        commands.contains {
+            $0.containers.contains(container) && ($0.action == .create || $0.restartPolicy != nil)
+        }
+    }
+
+    private static func names(in command: DockerCommand) -> String {
+        command.containers.isEmpty
+            ? "NAME" : command.containers.map(\.inShell).joined(separator: " ")
+    }
+}

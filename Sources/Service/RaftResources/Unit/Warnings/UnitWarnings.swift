@@ -1,0 +1,160 @@
+internal import Raft
+internal import RaftCommandLine
+internal import RaftPOSIX
+
+/// What `raftd --check` says about the units of a service; `init`, `join` and `update` repeat it.
+package struct UnitWarnings {
+    let units: [UnitRules]
+    let options: ServiceOptions
+
+    /// Returns the properties of a unit of any type; an empty list if systemd does not answer.
+    let properties: (String) -> BusValue
+
+    /// Returns the text of a file, or `nil` if it cannot be read.
+    let readFile: (String) -> String?
+
+    /// The warnings, each with its remedy and without a final period.
+    package var all: [String] {
+        let refusals = units.compactMap { $0.reasonToRefuse(among: units.map(\.name)) }
+        guard refusals.isEmpty else { return refusals }
+        let working = units.filter { !$0.doesNothing }
+        let general = [
+            companionWarning, orderWarning(about: working), healthCheckWarning(about: working),
+        ]
+        return (units.flatMap(warnings) + general).compactMap(\.self)
+    }
+
+    private func warnings(about unit: UnitRules) -> [String?] {
+        let containers = UnitContainers(of: unit, readFile: readFile)
+        // A clean-up such as `docker rm -f app` stops the container too.
+        let hasCleanup = options.cleanup?.split { !$0.isLetter }.contains { $0 == "docker" } == true
+        return [
+            containers.restartPolicyWarning, hasCleanup ? nil : containers.missingStopWarning,
+            outsideWorkWarning(about: unit, hasContainer: containers.start != nil),
+            helperWarning(about: unit), mountWarning(about: unit), timeoutWarning(about: unit),
+        ]
+    }
+
+    // MARK: Work that raftd cannot kill
+
+    private func outsideWorkWarning(about unit: UnitRules, hasContainer: Bool) -> String? {
+        guard unit.remainsAfterExit, !unit.doesNothing, !unit.commands("ExecStop").isEmpty else {
+            return nil
+        }
+        let isNFS = unit.programs("ExecStart").contains { $0.program == "rpc.nfsd" }
+        let work = isNFS ? "kernel threads" : hasContainer ? "a container" : nil
+        let subject =
+            work.map { "\(unit.name) starts \($0) outside its control group. That work" }
+            ?? "if \(unit.name) starts work outside its control group, that work"
+        return "\(subject) outlives a lease until ExecStop= has ended it, so keep the stop short"
+    }
+
+    /// Names the services that a unit pulls in, if some of them are made for it.
+    ///
+    /// A plain dependency, such as `docker.service`, is meant to run on every machine.
+    private func helperWarning(about unit: UnitRules) -> String? {
+        let pulledIn = unit.dependencies().filter { !isInService($0) }
+        guard pulledIn.contains(where: unit.dependents.contains) else { return nil }
+        let helpers = pulledIn.filter(canBeAdded)
+        guard !helpers.isEmpty else { return nil }
+        return "\(unit.name) also starts \(helpers.listed(with: "and")), which can run without "
+            + "the lease. If such a helper must never run on two machines, add it with --unit"
+    }
+
+    private func mountWarning(about unit: UnitRules) -> String? {
+        // systemd adds these by itself, as for `PrivateTmp=` and `StateDirectory=`.
+        let usual = ["-", "run", "tmp", "usr", "var", "var-tmp", "var-log"].map { "\($0).mount" }
+        let kernelPrefixes = ["proc-", "sys-", "dev-", "var-lib-nfs-rpc_pipefs."]
+        let mounts = unit.dependencies(ofType: "mount").filter { mount in
+            !usual.contains(mount) && !kernelPrefixes.contains { mount.hasPrefix($0) }
+        }
+        guard !mounts.isEmpty else { return nil }
+        return "\(unit.name) asks for \(mounts.listed(with: "and")), which can stay mounted "
+            + "without the lease. A shared disk is not protected, so use a local disk, or a file "
+            + "system that several machines may mount at once"
+    }
+
+    // MARK: Units that belong together
+
+    /// Names the services that stop with a unit, and that nothing starts on the next leader.
+    private var companionWarning: String? {
+        let pulledIn = units.flatMap { $0.dependencies() }
+        let companions = Set(units.flatMap(\.dependents)).sorted()
+            .filter { !isInService($0) && !pulledIn.contains($0) && canBeAdded($0) }
+        guard !companions.isEmpty else { return nil }
+        let causes = units.filter { $0.dependents.contains(where: companions.contains) }
+        let isOne = companions.count == 1
+        return "\(companions.listed(with: "and")) \(isOne ? "stops" : "stop") with "
+            + "\(causes.map(\.name.description).listed(with: "or")), but the next leader does not "
+            + "start \(isOne ? "it" : "them"). To change that, give raftctl update the flags "
+            + UnitRules.flags(for: units.map(\.name.description) + companions)
+    }
+
+    private func orderWarning(about units: [UnitRules]) -> String? {
+        let names = units.map(\.name.description)
+        guard names.count > 1, !StartOrder(properties: properties).connects(names) else {
+            return nil
+        }
+        return "no After= puts \(names.listed(with: "and")) in order, so a server could start "
+            + "before its data is mounted. If one unit needs another, add After= to it with "
+            + "systemctl edit, on every machine"
+    }
+
+    private func isInService(_ unit: String) -> Bool {
+        units.contains { $0.name.description == unit }
+    }
+
+    /// Whether `--unit` would accept this service, and it would then stay active.
+    ///
+    /// A unit whose condition fails would end the whole service, as `rpc-svcgssd` does without
+    /// Kerberos.
+    private func canBeAdded(_ unit: String) -> Bool {
+        guard let name = UnitName(unit) else { return false }
+        let rules = UnitRules(name, properties(unit))
+        return rules["LoadState"].text == "loaded"
+            && rules.reasonToRefuse(among: units.map(\.name)) == nil
+            && (rules["Conditions"].list.isEmpty || rules["ActiveState"].text == "active")
+    }
+
+    // MARK: Failures that nobody would notice
+
+    private func timeoutWarning(about unit: UnitRules) -> String? {
+        guard unit["TimeoutStartUSec"].number == .max else { return nil }
+        let waitsForMain = !["simple", "exec", "idle"].contains(unit["Type"].text)
+        let keys = ["ExecStartPre", "ExecStartPost"] + (waitsForMain ? ["ExecStart"] : [])
+        // PostgreSQL's unit has no limit because these programs have their own, of 60 s.
+        let canHang = keys.flatMap(unit.programs).contains {
+            !$0.doesNothing && !["pg_ctl", "pg_ctlcluster"].contains($0.program)
+        }
+        guard canHang else { return nil }
+        return "\(unit.name) has no time limit for its start, so a start that hangs never fails "
+            + "over. Set TimeoutStartSec= with systemctl edit \(unit.name.description.inShell), "
+            + "on every machine"
+    }
+
+    private func healthCheckWarning(about units: [UnitRules]) -> String? {
+        let names = units.filter(\.remainsAfterExit).map(\.name.description)
+        guard options.check == nil, !names.isEmpty else { return nil }
+        return "systemd calls \(names.listed(with: "and")) active even without a process, so "
+            + "raftd can miss a failure. Add a --check-command that tests the service"
+    }
+}
+
+extension UnitWarnings {
+    /// Examines units with the help of this machine's systemd and files.
+    package init(units: [InstalledUnit], options: ServiceOptions) {
+        self.init(
+            units: units.map(\.rules), options: options, properties: Self.askSystemd,
+            readFile: { path in
+                (try? WholeFile.read(path, atMost: 1 << 18)).map {
+                    String(decoding: $0, as: UTF8.self)
+                }
+            })
+    }
+
+    private static func askSystemd(about unit: String) -> BusValue {
+        let call = BusCall.properties(ofAnyUnit: unit)
+        let replies = try? SystemdConnection().ask([call], until: .now + .seconds(5))
+        return replies?.first?.body[0] ?? .list([])
+    }
+}

@@ -1,0 +1,203 @@
+import RaftCommandLine
+import Testing
+
+@testable import RaftResources
+
+struct UnitWarningsTests {
+    /// A machine, and a part of each warning that it should cause.
+    struct Case: Sendable, CustomTestStringConvertible {
+        /// The settings of each unit, separated by ` | `; a name without a suffix is a service.
+        let units: [String: String]
+        var flags = "--unit app"
+        var files: [String: String] = [:]
+        let expected: [String]
+
+        var testDescription: String { "\(flags): \(units["app"] ?? "")" }
+    }
+
+    private static let oneshot = "Type=oneshot | RemainAfterExit=1"
+    private static let unlimited = "TimeoutStartUSec=\(UInt64.max)"
+
+    /// A unit with this `ExecStart=`, and an `ExecStop=`.
+    private static func docker(
+        _ start: String, files: [String: String] = [:], _ expected: String...
+    ) -> Case {
+        Case(
+            units: [
+                "app": "ExecStop=docker stop app | WorkingDirectory=!/srv | ExecStart=\(start)"
+            ],
+            files: files, expected: expected)
+    }
+
+    private static func unit(_ settings: String, flags: String = "", _ expected: String...) -> Case
+    {
+        Case(units: ["app": settings], flags: "--unit app \(flags)", expected: expected)
+    }
+
+    private static let always = "the restart policy always"
+    private static let restartPolicies: [Case] = [
+        docker("/usr/bin/docker run --restart always --name web app", "--restart no web"),
+        docker("docker -H unix:///d container create --restart=always app", always),
+        docker("docker run -dp 80:80 -v/a:/b --init $MORE --restart always app", always),
+        docker("docker run --restart on-failure:3 app", "the restart policy on-failure:3"),
+        docker(
+            "sh -ec 'docker rm app; exec docker run -u $(id -u) --restart \"always\" a'", always),
+        docker("env A=1 docker run --restart always app", always),
+        docker("docker run $OPTIONS app | Environment=OPTIONS=--restart=always", always),
+        docker(
+            "docker run --restart=${POLICY} app | EnvironmentFiles=/etc/app",
+            files: ["/etc/app": "# Docker\nPOLICY=\"always\"\n"], always),
+        docker(
+            "/srv/start",
+            files: ["/srv/start": "#!/bin/sh\n# It's new\ndocker run \\\n --restart always app"],
+            always),
+        docker("/srv/start", files: ["/srv/start": "#!/bin/sh\n/srv/start"]),
+        docker("docker run --restart no app"),
+        docker("docker run --restart=no app"),
+        docker("docker run --rm app server --restart always"),
+        docker("podman run --restart always app"),
+        docker("sh -c 'echo docker run --restart always app'"),
+        docker("docker start -a web", "run on every machine: docker update --restart no web"),
+        docker("docker start -a web | ExecStartPre=docker create --name web app"),
+        docker("docker start -a web | ExecStartPre=docker update --restart no web"),
+    ]
+
+    private static let composeFiles: [Case] = [
+        docker(
+            "docker compose up", files: ["/srv/compose.yaml": "a:\n  restart: unless-stopped"],
+            "/srv/compose.yaml gives the containers of app.service a restart policy"),
+        docker(
+            "docker-compose -p x -f a.yml --file=/b.yml up -d",
+            files: ["/srv/a.yml": "", "/b.yml": #"{"a": {"image": "a", "restart": "always"}}"#],
+            "/b.yml gives"),
+        docker(
+            "sh -c 'cd /opt && docker-compose up'",
+            files: ["/opt/docker-compose.yml": "", "/opt/compose.override.yml": "restart: always"],
+            "/opt/compose.override.yml gives"),
+        docker(
+            "docker compose up", files: ["/srv/compose.yml": "restart: 'no'\n# restart: always"]),
+        docker("docker compose up", files: ["/srv/compose.yml": "db:\n  restart: true"]),
+        docker("docker compose up", "if the Compose file of app.service sets a restart policy"),
+        docker("docker compose up", files: ["/srv/compose.yml": "restart: ${R}"], "if the Compose"),
+        docker("docker compose up", files: ["/srv/compose.yml": "include:"], "if the Compose"),
+    ]
+
+    private static let singleUnits: [Case] = [
+        unit("Type=forking | ExecStart=nginx | ExecStop=stop | Requires=-.mount tmp.mount"),
+        unit("ExecStart=server | Requires=srv-data.mount", "asks for srv-data.mount"),
+        unit("ExecStart=docker run --name web app", "ExecStop= that runs docker stop web"),
+        unit("ExecStart=docker run app", "Give the container a --name"),
+        unit("ExecStart=docker compose up", "restart policy", "runs docker compose down"),
+        unit("ExecStart=docker run app", flags: "--cleanup /srv/docker-rm"),
+        unit("ExecStartPre=docker run --rm migrate | ExecStart=server"),
+        unit(
+            "Type=forking | RemainAfterExit=1 | ExecStart=/etc/init.d/app start | ExecStop=stop",
+            "if app.service starts work outside its control group", "--check-command"),
+        unit("\(oneshot) | ExecStart=start", flags: "--check-command true"),
+        unit("\(oneshot) | \(unlimited) | ExecStart=start", "TimeoutStartSec=", "--check-command"),
+        unit("Type=notify | \(unlimited) | ExecStart=server", "TimeoutStartSec="),
+        unit("\(unlimited) | ExecStartPre=migrate | ExecStart=server", "TimeoutStartSec="),
+        unit("\(unlimited) | ExecStart=server | ExecStartPost=wait", "TimeoutStartSec="),
+        unit("\(unlimited) | ExecStart=server"),
+        unit("Type=forking | \(unlimited) | ExecStart=/usr/bin/pg_ctlcluster 15-main start"),
+    ]
+
+    private static let parts = "Wants=work.service | ConsistsOf=work.service"
+    private static let relatedUnits: [Case] = [
+        Case(
+            units: [
+                "app":
+                    "\(oneshot) | ExecStart=/usr/sbin/rpc.nfsd | ExecStop=/usr/sbin/rpc.nfsd 0 | "
+                    + "Requires=proc-fs-nfsd.mount mountd.service | BoundBy=mountd.service | "
+                    + "Wants=statd.service gssd.service | ConsistsOf=gssd.service",
+                "mountd": "", "statd": "", "gssd": "Conditions=/etc/krb5.keytab",
+            ],
+            expected: [
+                "starts kernel threads outside its control group",
+                "also starts mountd.service and statd.service,", "--check-command",
+            ]),
+        unit("\(oneshot) | ExecStart=/bin/true | \(parts)", "write --unit work.service instead"),
+        unit("\(oneshot) | ExecStart=sh -c 'echo up' | \(parts)", "only pulls in"),
+        unit("\(oneshot) | ExecStartPre=mkdir /a | ExecStart=true | \(parts)", "only pulls in"),
+        unit("\(oneshot) | ExecStart=sh -c 'echo 1 >/proc/a' | \(parts)", "--check-command"),
+        Case(
+            units: [
+                "app": "\(oneshot) | \(unlimited) | ExecStart=true | \(parts)",
+                "work": "ExecStart=a",
+            ], flags: "--unit app --unit work", expected: []),
+        Case(
+            units: [
+                "app": "ExecStart=a | RequiredBy=b.service backup.service | BoundBy=c.service",
+                "b": "", "c": "", "backup": "Type=oneshot",
+            ], expected: ["the flags --unit app.service --unit b.service --unit c.service"]),
+    ]
+
+    /// The units `a`, `b` and `c`, of which `b` starts after `a`.
+    private static func order(c: String, others: [String: String] = [:], warns: Bool) -> Case {
+        let units = [
+            "a": "ExecStart=a", "b": "ExecStart=b | After=a.service", "c": "ExecStart=c | \(c)",
+        ]
+        return Case(
+            units: units.merging(others) { $1 }, flags: "--unit c --unit b --unit a",
+            expected: warns ? ["no After="] : [])
+    }
+
+    private static let orders: [Case] = [
+        order(c: "After=network.target", warns: true),
+        order(c: "After=a.service", warns: false),
+        order(c: "Before=b.service", warns: false),
+        order(c: "After=srv.mount", others: ["srv.mount": "After=b.service"], warns: false),
+        order(c: "After=basic.target", others: ["basic.target": "After=a.service"], warns: true),
+    ]
+
+    @Test(
+        "a unit gets the warnings that apply to it, and no others",
+        arguments: [restartPolicies, composeFiles, singleUnits, relatedUnits, orders].flatMap { $0 }
+    )
+    func warnings(_ machine: Case) throws {
+        func properties(_ unit: String) -> BusValue {
+            let settings = machine.units[unit] ?? UnitName(unit).flatMap { machine.units[$0.stem] }
+            return settings.map(Self.properties) ?? .list([])
+        }
+        let options = try Self.options(machine.flags)
+        let warnings = UnitWarnings(
+            units: options.units.map { UnitRules($0, properties($0.description)) },
+            options: options, properties: properties, readFile: { machine.files[$0] }
+        ).all
+        try #require(warnings.count == machine.expected.count, "\(warnings)")
+        for (warning, part) in zip(warnings, machine.expected) { #expect(warning.contains(part)) }
+    }
+
+    private static func options(_ flags: String) throws -> ServiceOptions {
+        let syntax = ProgramSyntax(
+            "raftd", "", explanation: "", flags: ServiceOptions.flags, sections: [], examples: [])
+        guard case .run(let arguments) = try syntax.parse(words(flags)) else {
+            throw UsageError("these flags start no service")
+        }
+        return try ServiceOptions(arguments)
+    }
+
+    /// The settings as systemd reports them; the first of two equal keys counts.
+    private static func properties(_ settings: String) -> BusValue {
+        let all = settings.split(separator: " | ") + ["Type=simple", "LoadState=loaded"]
+        return .list(
+            all.map { setting in
+                let key = String(setting.prefix { $0 != "=" })
+                return .list([.text(key), value(of: key, String(setting.dropFirst(key.count + 1)))])
+            })
+    }
+
+    private static func value(of key: String, _ text: String) -> BusValue {
+        let list = BusValue.list(words(text).map(BusValue.text))
+        if let number = UInt64(text) { return .number(number) }
+        if ["Type", "LoadState", "WorkingDirectory"].contains(key) { return .text(text) }
+        if key.hasPrefix("Exec") { return .list([.list([list[0], list])]) }
+        return key == "EnvironmentFiles" ? .list([list]) : list
+    }
+
+    /// Splits at spaces; the last word may be in single quotes.
+    private static func words(_ text: String) -> [String] {
+        let parts = text.split(separator: "'")
+        return ((parts.first ?? "").split(separator: " ") + parts.dropFirst()).map(String.init)
+    }
+}
