@@ -18,6 +18,35 @@ groups:
         labels: { severity: page }
         annotations:
           summary: Cluster {{ or $labels.exported_cluster $labels.cluster }} has had no leader for 30 s.
+      # Pages for every outage that lasts, such as a forgotten pause or a start that never ends. One alert covers all
+      # causes, so that the five minutes keep running when the cause or the leader changes. Its parts are:
+      #  1. An outage in the verdict.
+      #  2. A missing leader in the verdict, unless another server sees no outage: the first one may be cut off.
+      #  3. An outage that a peer knows by itself. This part and the next two also work with metrics --here.
+      #  4. A leader, but no peer that runs the service. The leader may lack the command.
+      #  5. Two leaders in the same term.
+      - alert: RaftOutage
+        expr: >
+          group by (cluster, exported_cluster) (
+            raft_finding{severity="outage", code!~"noMajority|noLeader|nothingToJoin"}
+            or (
+              raft_finding{severity="outage"} unless on (cluster, exported_cluster)
+                (raft_healthy unless ignoring (code, severity) raft_finding{severity="outage"})
+            )
+            or raft_peer_outage
+            or (
+              max by (cluster, exported_cluster) (raft_command_state{state="running"}) == 0
+                and max by (cluster, exported_cluster) (max_over_time(raft_role{role="leader"}[2m])) == 1
+            )
+            or count by (cluster, exported_cluster, term) (
+              count_values by (cluster, exported_cluster, peer)
+                ("term", raft_term and ignoring (role) raft_role{role="leader"} == 1)
+            ) > 1
+          )
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: The service of cluster {{ or $labels.exported_cluster $labels.cluster }} has been down, or at risk of running twice, for 5 min; run raftctl check.
       - alert: RaftUnhealthy
         expr: min by (cluster, exported_cluster) (raft_healthy) == 0
         for: 5m
@@ -43,10 +72,15 @@ groups:
         labels: { severity: page }
         annotations:
           summary: There is a leader without a lease, so no service runs.
+      # A follower keeps the state of its last failure, which is no outage once another peer has taken over.
       - alert: RaftCommandDown
         expr: >
           max by (cluster, exported_cluster, peer, state)
             (raft_command_state{state=~"cannot-start|backing-off|failing-check"}) == 1
+            unless on (cluster, exported_cluster) (
+              raft_command_state{state=~"idle|starting|running|stopping"} == 1
+                and on (cluster, exported_cluster, peer) raft_role{role="leader"} == 1
+            )
         for: 1m
         labels: { severity: page }
         annotations:

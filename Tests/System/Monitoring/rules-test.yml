@@ -239,3 +239,82 @@ tests:
         exp_alerts:
           - { exp_labels: {severity: ticket, instance: b, file: /x/raft.prom}, exp_annotations: {summary: The metrics file of b is old or empty.} }
           - { exp_labels: {severity: ticket, instance: c, file: /x/raft.prom}, exp_annotations: {summary: The metrics file of c is old or empty.} }
+  - name: every lasting outage pages, with the verdict and with metrics --here
+    interval: 1m
+    input_series:
+      # The cause changes after three minutes.
+      - { series: 'raft_finding{cluster="causes",code="serviceNotRunning",severity="outage"}', values: 1x2 stale }
+      - { series: 'raft_finding{cluster="causes",code="gateLost",severity="outage"}', values: _x3 1x7 }
+      # Both servers miss a leader.
+      - { series: 'raft_finding{cluster="majority",code="noMajority",severity="outage",instance="m1"}', values: 1x10 }
+      - { series: 'raft_healthy{cluster="majority",instance="m1"}', values: 0x10 }
+      - { series: 'raft_finding{cluster="majority",code="noMajority",severity="outage",instance="m2"}', values: 1x10 }
+      - { series: 'raft_healthy{cluster="majority",instance="m2"}', values: 0x10 }
+      # Only a follower knows of this outage.
+      - { series: 'raft_peer_outage{cluster="stray",peer="2",code="strayAddress"}', values: 1x10 }
+      # A forgotten pause, or a start or stop that never ends.
+      - { series: 'raft_role{cluster="paused",peer="1",role="leader"}', values: 1x10 }
+      - { series: 'raft_command_state{cluster="paused",peer="1",state="running"}', values: 0x10 }
+      # The start fails on one machine after the other, with a moment without a leader.
+      - { series: 'raft_role{cluster="moving",peer="1",role="leader"}', values: 1x2 0x7 }
+      - { series: 'raft_role{cluster="moving",peer="2",role="leader"}', values: 0x3 1x6 }
+      - { series: 'raft_command_state{cluster="moving",peer="1",state="running"}', values: 0x10 }
+      - { series: 'raft_command_state{cluster="moving",peer="2",state="running"}', values: 0x10 }
+      # The leader lacks the command.
+      - { series: 'raft_role{cluster="commandless",peer="1",role="leader"}', values: 1x10 }
+      - { series: 'raft_command_state{cluster="commandless",peer="2",state="running"}', values: 0x10 }
+      # Two peers lead the same term.
+      - { series: 'raft_role{cluster="doubled",peer="1",role="leader"}', values: 1x10 }
+      - { series: 'raft_term{cluster="doubled",peer="1"}', values: 4x10 }
+      - { series: 'raft_role{cluster="doubled",peer="2",role="leader"}', values: 1x10 }
+      - { series: 'raft_term{cluster="doubled",peer="2"}', values: 4x10 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: RaftOutage, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: RaftOutage
+        exp_alerts:
+          - { exp_labels: {severity: page, cluster: causes}, exp_annotations: {summary: "The service of cluster causes has been down, or at risk of running twice, for 5 min; run raftctl check."} }
+          - { exp_labels: {severity: page, cluster: majority}, exp_annotations: {summary: "The service of cluster majority has been down, or at risk of running twice, for 5 min; run raftctl check."} }
+          - { exp_labels: {severity: page, cluster: stray}, exp_annotations: {summary: "The service of cluster stray has been down, or at risk of running twice, for 5 min; run raftctl check."} }
+          - { exp_labels: {severity: page, cluster: paused}, exp_annotations: {summary: "The service of cluster paused has been down, or at risk of running twice, for 5 min; run raftctl check."} }
+          - { exp_labels: {severity: page, cluster: moving}, exp_annotations: {summary: "The service of cluster moving has been down, or at risk of running twice, for 5 min; run raftctl check."} }
+          - { exp_labels: {severity: page, cluster: commandless}, exp_annotations: {summary: "The service of cluster commandless has been down, or at risk of running twice, for 5 min; run raftctl check."} }
+          - { exp_labels: {severity: page, cluster: doubled}, exp_annotations: {summary: "The service of cluster doubled has been down, or at risk of running twice, for 5 min; run raftctl check."} }
+  - name: a cluster whose service works, or is down only briefly, pages nobody
+    interval: 1m
+    input_series:
+      # Two servers report the leader of a cluster without a service.
+      - { series: 'raft_role{cluster="bare",peer="1",role="leader",instance="m1"}', values: 1x20 }
+      - { series: 'raft_term{cluster="bare",peer="1",instance="m1"}', values: 4x20 }
+      - { series: 'raft_role{cluster="bare",peer="1",role="leader",instance="m2"}', values: 1x20 }
+      - { series: 'raft_term{cluster="bare",peer="1",instance="m2"}', values: 4x20 }
+      - { series: 'raft_peer_reachable{cluster="bare",peer="1"}', values: 1x20 }
+      # Peer 2 is a spare, and peer 3 is a witness without the command.
+      - { series: 'raft_role{cluster="witness",peer="1",role="leader"}', values: 1x20 }
+      - { series: 'raft_role{cluster="witness",peer="3",role="leader"}', values: 0x20 }
+      - { series: 'raft_command_state{cluster="witness",peer="1",state="running"}', values: 1x20 }
+      - { series: 'raft_command_state{cluster="witness",peer="2",state="running"}', values: 0x20 }
+      # A pause of four minutes, while a follower remembers an old failure.
+      - { series: 'raft_role{cluster="pause",peer="1",role="leader"}', values: 1x20 }
+      - { series: 'raft_command_state{cluster="pause",peer="1",state="running"}', values: 1 0x3 1x15 }
+      - { series: 'raft_command_state{cluster="pause",peer="1",state="idle"}', values: 0 1x3 0x15 }
+      - { series: 'raft_command_state{cluster="pause",peer="2",state="backing-off"}', values: 1x20 }
+      - { series: 'raft_finding{cluster="pause",code="serviceNotRunning",severity="outage"}', values: _ 1x3 stale }
+      - { series: 'raft_finding{cluster="pause",code="paused",severity="warning"}', values: 1x20 }
+      # The service fails on peer 1, and moves to peer 2.
+      - { series: 'raft_role{cluster="failover",peer="1",role="leader"}', values: 1 0x19 }
+      - { series: 'raft_role{cluster="failover",peer="2",role="leader"}', values: 0 1x19 }
+      - { series: 'raft_command_state{cluster="failover",peer="1",state="backing-off"}', values: 0 1x19 }
+      - { series: 'raft_command_state{cluster="failover",peer="2",state="running"}', values: 0 0 1x18 }
+      # The server on m3 is cut off, and the other one sees only a missing peer.
+      - { series: 'raft_finding{cluster="cut",code="noMajority",severity="outage",instance="m3"}', values: 1x20 }
+      - { series: 'raft_healthy{cluster="cut",instance="m3"}', values: 0x20 }
+      - { series: 'raft_finding{cluster="cut",code="unreachable",severity="fault",instance="m1"}', values: 1x20 }
+      - { series: 'raft_healthy{cluster="cut",instance="m1"}', values: 0x20 }
+      # The metrics file of the former leader is no longer replaced.
+      - { series: 'raft_role{cluster="stale",peer="1",role="leader"}', values: 1x20 }
+      - { series: 'raft_term{cluster="stale",peer="1"}', values: 4x20 }
+      - { series: 'raft_role{cluster="stale",peer="2",role="leader"}', values: 1x20 }
+      - { series: 'raft_term{cluster="stale",peer="2"}', values: 5x20 }
+    promql_expr_test:
+      - { eval_time: 20m, expr: 'count_over_time(ALERTS{severity="page", alertstate="firing"}[20m])', exp_samples: [] }
