@@ -57,13 +57,17 @@ extension ClusterView {
     /// Counts the paths as cut that have been tried in vain for several round trips.
     ///
     /// With a long election timeout, a peer would come to that result only after the deadline.
+    ///
+    /// A path to or from the leader needs no trial, because the heartbeats have already failed on it.
+    /// It counts as cut even if a slow peer has left no time for several round trips.
     package mutating func giveUpPaths(of query: PeerQuery, since start: Instant) {
         let span = .milliseconds(200) + (query.targets.compactMap(\.roundTrip).max() ?? .zero) * 3
         for (index, target) in query.targets.enumerated() {
-            guard var report = peers[index].report, let last = target.replies.last,
-                last.asked >= start + span, !report.untried.isEmpty
-            else { continue }
-            (report.unheard, report.untried) = ((report.unheard + report.untried).sorted(), [])
+            guard var report = peers[index].report, let last = target.replies.last else { continue }
+            let wasTried = last.asked >= start + span
+            let cut = report.untried.filter { wasTried || report.isLeader || $0 == report.leader }
+            report.unheard = (report.unheard + cut).sorted()
+            report.untried.removeAll(where: cut.contains)
             peers[index].status = .answered(report)
         }
     }

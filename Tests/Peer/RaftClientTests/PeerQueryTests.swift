@@ -96,6 +96,25 @@ struct PeerQueryTests {
         #expect(query.targets.map(\.unreachable) == [nil, silence])
     }
 
+    @Test("if time runs out, a silent path of the leader is cut, and one of followers is untried")
+    func pathsAtDeadline() throws {
+        var query = query(of: 3, .paths, .quick)
+        _ = query.requests(at: instant(0))
+        let silent: [[UInt64]] = [[3], [3], [1, 2]]
+        for (index, ids) in silent.enumerated() {
+            let id = NodeID(UInt64(index + 1))
+            var answer = report(id, index == 0 ? .leader : .follower, 4, leader: NodeID(1))
+            answer.untried = ids.map { NodeID($0) }
+            query.handle(
+                .reply(.state(answer), from: index, sequence: 100 + UInt64(index)),
+                at: instant(index == 2 ? 400 : 1))
+        }
+        var view = query.view(of: try cluster(of: 3), at: instant(500))
+        view.giveUpPaths(of: query, since: instant(0))
+        #expect(view.reports.map(\.unheard) == [[NodeID(3)], [], [NodeID(1)]])
+        #expect(view.reports.map(\.untried) == [[], [NodeID(3)], [NodeID(2)]])
+    }
+
     @Test("only the answer that is awaited counts, and it counts once")
     func strangers() {
         var query = query(of: 1)
