@@ -124,6 +124,16 @@ package final class ClusterClient {
         return query.targets
     }
 
+    /// Asks only the peers at these indices for their states; the others count as silent.
+    package func view(
+        ofPeersAt indices: [Int], until deadline: Instant
+    ) throws(SystemError) -> ClusterView {
+        var query = query(.state)
+        query.limit(to: indices)
+        if !indices.isEmpty { try run(&query, until: deadline) }
+        return query.view(of: configuration, at: .now)
+    }
+
     /// Asks each peer for its state, once; returns before the deadline if the replies are enough.
     ///
     /// A client that relies on the lease asks ``Query/lease``.

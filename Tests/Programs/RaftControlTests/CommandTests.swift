@@ -114,6 +114,12 @@ struct CommandTests {
             #expect(metrics.text.contains(#"raft_peer_reachable{cluster="demo",peer="2"} 1"#))
             #expect(metrics.text.contains(#"raft_peer_reachable{cluster="demo",peer="3"} 0"#))
             #expect(metrics.text.contains(#"raft_term{peer="2"} 4"#))
+            #expect(metrics.text.contains(#"code="unreachable",severity="fault""#))
+            #expect(!metrics.text.contains(#"severity="outage""#))
+
+            peers.change { $0.command = CommandReport(state: .starting, since: .zero) }
+            let outage = #"raft_peer_outage{cluster="demo",peer="1",code="serviceNotRunning"} 1"#
+            #expect(peers.run("metrics --here 1").text.contains(outage))
         }
     }
 

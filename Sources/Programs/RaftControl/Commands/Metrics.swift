@@ -41,13 +41,21 @@ extension Command {
         let targets = try client.replies(
             to: .metrics(after: 0), ofPeersAt: asked, until: context.deadline)
         let configuration = client.configuration
-        // A silent peer decides the verdict, and has used up the time.
-        let deadline =
-            Instant.now + (targets.allSatisfy { $0.metrics != nil } ? context.timeout : .zero)
-        let view =
-            context.arguments.has(.metricsHere)
-            ? nil : try client.examine(until: deadline, isGood: \.verdict.isSettled).view
-        try context.console.write(configuration.exposition(of: targets, at: asked, judging: view))
+        let answering = asked.filter { targets[$0].metrics != nil }
+        let deadline = Instant.now + context.timeout
+        let text: String
+        if context.arguments.has(.metricsHere) {
+            let view = try client.view(ofPeersAt: answering, until: deadline)
+            text = configuration.exposition(of: targets, at: asked, outagesIn: view)
+        } else {
+            // A silent peer has already used up one timeout, so only the others are asked again.
+            let view =
+                try answering == asked
+                ? client.examine(until: deadline, isGood: \.verdict.isSettled).view
+                : client.view(ofPeersAt: answering, until: deadline)
+            text = configuration.exposition(of: targets, at: asked, judging: view)
+        }
+        try context.console.write(text)
         guard targets.haveMetrics else {
             throw client.configuration.nobodyAnswers(of: asked, within: context.timeout)
         }
@@ -57,13 +65,17 @@ extension Command {
 
 extension ClusterConfiguration {
     /// The metrics of these peers, merged, whether each of them answered, and the verdict on a view.
+    ///
+    /// A `partial` view lacks the other machines, so it gives no verdict, but only its peers' outages.
     func exposition(
-        of targets: [PeerQuery.Target], at indices: [Int], judging view: ClusterView? = nil
+        of targets: [PeerQuery.Target], at indices: [Int], judging view: ClusterView? = nil,
+        outagesIn partial: ClusterView? = nil
     ) -> String {
         let texts = indices.map { (peers[$0].id, targets[$0].metrics) }
         var exposition = Exposition()
         exposition.add(reachable: texts.map { ($0, $1 != nil) }, of: cluster)
         if let view { exposition.add(view.verdict, of: cluster) }
+        exposition.add(peerOutages: (view ?? partial)?.peerOutages ?? [], of: cluster)
         for (_, text) in texts { exposition.add(text ?? "") }
         return exposition.text
     }

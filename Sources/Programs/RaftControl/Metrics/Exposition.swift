@@ -78,6 +78,20 @@ struct Exposition {
         }
     }
 
+    /// Adds the outages that single peers know of.
+    mutating func add(peerOutages: [Finding], of cluster: String) {
+        for finding in peerOutages {
+            for peer in finding.peers {
+                add(
+                    """
+                    # HELP raft_peer_outage Why the service does not work or may run twice, as one peer knows.
+                    # TYPE raft_peer_outage gauge
+                    raft_peer_outage{cluster="\(cluster)",peer="\(peer)",code="\(finding.code)"} 1
+                    """)
+            }
+        }
+    }
+
     /// The merged text; the metrics are in the order in which they were added.
     var text: String {
         families.flatMap { family in family.comments + family.samples.map(\.line) }

@@ -93,8 +93,11 @@ extension ClusterView {
             }
     }
 
-    private var onLeader: [Finding] {
-        guard let leader = leaderReport, let command = leader.command else { return [] }
+    private var onLeader: [Finding] { leaderReport.map(findings(onLeader:)) ?? [] }
+
+    /// Why the service does not work on a peer that leads.
+    func findings(onLeader leader: StateReport) -> [Finding] {
+        guard let command = leader.command else { return [] }
         if let words = command.predicate {
             return [Finding(.serviceFails, [leader.id], detail: words)]
         }
