@@ -167,6 +167,9 @@ let logEvents: [ProgramSyntax.Section] = [
           A silent peer answers again. Fields: other, answering, peers.
         peerKeyUnknown (warning)
           Another peer is ignored, because it signs with an unknown key. Fields: other, key.
+        peerReverted (warning)
+          Another peer is ignored, because its datagrams keep counting as replayed. Its machine
+          may have been reverted to a snapshot. Fields: other.
         peerSigned (warning)
           Another peer requires signatures, and this peer has no key file. Fields: other.
         peerSilent (warning)

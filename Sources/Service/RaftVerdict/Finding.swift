@@ -8,6 +8,7 @@ package struct Finding: Hashable, Sendable {
         case noEligiblePeer, noMajority, noLeader, gateLost, leaderLacksCommand, serviceFails
         case leaderWarming, serviceNotRunning, strayAddress, stillStopping
 
+        case reverted
         case badFile, reloadRefused, otherTiming, awaitsReload, otherMembers, unreachable
         case otherAddress, outdated, logDamaged, diskReadOnly, diskUnwritable, diskHung, diskFull
         case filesRewritten, storeStalled, storeFull, narrowPath, slowRoundTrip, noLease
@@ -69,7 +70,8 @@ extension Finding.Code {
         case .badFile, .reloadRefused, .otherTiming, .awaitsReload, .otherMembers, .unreachable,
             .otherAddress, .outdated, .logDamaged, .diskReadOnly, .diskUnwritable, .diskHung,
             .diskFull, .storeStalled, .narrowPath, .slowRoundTrip, .noLease, .stateMachineBlocked,
-            .cleanupFailed, .noSuccessor, .standbysFail, .standbysWarming, .replyShortened:
+            .cleanupFailed, .noSuccessor, .standbysFail, .standbysWarming, .replyShortened,
+            .reverted:
             (.fault, true)
         // A restart makes none of these worse, and is how a new command or address is rolled out.
         case .filesRewritten, .storeFull, .commandMissing, .addressesDiffer, .ungatedUnit,

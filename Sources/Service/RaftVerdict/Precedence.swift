@@ -15,7 +15,7 @@ extension Finding.Code {
         .slowRoundTrip: [.tooFar],
         .noSpare: ofDisk + [
             .otherTiming, .unreachable, .outdated, .tooFar, .pathCut, .noVote, .catchingUp,
-            .networkUnfit,
+            .networkUnfit, .reverted,
         ],
     ]
 
@@ -25,6 +25,7 @@ extension Finding.Code {
             .noLease, .cleanupFailed, .paused, .stateMachineBlocked, .stateMachineWarming,
         ],
         .unchecked: [.paused],
+        .catchingUp: [.reverted],
         .unreachable: [.noMajority],
         .replyShortened: [.narrowPath],
         .noLease: [.serviceFails],
@@ -39,7 +40,7 @@ extension Finding.Code {
         .drained: [.noEligiblePeer, .successorsDrained],
         .notReady: ofDisk + [
             .outdated, .tooFar, .pathCut, .noVote, .catchingUp, .leaderWarming, .standbysFail,
-            .standbysWarming, .stateMachineBlocked, .stateMachineWarming,
+            .standbysWarming, .stateMachineBlocked, .stateMachineWarming, .reverted,
         ],
     ]
 }

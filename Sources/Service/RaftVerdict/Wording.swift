@@ -176,6 +176,13 @@ extension Verdict {
             ("the log of \(names) keeps growing", "find out why snapshot() is empty or over 64 MiB")
         case .replyShortened:
             ("the state of \(names) is too long for a reply, so a part is unknown", log)
+        case .reverted:
+            (
+                "\(names) may have been reverted to a snapshot, because "
+                    + "\(ids.count == 1 ? "its" : "their") datagrams keep counting as replayed",
+                "stop raftd there, empty its data directory, and start it, one machine at a time; "
+                    + "the old data may lack votes that the peer has cast"
+            )
         case .pathCut:
             (
                 "the path between \(view.machines.names([ids[0]])) and "

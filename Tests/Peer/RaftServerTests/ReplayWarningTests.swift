@@ -29,6 +29,7 @@ struct ReplayWarningTests {
             keyed.rig.pass(.seconds(1))
         }
         #expect(keyed.rig.dropped(.replayed) == "10")
+        #expect(suspects == [])
         #expect(warnings() == [warning(about: 8)])
     }
 
@@ -74,6 +75,7 @@ struct ReplayWarningTests {
             keyed.deliver(will, from: 2)
             keyed.rig.pass(.seconds(1))
         }
+        #expect(suspects == [])
         #expect(warnings() == [warning(about: 3)])
     }
 
@@ -100,6 +102,41 @@ struct ReplayWarningTests {
         #expect(warnings() == [warning(about: 3)])
     }
 
+    @Test("a silent peer that keeps repeating counters is reported, until that ends or it is heard")
+    mutating func lastingRepeats() {
+        openSession()
+        let snapshot = keyed.others[2]
+        for _ in 1...6 { keyed.deliver(heartbeat(), from: 2) }
+        keyed.others[2] = snapshot
+        keyed.rig.pass(.seconds(1))
+        for _ in 1...2 { keyed.deliver(heartbeat(), from: 2) }
+        #expect(suspects == [])
+        for _ in 1...3 { keyed.deliver(heartbeat(), from: 2) }
+        #expect(keyed.rig.state()?.replayed == [NodeID(2)])
+        #expect(keyed.rig.messages(of: "peerReverted").count == 1)
+
+        keyed.rig.pass(.seconds(2))
+        #expect(suspects == [])
+        keyed.deliver(heartbeat(), from: 2)
+        #expect(suspects == [NodeID(2)])
+        // This is the first counter that the peer has not used before the revert.
+        keyed.deliver(heartbeat(), from: 2)
+        #expect(suspects == [])
+    }
+
+    @Test("a network's duplicates, and old datagrams with a wrong tag, suggest no revert")
+    mutating func harmlessRepeats() {
+        openSession()
+        var datagram = heartbeat()
+        for _ in 1...5 { keyed.deliver(datagram, from: 2) }
+        keyed.rig.pass(.seconds(1))
+        datagram[20] ^= 1
+        for _ in 1...5 { keyed.deliver(datagram, from: 2) }
+        #expect(keyed.rig.dropped(.replayed) == "9")
+        #expect(suspects == [])
+        #expect(keyed.rig.messages(of: "peerReverted") == [])
+    }
+
     @Test("a client's repeats cause the warning only if they go on after its handshake")
     mutating func repeatingClient() {
         var client = keyed.client()
@@ -110,6 +147,9 @@ struct ReplayWarningTests {
         for _ in 1...3 { keyed.deliver(client.sign(query), from: 2, at: Rig.client) }
         #expect(warnings() == [warning(about: 2, from: "127.0.0.1")])
     }
+
+    /// The peers that peer 1 reports for their replays.
+    private var suspects: [NodeID] { keyed.rig.server.state(at: keyed.rig.now).replayed }
 
     private mutating func heartbeat() -> [UInt8] {
         keyed.signed(KeyedRig.heartbeat(from: 2), from: 2)

@@ -134,6 +134,64 @@ struct FindingTests {
         #expect(try gates(servingView { $0[1].untried = [NodeID(3)] }) == [true, false])
     }
 
+    @Test("an unheard peer whose datagrams count as replayed may be reverted, and is no spare")
+    func revertedPeer() throws {
+        func view(of count: Int, unheard: [UInt64], replayed: [UInt64]) throws -> ClusterView {
+            try servingView(of: count) { reports in
+                reports[0].unheard = unheard.map { NodeID($0) }
+                reports[0].replayed = replayed.map { NodeID($0) }
+            }
+        }
+        let reverted = try view(of: 3, unheard: [3], replayed: [3])
+        #expect(reverted.spare == 0 && gates(reverted) == [false, false])
+        #expect(
+            reverted.texts == [
+                "peer 3 may have been reverted to a snapshot, because its datagrams keep counting as "
+                    + "replayed: stop raftd there, empty its data directory, and start it, one machine "
+                    + "at a time; the old data may lack votes that the peer has cast"
+            ])
+        #expect(try view(of: 3, unheard: [3], replayed: []).codes == [.pathCut])
+        #expect(try view(of: 3, unheard: [], replayed: [3]).codes == [])
+        let both = try view(of: 5, unheard: [2, 3], replayed: [3]).verdict.findings
+        #expect(both.map(\.code) == [.reverted, .pathCut])
+        #expect(both.map { $0.peers.contains(NodeID(3)) } == [true, false])
+    }
+
+    @Test("the metrics name the outages that one peer knows of, without the other peers' states")
+    func peerOutages() throws {
+        let file = try cluster(of: 3)
+        func outages(ofPeerAt index: Int, _ change: (inout StateReport) -> Void) throws -> [String]
+        {
+            var report = try servingView().reports[index]
+            change(&report)
+            let view = ClusterView(of: [report], in: file)
+            let text = file.exposition(of: [], at: [], outagesIn: view)
+            let prefix = "raft_peer_outage{cluster=\"demo\",peer=\"\(report.id)\",code=\""
+            return text.split(separator: "\n").filter { $0.hasPrefix(prefix) }
+                .map { String($0.dropFirst(prefix.count).prefix(while: \.isLetter)) }
+        }
+        let cases: [(index: Int, codes: [String], change: (inout StateReport) -> Void)] = [
+            (0, [], { _ in }),
+            (0, [], { $0.command = nil }),
+            (0, [], { $0.isPaused = true }),
+            (1, [], { $0.command?.state = .backingOff }),
+            (0, ["serviceNotRunning"], { $0.command?.state = .starting }),
+            (0, ["serviceFails"], { $0.command?.failures = 3 }),
+            (0, ["unchecked"], { $0.command?.isUnchecked = true }),
+            (0, ["stateMachineBlocked"], { $0.stateMachine = .blocked }),
+            (1, ["gateLost"], { $0.command?.lacksGate = true }),
+            (1, ["secondCluster"], { $0.stranger = Stranger(.foreign, id: NodeID(3), at: "a:1") }),
+        ]
+        for (index, codes, change) in cases {
+            #expect(try outages(ofPeerAt: index, change) == codes)
+        }
+        let uncheckedInPause = try outages(ofPeerAt: 0) { report in
+            report.isPaused = true
+            report.command?.isUnchecked = true
+        }
+        #expect(uncheckedInPause == [])
+    }
+
     @Test("a peer of an earlier version counts for nothing among recorded members")
     func earlierVersion() throws {
         let view = try servingView { reports in

@@ -134,6 +134,16 @@ extension Authenticator {
         return peers[index].receive(signature, of: datagram.count, at: now, using: &generator)
     }
 
+    /// Whether a datagram is an authentic message of the current session with a used counter.
+    ///
+    /// A machine that was reverted to a snapshot sends those. A start or a death of a peer does not.
+    package func repeatsCounter(_ datagram: [UInt8], from peer: UInt64) -> Bool {
+        guard let index = index(of: peer), let signature = Signature(endOf: datagram) else {
+            return false
+        }
+        return peers[index].repeatsCounter(signature)
+    }
+
     /// How many sessions with a peer have begun.
     package func sessionCount(with peer: UInt64) -> UInt64 {
         index(of: peer).map { peers[$0].count } ?? 0

@@ -165,6 +165,14 @@ extension PeerSessions {
             .dropped(.replayed), isExpectedReplay: isExpected && keys.verify(signature))
     }
 
+    /// Whether the peer has signed an ordinary message of the current session with a used counter.
+    func repeatsCounter(_ signature: Signature) -> Bool {
+        let claims = signature.claims
+        return claims.kind != .challenge && claims.counter < Session.firstCounterAhead
+            && claims.receiver == current.mine && claims.sender == current.theirs
+            && !current.isFresh(claims.counter) && keys.verify(signature)
+    }
+
     /// Begins a session, and signs the lost datagrams again unless they are too old.
     private mutating func begin(
         _ session: Session, resending lost: [Sent], at now: Duration

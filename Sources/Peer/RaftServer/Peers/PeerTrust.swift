@@ -35,6 +35,7 @@ struct PeerTrust: Hashable, Sendable {
 
     /// Whether unsigned datagrams of peers are accepted.
     let acceptsUnsigned: Bool
+    var repeats = RepeatedCounters()
     private var said: [Said] = []
     private var reminder: Reminder?
 
@@ -61,10 +62,14 @@ struct PeerTrust: Hashable, Sendable {
         case otherKey(NodeID, KeyID)
         /// Their sender accepts only signed datagrams, but there are no keys here.
         case noKeysHere(NodeID)
+        /// They keep repeating used counters.
+        case reverted(NodeID)
 
         fileprivate var peer: NodeID {
             switch self {
-            case .unsigned(let peer), .otherKey(let peer, _), .noKeysHere(let peer): peer
+            case .unsigned(let peer), .otherKey(let peer, _), .noKeysHere(let peer),
+                .reverted(let peer):
+                peer
             }
         }
 

@@ -19,6 +19,12 @@ extension LogLine {
                 .warning, "peerSigned", [.other(peer)],
                 "peer \(peer) accepts only signed datagrams, and there is no key file here: give this "
                     + "peer the key file")
+        case .reverted(let peer):
+            self.init(
+                .warning, "peerReverted", [.other(peer)],
+                "peer \(peer) is ignored, because its datagrams keep counting as replayed; if its "
+                    + "machine was reverted to a snapshot, stop that peer, empty its data directory, "
+                    + "and start it, one machine at a time")
         }
     }
 

@@ -44,7 +44,9 @@ extension RaftServer {
             post(reply, to: endpoint, &turn)
         }
         switch reception.verdict {
-        case .accepted: return .signed
+        case .accepted:
+            trust.repeats.reset(speaker)
+            return .signed
         case .acceptedUnsigned: return .unsignedAccepted
         case .answeredChallenge: return nil
         case .challenged: throw .challenged
@@ -56,8 +58,20 @@ extension RaftServer {
             if trust.authenticator?.knows(claimed.key) == false {
                 turn.note(trust.complain(.otherKey(speaker, claimed.key), at: turn.now))
             }
+            if reason == .replayed { checkForRevert(datagram, from: speaker, &turn) }
             throw DropReason(reason)
         }
+    }
+
+    /// Counts a replay that suggests a reverted machine, and warns if there are several.
+    private mutating func checkForRevert(
+        _ datagram: ArrivedDatagram, from speaker: NodeID, _ turn: inout Turn
+    ) {
+        guard peers.isSilent(speaker, for: RepeatedCounters.silence, at: turn.now),
+            trust.authenticator?.repeatsCounter(datagram.bytes, from: speaker.number) == true,
+            trust.repeats.count(speaker, at: turn.now)
+        else { return }
+        turn.note(trust.complain(.reverted(speaker), at: turn.now))
     }
 
     private mutating func proveClient(

@@ -216,6 +216,7 @@ extension RaftServer {
         report.awaitedPeers = awaitedPeers
         report.refusingPeers = peers.refusing(at: now)
         (report.unheard, report.untried) = paths.results(node, peers, at: now)
+        report.replayed = trust.repeats.suspects(node.timing, at: now)
         distances.add(to: &report, node, at: now)
         report.isChanging = members.isChanging(node)
         report.refusal = reloads.refusal
@@ -273,6 +274,7 @@ extension StateReport {
         { ($0.key, $0.catchUp, $0.stranger) = (nil, nil, nil) },
         { ($0.priority, $0.cause, $0.awaitedPeers, $0.otherHistory) = (nil, nil, [], []) },
         { ($0.mayBootstrap, $0.isChanging, $0.refusal) = (true, false, nil) },
+        { $0.replayed = [] },
         { ($0.unheard, $0.untried, $0.members) = ([], [], []) },
         // The lease itself says the same.
         { $0.holdsLease = $0.holdsLease && $0.lease == nil },

@@ -82,6 +82,9 @@ package struct StateReport: Hashable, Sendable {
     /// The members whose paths the peer is still trying.
     package var untried: [NodeID] = []
 
+    /// The silent peers whose datagrams keep arriving, but count as replayed.
+    package var replayed: [NodeID] = []
+
     /// The followers whose round trips are too long to keep this leader's lease alive.
     package var distant: [NodeID] = []
 
@@ -215,6 +218,7 @@ extension StateReport: Report {
         awaitedPeers = try fields.numbers("awaitedPeers")
         refusingPeers = try fields.numbers("refusingPeers")
         (unheard, untried) = (try fields.numbers("unheard"), try fields.numbers("untried"))
+        replayed = try fields.numbers("replayed")
         distant = try fields.numbers("distant")
         fittingTimeout = try fields.millisecondsIfPresent("fittingTimeout")
         isChanging = try fields.flagIfPresent("changing")
@@ -251,6 +255,7 @@ extension StateReport: Report {
         fields.write(numbers: refusingPeers, "refusingPeers")
         fields.write(numbers: unheard, "unheard")
         fields.write(numbers: untried, "untried")
+        fields.write(numbers: replayed, "replayed")
         fields.write(numbers: distant, "distant")
         try fields.writeIfPresent(fittingTimeout, "fittingTimeout")
         fields.writeIfSet(isChanging, "changing")

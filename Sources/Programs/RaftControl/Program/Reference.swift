@@ -38,6 +38,8 @@ extension Raftctl {
               another history, if any
             unheard
               ids of the members from which no datagram arrives, if any are known
+            replayed
+              ids of the silent peers whose datagrams keep counting as replayed, if any
             distant, fittingTimeout
               ids of the leader's followers that are too far away; a timeout for them in milliseconds
             shortened

@@ -56,6 +56,7 @@ extension StateReport {
         if let mayVote { json.write(mayVote, "mayVote") }
         if !awaitedPeers.isEmpty { json.write(awaitedPeers.map(\.number), "awaitedPeers") }
         if !unheard.isEmpty { json.write(unheard.map(\.number), "unheard") }
+        if !replayed.isEmpty { json.write(replayed.map(\.number), "replayed") }
         if !distant.isEmpty { json.write(distant.map(\.number), "distant") }
         if let fittingTimeout { json.write(milliseconds: fittingTimeout, "fittingTimeout") }
         if isShortened { json.write(true, "shortened") }

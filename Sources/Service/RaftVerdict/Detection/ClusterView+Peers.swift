@@ -82,6 +82,7 @@ extension ClusterView {
         guard let leader = leaderReport, own.leadership == leader.leadership else {
             return "it does not follow an agreed leader"
         }
+        if leader.suspectsRevert(of: own.id) { return "it may have been reverted to a snapshot" }
         guard !own.unheard.contains(leader.id), !leader.unheard.contains(own.id) else {
             return "its path to the leader is cut"
         }

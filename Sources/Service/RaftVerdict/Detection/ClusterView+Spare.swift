@@ -69,8 +69,10 @@ extension ClusterView {
 
     /// The paths between two peers that answer this machine, but do not hear each other.
     private func cutPaths(among peers: [StateReport]) -> [Finding] {
-        var left = peers
-        var findings: [Finding] = []
+        // The path to a reverted peer works, so it must not be blamed on a firewall.
+        let reverted = peers.map(\.id).filter { id in peers.contains { $0.suspectsRevert(of: id) } }
+        var left = peers.filter { !reverted.contains($0.id) }
+        var findings = reverted.isEmpty ? [] : [Finding(.reverted, reverted)]
         func cuts(of report: StateReport) -> [NodeID] {
             left.filter { report.isCut(from: $0) }.map(\.id)
         }
@@ -90,6 +92,13 @@ extension ClusterView {
 extension StateReport {
     /// Whether the peer is not drained, no witness, and can have the floating addresses.
     var wouldLead: Bool { !isDrained && priority != 0 && !isUnfit }
+
+    /// Whether another peer stays unheard, although its datagrams arrive.
+    ///
+    /// Replays alone prove nothing, because anybody can record datagrams and send them again.
+    func suspectsRevert(of other: NodeID) -> Bool {
+        unheard.contains(other) && replayed.contains(other)
+    }
 
     fileprivate func isCut(from other: StateReport) -> Bool {
         unheard.contains(other.id) || other.unheard.contains(id)
