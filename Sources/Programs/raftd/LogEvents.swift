@@ -119,6 +119,9 @@ let logEvents: [ProgramSyntax.Section] = [
           The peer has won an election. Fields: term, votes, reason.
         leaderSuspected (info)
           The peer suspects that the leader is gone. Fields: leader, reason.
+        leaseAbandoned (warning)
+          The leader was replaced long before the end of its lease, as after a pause of its machine.
+          It releases the floating addresses and stops the service at once. Fields: term, command.
         leaseOutOfReach (warning)
           A majority answers too slowly to keep the lease alive. Fields: roundTripMicroseconds,
           electionTimeoutMicroseconds.

@@ -7,6 +7,13 @@ extension RaftNode {
         mayVoteForItself && (now >= cooldownUntil || role.follower?.isNeeded ?? false)
     }
 
+    /// Whether this peer leads, or may be about to: it knows no leader, and nobody has refused it.
+    package func mayLeadSoon(at now: Instant) -> Bool {
+        guard let follower = role.follower else { return true }
+        let isRefused = follower.preVote?.refused.isEmpty == false
+        return follower.leader == nil && !isRefused && isWilling(at: now)
+    }
+
     /// Whether this drained peer may be elected again, because it has led the present term.
     ///
     /// If it wins the very next term, no other peer has led in between, so the drain has never

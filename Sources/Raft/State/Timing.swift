@@ -76,9 +76,12 @@ extension Timing {
     }
 
     /// How long a leader must be silent before a follower suspects it.
+    var toleratedSilence: Duration { electionTimeout.lowerBound - Self.electionHeadStart }
+
+    /// How long before the end of a silent leader's lease its followers may begin an election.
     ///
-    /// A successor has to wait for the lease anyway, and the last 300 ms are enough to elect one.
-    var toleratedSilence: Duration { electionTimeout.lowerBound - .milliseconds(300) }
+    /// A successor has to wait for the lease anyway, and this is enough to elect one.
+    package static let electionHeadStart = Duration.milliseconds(300)
 
     /// How long a service has to stop when its lease runs out, with this shortest election timeout.
     package static func stopTime(at timeout: Duration) -> Duration {
@@ -95,7 +98,7 @@ extension Timing {
     static let stagger = Duration.milliseconds(10)
 
     /// How much a turn varies; even the first one is not immediate, because the leader may answer.
-    static let turnJitter = stagger / 8...stagger / 4
+    package static let turnJitter = stagger / 8...stagger / 4
 
     /// The least time that a voter's disk has to save a vote after another voter refused.
     static let votePatience = Duration.milliseconds(100)

@@ -1,7 +1,7 @@
 internal import Raft
 
 /// This machine has the floating addresses from before the command starts until it has ended, and
-/// never after the lease.
+/// never after the lease. A leader that finds itself replaced has them removed earlier.
 extension Guard {
     /// Floating addresses that this machine has, or is about to have.
     struct HeldAddress: Hashable {
@@ -38,9 +38,7 @@ extension Guard {
     /// Announces a new address, and lets the command go on if it waits for that address.
     mutating func noteAddress(isNew: Bool, at now: Instant, _ actions: inout [GuardAction]) {
         guard let held = address, let run else { return }
-        if isNew || !held.isConfirmed || held.refusedSince != nil {
-            address?.announcements = GuardPlan.announcements.map { now + .milliseconds($0) }
-        }
+        if isNew || !held.isConfirmed || held.refusedSince != nil { restartAnnouncements(at: now) }
         address?.isConfirmed = true
         address?.refusedSince = nil
         keepAddress(at: now, &actions)
@@ -53,6 +51,10 @@ extension Guard {
         case (.running, true): actions.append(.report(.started(run.term, process: run.process)))
         case (.running, false), (.idle, _), (.terminating, _), (.killing, _), (.cleaning, _): break
         }
+    }
+
+    mutating func restartAnnouncements(at now: Instant) {
+        address?.announcements = GuardPlan.announcements.map { now + .milliseconds($0) }
     }
 
     mutating func hastenRenewal() {

@@ -172,6 +172,8 @@ package struct Guard: Hashable, Sendable {
         case .lead(let term, let until): lead(term, until, at: now, &actions)
         case .extend(let until): extend(until)
         case .stop(let limit): stop(by: limit, at: now, &actions)
+        case .releaseAddress: releaseAddress(&actions)
+        case .announceAddress: restartAnnouncements(at: now)
         case .cleanUp(let term) where isStandingBy:
             repeatBesideStandby(after: term, at: now, &actions)
         case .cleanUp(let term): cleanUp(after: term, isRepeat: true, at: now, &actions)

@@ -32,6 +32,12 @@ package enum GuardOrder: Hashable, Sendable {
     /// Of two such orders, the earlier instant counts.
     case stop(by: Instant)
 
+    /// Remove the floating addresses now, even if the command still runs; this run never gets them back.
+    case releaseAddress
+
+    /// Announce the floating addresses as often as new ones, if this machine has them.
+    case announceAddress
+
     /// Repeat the clean-up after the command of this term; zero if no command has run.
     ///
     /// The guard obeys only while nothing runs except a standby. It answers with
@@ -62,6 +68,8 @@ extension GuardOrder: GuardLine {
         case .lead(let term, let until): "lead \(term) \(until.microseconds)"
         case .extend(let until): "extend \(until.microseconds)"
         case .stop(let limit): "stop \(limit.microseconds)"
+        case .releaseAddress: "release-address"
+        case .announceAddress: "announce-address"
         case .cleanUp(let term): "clean-up \(term)"
         case .will(let will): (["will"] + will.words).joined(separator: " ")
         case .checkMachine(let isOn): isOn ? "check-on" : "check-off"
@@ -88,6 +96,8 @@ extension GuardOrder: GuardLine {
             return .lead(Term(term), leaseUntil: until)
         case "extend": return words.instant().map { .extend(until: $0) }
         case "stop": return words.instant().map { .stop(by: $0) }
+        case "release-address": return .releaseAddress
+        case "announce-address": return .announceAddress
         case "clean-up": return words.number().map { .cleanUp(after: Term($0)) }
         case "will": return Will(&words).map { .will($0) }
         case "check-on": return .checkMachine(true)

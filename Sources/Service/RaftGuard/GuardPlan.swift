@@ -41,7 +41,7 @@ package struct GuardPlan: Hashable, Sendable {
     let electionTimeout: Duration
 
     /// The time between the request to end and the kill, if the lease runs out.
-    let notice: Duration
+    package let notice: Duration
 
     package init(
         hasCleanup: Bool = false, check: CheckPlan? = nil, grace: Duration = .seconds(10),

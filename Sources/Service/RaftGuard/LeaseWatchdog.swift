@@ -93,7 +93,8 @@ struct LeaseWatchdog: Hashable, Sendable {
             let limit = now + GuardPlan.longestCleanup + Self.patience
             phase = .cleaning(leaseUntil: limit + Self.margin, limit: limit)
         case (.start, _), (.extend, _), (.stop, _), (.cleanUp, _), (.will, _), (.quit, _),
-            (.standBy, _), (.lead, _), (.checkMachine, _), (.pause, _):
+            (.standBy, _), (.lead, _), (.checkMachine, _), (.pause, _), (.releaseAddress, _),
+            (.announceAddress, _):
             break
         }
     }

@@ -61,6 +61,26 @@ import Testing
         #expect(story.time(of: .releaseAddress) == 290)
     }
 
+    @Test func aReleasedAddressIsNeitherRenewedNorAnnouncedWhileTheCommandStops() {
+        var story = holder(until: 3_000)
+        #expect(story.ordered(.releaseAddress) == release)
+        story.ordered(.stop(by: instant(2_000)))
+        story.ordered(.announceAddress)
+        story.happens(.addressDisturbed)
+        story.passes(to: 3_000)
+        #expect(story.deeds.count { [.holdAddress, .announceAddress].contains($0.action) } == 2)
+    }
+
+    @Test func anOrderToAnnounceRepeatsTheAnnouncementsOfANewAddress() {
+        var story = holder(until: 60_000)
+        story.passes(to: 7_000)
+        story.ordered(.announceAddress)
+        story.passes(to: 8_500)
+        #expect(
+            story.deeds.filter { $0.action == .announceAddress && $0.at > 5_000 }.map(\.at)
+                == [7_000, 7_050, 7_250, 8_000])
+    }
+
     @Test func aCommandDoesNotStartWithoutItsAddress() {
         var story = GuardStory(GuardPlan(holdsAddress: true))
         story.ordered(.start(Term(7), leaseUntil: instant(300)))

@@ -18,7 +18,7 @@ struct LineTests {
     static let orders: [GuardOrder] = [
         .start(Term(7), leaseUntil: Instant(microseconds: 12)),
         .extend(until: Instant(microseconds: 1 << 53)), .stop(by: .zero), .will(will),
-        .will(Will()), .quit, .cleanUp(after: Term(7)),
+        .will(Will()), .quit, .cleanUp(after: Term(7)), .releaseAddress, .announceAddress,
     ]
 
     static let reports: [GuardReport] =

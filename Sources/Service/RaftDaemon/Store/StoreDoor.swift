@@ -170,7 +170,9 @@ extension GuardOrder {
         switch self {
         case .start(let term, _): .leadership(term)
         case .standBy(let run): .standby(run: run)
-        case .lead, .extend, .stop, .cleanUp, .will, .quit, .checkMachine, .pause: nil
+        case .lead, .extend, .stop, .cleanUp, .will, .quit, .checkMachine, .pause, .releaseAddress,
+            .announceAddress:
+            nil
         }
     }
 }

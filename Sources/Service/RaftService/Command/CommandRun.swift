@@ -17,6 +17,8 @@ struct CommandRun: Hashable, Sendable {
     /// Whether the check has ever passed, and whether it has since the last restart or pause.
     var hasPassedCheck = false, isChecked = false
     var leaseUntil: Instant
+    /// Whether this peer has found itself replaced, and no longer trusts `leaseUntil`.
+    var isLeaseAbandoned = false
     var stage = Stage.starting
     var process: UInt32?
     /// A process of the command that a signal has stopped, if any.

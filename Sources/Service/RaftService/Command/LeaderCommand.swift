@@ -34,6 +34,8 @@ struct LeaderCommand: Hashable, Sendable {
     var machineCheck: MachineCheck?
     /// When the kernel got one of the addresses, or the guard last let go; `nil` if it has none.
     var addressSeen: Instant?
+    /// The peers that this leader does not hear, while it has the addresses.
+    var silentPeers: [NodeID] = []
     /// Whether a unit could start without the lease.
     var lacksGate = false
     /// A unit without a gate that does the work of one with a gate.
@@ -141,7 +143,8 @@ extension LeaderCommand {
         }
         if run.state == .running { attempts.note(run, runningFor: turn.now - since) }
         if !node.isLeader || node.durable.term != run.term {
-            if !run.isStopping { stop(by: run.leaseUntil, &turn) }
+            abandonLeaseIfReplaced(node, &turn)
+            if self.run?.isStopping == false { stop(by: run.leaseUntil, &turn) }
         } else if let lease = node.lease(at: turn.now), !run.isStuck,
             turn.now + lease >= run.leaseUntil + Self.leastExtension,
             // After that, the guard has already asked the command to end.

@@ -10,6 +10,14 @@ extension LogLine {
             "started \(name) (pid \(process)): holds the lease of term \(term)")
     }
 
+    static func leaseAbandoned(_ name: String, in term: Term, leaseLeft: Duration) -> LogLine {
+        LogLine(
+            .warning, "leaseAbandoned", [.term(term), .text("command", name)],
+            "was replaced as the leader of term \(term) with \(leaseLeft.milliseconds) ms of its "
+                + "lease left, and gives up \(name) at once. If this machine was paused, the "
+                + "service may have run on two machines for a moment; check the hypervisor's log")
+    }
+
     static func standbyStarted(_ name: String, _ process: UInt32) -> LogLine {
         LogLine(
             .info, "standbyStarted", [.text("command", name), .number("pid", UInt64(process))],

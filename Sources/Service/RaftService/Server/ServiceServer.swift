@@ -80,6 +80,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         peer.plan(&turn.peer)
         align(&turn)
         command?.checkMachine(of: peer, &turn)
+        command?.announceIfPeerReturned(to: peer, &turn)
         if command?.standBy(on: peer, &turn) != true {
             accept(command?.follow(peer.node, isWanted: peer.wantsWork, &turn), &turn)
         }
