@@ -30,6 +30,16 @@ struct HiccupTests {
     }
 
     @Test(
+        "lets a woken leader give up its command, its unit or its address in time",
+        arguments: UInt64(0)..<3, [nil, Waking.PlannedStop.shutdown])
+    func wakes(seed: UInt64, plannedStop: Waking.PlannedStop?) {
+        var run = started(seed: seed)
+        run.proveWaking(Waking(plannedStop: plannedStop, successorDelay: 1_000_000))
+        #expect(run.cluster.violations == [])
+        #expect(run.cluster.statistics[.won] == 2)
+    }
+
+    @Test(
         "breaks the promise if a command, a unit or an address starts again on the same machine",
         arguments: UInt64(0)..<3)
     func noticesRestart(seed: UInt64) throws {

@@ -21,6 +21,9 @@ struct LeaseChecker: Sendable {
     /// Until when a client may rely on a lease that each peer has reported to it.
     private var toldUntil: [TrueTime] = []
 
+    /// The leaderships in which the leader's clock has stood still.
+    private var stoppedClocks: Set<Leadership> = []
+
     init(peers: Int) { for _ in 0..<peers { add() } }
 
     /// Makes room for one more peer.
@@ -45,10 +48,12 @@ struct LeaseChecker: Sendable {
             lastWithout[index] = now
             return []
         }
+        let leadership = Leadership(peer: index, term: peers[index].node.durable.term)
+        guard !stoppedClocks.contains(leadership) else { return [] }
         let start = lastWithout[index].take().map {
             firstMoment(after: $0, until: now, of: peers[index])
         }
-        terms[index] = peers[index].node.durable.term
+        terms[index] = leadership.term
         return note(index, from: start ?? now, until: now + longest(left))
     }
 
@@ -65,6 +70,13 @@ struct LeaseChecker: Sendable {
     /// Notes that a peer has given its lease up.
     mutating func noteEnd(of holder: Int, at now: TrueTime) {
         ends[holder] = min(ends[holder], now)
+    }
+
+    /// Keeps the end that this lease had when the leader's clock stopped.
+    ///
+    /// The leader believes in the lease for longer; ``Operator/proveWaking(_:)`` checks how long.
+    mutating func noteStoppedClock(of index: Int, in term: Term) {
+        stoppedClocks.insert(Leadership(peer: index, term: term))
     }
 
     /// A peer that does not lead has no lease.

@@ -16,14 +16,27 @@ extension SimulatedCluster {
         let isNew = peers[index].address == nil
         // The kernel may be a second late.
         let lifetime = Int64(GuardPlan.addressLifetime) * 1_000_000
-        let expiry = now + lifetime + chance.processes.number(in: 0...1_000_000)
+        let lateness = chance.processes.number(in: 0...1_000_000)
+        keepAddress(at: index, for: lifetime + lateness)
+        if isNew { record(.told(.command, "adds the floating address"), at: index) }
+        report(checker.commands.noteAddress(of: index, at: clock(index)), by: index)
+        return .addressHeld(isNew: isNew)
+    }
+
+    /// Gives a machine the address for this many microseconds from now on.
+    mutating func keepAddress(at index: Int, for lifetime: Int64) {
+        let expiry = now + lifetime
         peers[index].address = SimulatedFloatingAddress(expiry: expiry)
         plan(at: expiry) { cluster in
             if cluster.peers[index].address?.expiry == expiry { cluster.removeAddress(at: index) }
         }
-        if isNew { record(.told(.command, "adds the floating address"), at: index) }
-        report(checker.commands.noteAddress(of: index, at: clock(index)), by: index)
-        return .addressHeld(isNew: isNew)
+    }
+
+    /// Points the clients to a machine that has the address, as an announcement or an answer does.
+    mutating func claimAddress(at index: Int) {
+        guard peers[index].address != nil, neighbourCache != index else { return }
+        neighbourCache = index
+        record(.told(.command, "draws the clients of the floating address"), at: index)
     }
 
     /// Removes the address and its network for a while, as a network manager does when it reloads.

@@ -97,7 +97,7 @@ extension SimulatedCluster {
         case .kill(let task):
             if peers[index].guardian?.shell?.task == task { killShell(of: index) }
         case .holdAddress: return [holdAddress(at: index)]
-        case .announceAddress: break
+        case .announceAddress: claimAddress(at: index)
         case .releaseAddress: removeAddress(at: index)
         case .unit(let action): return perform(action, at: index, byGuard: true).map { .unit($0) }
         case .report(let report):

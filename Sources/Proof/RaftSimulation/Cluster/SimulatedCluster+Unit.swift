@@ -11,6 +11,9 @@ struct SimulatedUnit: Sendable {
     var hasProcesses = false
     var restarts: UInt32 = 0
 
+    /// Whether its processes ignore SIGTERM, even in a run without faults.
+    var ignoresStop = false
+
     /// The number of systemd's present job; the steps of earlier ones are dropped.
     var job = 0
 
@@ -68,7 +71,9 @@ extension SimulatedCluster {
             // A unit that ignores SIGTERM ends only by a kill, at the latest after its own time.
             let isDeaf = suffers(.commandEnd) && chance.processes.oneIn(4)
             enter(.changing, at: index) { cluster in
-                if !isDeaf { cluster.endProcesses(at: index) }
+                if !isDeaf, !cluster.peers[index].unit.ignoresStop {
+                    cluster.endProcesses(at: index)
+                }
                 let job = cluster.peers[index].unit.job
                 cluster.plan(after: 3_000_000) {
                     if $0.peers[index].unit.job == job { $0.endProcesses(at: index) }

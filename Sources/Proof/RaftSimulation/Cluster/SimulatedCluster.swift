@@ -36,6 +36,9 @@ package struct SimulatedCluster: Sendable {
     /// The programs that use the store.
     var clients: [SimulatedClient] = []
 
+    /// The machine to which clients send for the floating address: the last one that claimed it.
+    var neighbourCache: Int?
+
     /// The last reply to a client other than a store client.
     var lastReply: [UInt8] = []
 

@@ -18,7 +18,7 @@ enum Hiccup: String, CaseIterable {
 // Silence waits, and proof of death acts at once.
 extension Operator {
     /// The machine whose service works, if there is one.
-    private var holder: Int? { peers.indices.first(where: cluster.hasWorkingService) }
+    var holder: Int? { peers.indices.first(where: cluster.hasWorkingService) }
 
     /// Lets a cluster without faults start its service.
     mutating func startInPeace() {
@@ -38,7 +38,12 @@ extension Operator {
         guard isSound, peers.count > 2 else { return }
         for index in peers.indices { cluster.start(index) }
         cluster.run(for: settings.timing.electionTimeout.upperBound * 2)
-        if levelLogs() { proveMove(after: chance.pick([.kill, .transfer, .silence])) }
+        guard levelLogs() else { return }
+        if chance.oneIn(2) {
+            proveMove(after: chance.pick([.kill, .transfer, .silence]))
+        } else {
+            proveWaking(Waking(using: &chance))
+        }
     }
 
     /// Checks that the same run of the service works after a hiccup and a calm, in the same term.
@@ -88,7 +93,7 @@ extension Operator {
         }
     }
 
-    private mutating func setLinks(
+    mutating func setLinks(
         of index: Int, _ fate: WritableKeyPath<Link, TrueTime>, to end: TrueTime
     ) {
         for other in peers.indices {

@@ -9,6 +9,7 @@ struct SimulatedClock: Hashable, Sendable {
     private var anchor: TrueTime
     private var reading: Int64
     private var partsPerMillion: Int64
+    private var isStopped = false
 
     /// How far a rate may be from true time, in parts per million: two clocks that differ by this
     /// much in opposite directions still agree within 1 %.
@@ -24,7 +25,7 @@ struct SimulatedClock: Hashable, Sendable {
     }
 
     func instant(at time: TrueTime) -> Instant {
-        let span = time - anchor
+        let span = isStopped ? 0 : time - anchor
         let shown = reading + span + span * partsPerMillion / 1_000_000
         return Instant(microseconds: UInt64(shown))
     }
@@ -36,6 +37,19 @@ struct SimulatedClock: Hashable, Sendable {
         var span = missing * 1_000_000 / (1_000_000 + partsPerMillion)
         while span + span * partsPerMillion / 1_000_000 < missing { span += 1 }
         return anchor + span
+    }
+
+    /// Stands still until ``resume(at:)``, as in a paused virtual machine.
+    mutating func stop(at now: TrueTime) {
+        reading = Int64(instant(at: now).microseconds)
+        anchor = now
+        isStopped = true
+    }
+
+    /// Goes on from the reading at which it stopped.
+    mutating func resume(at now: TrueTime) {
+        anchor = now
+        isStopped = false
     }
 
     /// Runs at another rate from now on.
