@@ -58,13 +58,14 @@ package struct UnitWarnings {
         let helpers = pulledIn.filter(canBeAdded)
         guard !helpers.isEmpty else { return nil }
         return "\(unit.name) also starts \(helpers.listed(with: "and")), which can run without "
-            + "the lease. If such a helper must never run on two machines, add it with --unit"
+            + "the lease. If such a helper is active on the leader, and must never run on two "
+            + "machines, add it with --unit"
     }
 
     private func mountWarning(about unit: UnitRules) -> String? {
         // systemd adds these by itself, as for `PrivateTmp=` and `StateDirectory=`.
         let usual = ["-", "run", "tmp", "usr", "var", "var-tmp", "var-log"].map { "\($0).mount" }
-        let kernelPrefixes = ["proc-", "sys-", "dev-", "var-lib-nfs-rpc_pipefs."]
+        let kernelPrefixes = ["proc-", "sys-", "dev-"]
         let mounts = unit.dependencies(ofType: "mount").filter { mount in
             !usual.contains(mount) && !kernelPrefixes.contains { mount.hasPrefix($0) }
         }
