@@ -10,8 +10,21 @@ extension Guard {
         actions += units.advance(at: now).map(GuardAction.unit)
     }
 
+    /// Until when the will waits for a unit that finishes its `ExecStop=`; `nil` if there is none.
+    ///
+    /// The work of such a unit goes on meanwhile, so nothing may hurry a successor. After the
+    /// lease, the other peers need no will.
+    var sparedUnitLimit: Instant? {
+        guard units.hasSparedUnit, let run else { return nil }
+        return run.leaseUntil.orEarlier(exitLimit)
+    }
+
     mutating func note(_ event: UnitEvent, at now: Instant, _ actions: inout [GuardAction]) {
-        switch (units.note(event, at: now), phase) {
+        let news = units.note(event, at: now)
+        for crash in units.takeCrashes() {
+            if let run { actions.append(.report(.crashed(run.term, crash))) }
+        }
+        switch (news, phase) {
         case (.active(let process)?, .running(let run, _)):
             actions.append(.report(.started(run.term, process: process)))
             restartChecks(at: now)

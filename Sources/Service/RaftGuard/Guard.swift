@@ -207,7 +207,7 @@ package struct Guard: Hashable, Sendable {
     private var daemonDeadline: Instant? {
         switch daemon {
         case .alive: nil
-        case .gone(let since): since + plan.patienceForEnd
+        case .gone(let since): sparedUnitLimit ?? since + plan.patienceForEnd
         case .told(_, _, _, isDone: true): exitLimit
         case .told(_, let opened, let last, isDone: false):
             will.nextDelay(after: last).map { opened + $0 } ?? laterWillUntil
@@ -225,6 +225,11 @@ package struct Guard: Hashable, Sendable {
         {
             laterWillUntil = nil
             if hasCommandEnded, uncleanedTerm == nil { daemon = .gone(since: since) }
+        }
+        if case .gone(let since) = daemon, let limit = sparedUnitLimit {
+            guard now >= limit else { return }
+            daemon = .told(since: since, opened: now, upTo: .zero, isDone: true)
+            actions.append(.closeSocket)
         }
         if case .gone(let since) = daemon, hasCommandEnded || now >= since + plan.patienceForEnd {
             daemon = .told(

@@ -11,6 +11,9 @@ package enum GuardReport: Hashable, Sendable {
     /// systemd has the order to start the units, or restarts one of them.
     case activating(Term)
 
+    /// A unit has crashed, and the run goes on, because systemd restarts the unit.
+    case crashed(Term, CommandEnd)
+
     /// The guard stops the units without an order, because one of them or the address is gone.
     case deactivating
 
@@ -66,10 +69,8 @@ extension GuardReport: GuardLine {
         case .cannotStart(let term, let number, let words):
             "cannot-start \(term) \(number) \(word(words))"
         case .cleaning(let term): "cleaning \(term)"
-        case .ended(let term, let end):
-            "ended \(term) \(end.reason.rawValue) \(word(end.exit))"
-                + (end.leavesOthers ? " leaving-others" : "")
-                + (end.cause.isEmpty ? "" : " \(word(end.cause))")
+        case .ended(let term, let end): "ended \(term) \(words(for: end))"
+        case .crashed(let term, let end): "crashed \(term) \(words(for: end))"
         case .cannotEnd(let process, let number): "cannot-end \(process) \(number)"
         case .lingers(let term, let words): "lingers \(term) \(word(words))"
         case .stopped(let process): "stopped \(process.map { "\($0)" } ?? "none")"
@@ -114,16 +115,8 @@ extension GuardReport: GuardLine {
         case "cannot-end":
             guard let process = words.small(), let number = words.small() else { return nil }
             return .cannotEnd(process: process, errno: number)
-        case "ended":
-            guard let term = words.number(),
-                let reason = words.next().flatMap({ CommandEnd.Reason(rawValue: String($0)) }),
-                let exit = words.end()
-            else { return nil }
-            let leavesOthers = words.peek == "leaving-others"
-            if leavesOthers { _ = words.next() }
-            guard let cause = words.isAtEnd ? "" : words.text() else { return nil }
-            let end = CommandEnd(exit, because: reason, leavingOthers: leavesOthers, cause: cause)
-            return .ended(Term(term), end)
+        case "ended": return words.termAndEnd().map { .ended($0, $1) }
+        case "crashed": return words.termAndEnd().map { .crashed($0, $1) }
         case "failing":
             guard let count = words.small(), let failure = words.failure(),
                 let output = words.text()
@@ -133,6 +126,12 @@ extension GuardReport: GuardLine {
         case _: return nil
         }
     }
+}
+
+private func words(for end: CommandEnd) -> String {
+    "\(end.reason.rawValue) \(word(end.exit))"
+        + (end.leavesOthers ? " leaving-others" : "")
+        + (end.cause.isEmpty ? "" : " \(word(end.cause))")
 }
 
 private func word(_ end: ProcessEnd?) -> String {
@@ -157,6 +156,18 @@ extension Words {
     fileprivate mutating func termAndNumber() -> (Term, UInt32)? {
         guard let term = number(), let number = small() else { return nil }
         return (Term(term), number)
+    }
+
+    fileprivate mutating func termAndEnd() -> (Term, CommandEnd)? {
+        guard let term = number(),
+            let reason = next().flatMap({ CommandEnd.Reason(rawValue: String($0)) }),
+            let exit = end()
+        else { return nil }
+        let leavesOthers = peek == "leaving-others"
+        if leavesOthers { _ = next() }
+        guard let cause = isAtEnd ? "" : text() else { return nil }
+        let result = CommandEnd(exit, because: reason, leavingOthers: leavesOthers, cause: cause)
+        return (Term(term), result)
     }
 
     /// How a process ended.

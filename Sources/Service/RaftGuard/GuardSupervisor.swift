@@ -159,7 +159,7 @@ package struct GuardSupervisor: Hashable, Sendable {
         case .ready: (problem, uncleanedTerm) = (nil, nil)
         case .ended, .cannotStart: uncleanedTerm = nil
         case .started, .cleaning, .cannotEnd, .lingers, .stopped, .checked, .cleanupFailed,
-            .repeated, .activating, .deactivating, .address:
+            .repeated, .activating, .deactivating, .address, .crashed:
             break
         }
     }

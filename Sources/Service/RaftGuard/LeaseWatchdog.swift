@@ -115,7 +115,7 @@ struct LeaseWatchdog: Hashable, Sendable {
             phase = .cleaning(
                 leaseUntil: lease, limit: now + GuardPlan.longestCleanup + Self.patience)
         case (.started, _), (.cleaning, _), (.cannotEnd, _), (.lingers, _), (.stopped, _),
-            (.checked, _), (.cleanupFailed, _), (.activating, _), (.deactivating, _):
+            (.checked, _), (.cleanupFailed, _), (.activating, _), (.deactivating, _), (.crashed, _):
             break
         }
     }

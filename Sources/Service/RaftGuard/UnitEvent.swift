@@ -10,8 +10,12 @@ package enum UnitAction: Hashable, Sendable {
 
     /// Shut the gate, kill the processes of the units, and report ``UnitEvent/killed(isEmpty:)``.
     ///
-    /// A unit that was active without a process may finish its `ExecStop=`.
+    /// A unit that was active without a process, or ran only Docker's client, may finish its
+    /// `ExecStop=`.
     case kill
+
+    /// Read the control groups, and report ``UnitEvent/changed`` if they differ from the last answer.
+    case inspect
 
     /// Send a request to systemd, without waiting for its answer.
     case ask(UnitRequest)
@@ -46,7 +50,7 @@ package enum UnitEvent: Hashable, Sendable {
     /// The gate cannot be opened, or systemd refuses the start, for this reason.
     case refused(String)
 
-    /// systemd says that something about the units may have changed.
+    /// Something about the units may have changed.
     case changed
 
     /// The result of ``UnitAction/kill``: whether the gate is shut and no process is left.
@@ -63,6 +67,14 @@ package struct UnitStatus: Hashable, Sendable {
         /// The unit has ended, and `Restart=` is about to start it again.
         case awaitingRestart
         case active
+    }
+
+    /// What runs in the control group of a unit.
+    package enum Processes: Hashable, Sendable {
+        case empty
+        /// The unit has `Type=forking`, and a process has detached itself from the start command.
+        case daemon
+        case other
     }
 
     package var name: String
@@ -86,37 +98,22 @@ package struct UnitStatus: Hashable, Sendable {
     /// Whether a kill lets the unit finish its `ExecStop=`.
     package var isSpared = false
 
+    /// The unit's `RestartSec=`.
+    package var restartDelay = Duration.zero
+
+    /// Whether `Restart=` ignores a clean exit, so that every restart stands for a crash.
+    package var restartsOnlyAfterFailure = false
+
+    /// Whether the unit has `Type=forking`, as an init script has.
+    package var isForking = false
+
+    /// What runs in the unit; `nil` unless it has `RemainAfterExit=yes`.
+    package var processes: Processes?
+
+    /// Whether this status can change without a signal from systemd (``UnitAction/inspect``).
+    package var needsInspection = false
+
     package init(_ name: String, _ state: State, hasJob: Bool = false) {
         (self.name, self.state, self.hasJob) = (name, state, hasJob)
-    }
-}
-
-/// Counts how often systemd has restarted one unit recently.
-struct RestartCount: Hashable, Sendable {
-    /// systemd's own count, and the same with a restart that is about to happen.
-    private var reported: UInt32 = 0, counted: UInt32 = 0
-    private var times: [Instant] = []
-    private var wasActive = false
-
-    /// This many restarts within this span count as the end of the unit.
-    ///
-    /// systemd's own limit does not end a unit that loops with a pause of a few seconds.
-    static let limit = 3
-    static let span = Duration.seconds(60)
-
-    var isExceeded: Bool { times.count >= Self.limit }
-
-    mutating func note(_ status: UnitStatus, at now: Instant) {
-        // A start by hand resets systemd's count.
-        if status.restarts < reported { counted = 0 }
-        reported = status.restarts
-        // systemd 252 counts a restart when it queues the job, and changes the state later.
-        let count = status.restarts + (status.state == .awaitingRestart && !status.hasJob ? 1 : 0)
-        // No check notices a start that times out again and again, however long each one takes.
-        if wasActive { times.removeAll { $0 + Self.span < now } }
-        wasActive = status.state == .active
-        guard count > counted else { return }
-        times += repeatElement(now, count: min(Int(count - counted), Self.limit))
-        counted = count
     }
 }

@@ -38,13 +38,23 @@ package struct UnitKeeper: Hashable, Sendable {
     /// When to connect again.
     private var nextConnection: Instant?
     private var restarts: [RestartCount] = []
+    private var daemons: [DaemonWatch] = []
+    /// The crashes that systemd handles by itself, until the owner takes them.
+    private var crashes: [CommandEnd] = []
+    /// When to read the control groups next, and the interval before that.
+    private var nextInspection: Instant?
+    private var inspectionInterval = UnitKeeper.inspectionIntervals.lowerBound
     /// Whether to forget failures; the operator should see one that the keeper has not caused.
     private var resets = true
     private var isFinishing = false
+    /// Whether a start has cancelled the stop of a spared unit, which no kill would end.
+    private var mustRepeatStop = false
     /// The main process of the first unit; `nil` unless all units are active.
     private var process: UInt32?
     /// Whether only units are left that may finish their `ExecStop=`.
     private(set) var isSparing = false
+    /// Whether any such unit is left.
+    private(set) var hasSparedUnit = false
     /// Whether only the operator starts the units, so that their end is no failure.
     private(set) var isPaused = false
 
@@ -56,6 +66,11 @@ package struct UnitKeeper: Hashable, Sendable {
     static let killPause = Duration.milliseconds(2)
     static let connectionPause = Duration.milliseconds(20)
     static let lookInterval = Duration.milliseconds(250)
+
+    /// The intervals between two readings of the control groups, which grow after each answer.
+    ///
+    /// The first is short, because systemd calls a unit active just before its program is executed.
+    static let inspectionIntervals = Duration.milliseconds(20)...Duration.milliseconds(500)
 
     package init() {}
 
@@ -71,12 +86,18 @@ package struct UnitKeeper: Hashable, Sendable {
             case .starting(let instant), .killing(let instant, _): instant
             case .idle, .running, .failed, .stopping: nil
             }
-        return [own, nextConnection, nextLook].compactMap(\.self).min()
+        return [own, nextConnection, nextLook, nextInspection].compactMap(\.self).min()
     }
 
     package mutating func start(in term: Term, at now: Instant) -> [UnitAction] {
         (phase, wanted) = (.starting(limit: now + Self.longestSilence), .start)
         return [.openGate(term)]
+    }
+
+    /// Returns the crashes since the last call, except for one that has ended the service.
+    mutating func takeCrashes() -> [CommandEnd] {
+        defer { crashes = [] }
+        return crashes
     }
 
     /// Begins a pause, or ends it and starts the units that should run.
@@ -116,9 +137,11 @@ package struct UnitKeeper: Hashable, Sendable {
     /// Returns the actions that are due; call this after each of the other methods.
     package mutating func advance(at now: Instant) -> [UnitAction] {
         guard !isFinishing else {
-            let wasPaused = isPaused
+            let previous = self
             self = UnitKeeper()
-            isPaused = wasPaused
+            isPaused = previous.isPaused
+            daemons = previous.daemons
+            for index in daemons.indices { daemons[index].reset() }
             return [.finish]
         }
         var actions: [UnitAction] = []
@@ -126,6 +149,12 @@ package struct UnitKeeper: Hashable, Sendable {
             let pause = isSparing ? Self.connectionPause : Self.killPause
             phase = .killing(next: now + pause, areInactive: areInactive)
             actions.append(.kill)
+        }
+        if phase != .running { nextInspection = nil }
+        if let due = nextInspection, now >= due {
+            inspectionInterval = min(inspectionInterval * 2, Self.inspectionIntervals.upperBound)
+            nextInspection = now + inspectionInterval
+            actions.append(.inspect)
         }
         if nextLook.map({ now >= $0 }) == true { look() }
         if nextConnection.map({ now >= $0 }) == true { nextConnection = nil }
@@ -141,7 +170,8 @@ package struct UnitKeeper: Hashable, Sendable {
         nextLook = nil
         switch phase {
         case .starting, .running: wanted = wanted ?? .watch
-        case .stopping, .killing(_, false): wanted = wanted ?? .awaitEnd(resets: resets)
+        case .stopping, .killing(_, false):
+            wanted = wanted ?? (mustRepeatStop ? .stop(resets: resets) : .awaitEnd(resets: resets))
         case .idle, .failed, .killing(_, true): break
         }
     }
@@ -169,6 +199,7 @@ extension UnitKeeper {
             (phase, isFinishing) = (.idle, true)
             return .gone
         case .answered(let units, let isShuttingDown):
+            hasSparedUnit = units.contains { $0.isSpared && $0.state != .inactive }
             switch asked.take() {
             // An answer from before the end of a pause is out of date.
             case .start?, .watch?:
@@ -183,6 +214,7 @@ extension UnitKeeper {
     private mutating func awaitEnd(of units: [UnitStatus], at now: Instant) {
         let left = units.filter { $0.state != .inactive }
         isSparing = !left.isEmpty && left.allSatisfy(\.isSpared)
+        mustRepeatStop = left.contains { $0.isSpared && $0.state == .active && !$0.hasJob }
         guard left.isEmpty else {
             return nextLook = now + Self.lookInterval
         }
@@ -197,21 +229,52 @@ extension UnitKeeper {
             (phase, restarts) = (.running, units.map { _ in RestartCount() })
         }
         guard phase == .running else { return nil }
-        for (index, unit) in zip(restarts.indices, units) where !isPaused {
-            restarts[index].note(unit, at: now)
-            let loops = restarts[index].isExceeded
-            guard loops || unit.state == .inactive && !unit.hasJob else { continue }
-            return fail(unit.end(loops: loops, isShuttingDown, isAlone: units.count == 1))
+        if daemons.count != units.count { daemons = units.map { _ in DaemonWatch() } }
+        for (index, unit) in zip(restarts.indices, units) {
+            daemons[index].update(with: unit, at: now)
+            guard !isPaused, let end = judge(unit, number: index, at: now) else { continue }
+            return fail(isShuttingDown ? .atShutdown : end)
         }
         let known = process
-        process = units.allSatisfy { $0.state == .active } ? units.first?.process : nil
+        let areWorking =
+            units.allSatisfy { $0.state == .active } && !daemons.contains(where: \.isDead)
+        process = areWorking ? units.first?.process : nil
         // systemd reads the files of a stopped unit again for each question, and a pause may be long.
         let areAtRest = units.allSatisfy {
             $0.state == .active || $0.state == .inactive && !$0.hasJob
         }
-        nextLook = areAtRest ? nil : now + Self.lookInterval
+        let isSettled = areAtRest && !daemons.contains(where: \.needsConfirmation)
+        nextLook = isSettled ? nil : now + Self.lookInterval
+        inspectionInterval = Self.inspectionIntervals.lowerBound
+        nextInspection = units.contains(where: \.needsInspection) ? now + inspectionInterval : nil
         guard process != known else { return nil }
         return process.map { .active(process: $0) } ?? .activating
+    }
+
+    /// Counts the crashes of a unit, and returns the end of the service if the unit has caused it.
+    private mutating func judge(_ unit: UnitStatus, number index: Int, at now: Instant)
+        -> CommandEnd?
+    {
+        let isAlone = restarts.count == 1
+        let count = restarts[index].update(with: unit, at: now)
+        var end: CommandEnd?
+        if let times = restarts[index].excess {
+            end = unit.end("ended \(times) times in a row", hasFailed: true, isAlone: isAlone)
+        } else if unit.state == .inactive && !unit.hasJob {
+            let event = unit.failure.map { "failed (\($0))" } ?? "has stopped"
+            end = unit.end(event, hasFailed: unit.failure != nil, isAlone: isAlone)
+        } else if daemons[index].isDead {
+            let event = "has no process left, although systemd calls it active"
+            end = unit.end(event, hasFailed: true, isAlone: isAlone)
+        }
+        // The end of the service is counted as an exit, too.
+        let handled = end == nil ? count : count - 1
+        if handled > 0 {
+            let event = "failed\(unit.failure.map { " (\($0))" } ?? ""), and systemd restarts it"
+            let crash = unit.end(event, hasFailed: true, isAlone: isAlone)
+            crashes += repeatElement(crash, count: handled)
+        }
+        return end
     }
 
     private mutating func fail(_ end: CommandEnd) -> News {
@@ -221,21 +284,17 @@ extension UnitKeeper {
 }
 
 extension UnitStatus {
-    /// The end of the service, which this unit has caused.
-    fileprivate func end(loops: Bool, _ isShuttingDown: Bool, isAlone: Bool) -> CommandEnd {
-        guard !isShuttingDown else {
-            let cause = "was stopped, because the machine shuts down"
-            return CommandEnd(.status(0), because: .shutdown, cause: cause)
-        }
-        let event =
-            loops
-            ? "ended \(RestartCount.limit) times in a row"
-            : failure.map { "failed (\($0))" } ?? "has stopped"
+    /// The end of the service, which this unit has caused by this event.
+    fileprivate func end(_ event: String, hasFailed: Bool, isAlone: Bool) -> CommandEnd {
         // A unit can fail although its main process has not, as in `ExecStartPre=`.
-        let hasFailed = (loops || failure != nil) && exit == .status(0)
-        return CommandEnd(
-            hasFailed ? .status(1) : exit, because: .itself,
+        CommandEnd(
+            hasFailed && exit == .status(0) ? .status(1) : exit, because: .itself,
             cause: (isAlone ? event : "ended, because \(name) \(event)")
                 + ": see journalctl -u \(name)")
     }
+}
+
+extension CommandEnd {
+    fileprivate static let atShutdown = CommandEnd(
+        .status(0), because: .shutdown, cause: "was stopped, because the machine shuts down")
 }

@@ -28,6 +28,7 @@ struct LineTests {
             .cannotEnd(process: 813, errno: 1), .cleaning(Term(7)), .lingers(Term(7)),
             .lingers(Term(7), because: "process 8 (é) waits"), .stopped(process: 812),
             .stopped(process: nil),
+            .crashed(Term(7), CommandEnd(.signal(11), because: .itself, cause: "failed (signal)")),
             .checked(.passing),
             .checked(.failing(inARow: 3, .ended(.status(1)))),
             .checked(.failing(inARow: 1, .tookTooLong)),

@@ -35,6 +35,13 @@ UNITS = {
     "umbrella": "Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n[Unit]\nWants=worker.service",
     "worker": "ExecStart=/bin/sleep 1000\n[Unit]\nPartOf=umbrella.service",
     "migrated": "ExecStart=/bin/sleep 1000",
+    # What systemd makes of an init script.
+    "script": "Type=forking\nRemainAfterExit=yes\nGuessMainPID=no\nExecStart=/usr/bin/setsid --fork sleep 1000",
+    "crashing": "ExecStart=/bin/sleep 1000\nRestart=always\nRestartSec=1000",
+    # /test/docker and /test/podman are copies of sleep.
+    "docker-run": "ExecStart=/test/docker 1000\nExecStop=/bin/sh -c 'sleep 0.3; echo stopped >>/test/stops'",
+    "podman-run": "ExecStart=/bin/sh -c '/test/docker 1000 & exec /test/podman 1000'\n"
+                  "ExecStop=/bin/sh -c 'sleep 30; touch /test/podman-stopped'",
 }
 
 
@@ -189,6 +196,45 @@ def gives_up_a_loop():
     check(is_gone("looping"), "the unit no longer loops")
 
 
+def counts_crashes_and_gives_up_a_slow_loop():
+    hold("crashing", flags="--on-exit exit")
+    strike([runs("crashing")["pid"]], signal.SIGKILL)
+    wait(lambda: command().get("exits") == 1, "the first crash is counted")
+    check(show("SubState", "crashing") == "auto-restart", "a single crash is left to systemd")
+    call("systemctl", "restart", "crashing")
+    strike([runs("crashing")["pid"]], signal.SIGKILL)
+    wait(lambda: "ended 2 times in a row" in log(), "the second crash ends the service")
+
+
+def notices_the_death_of_a_daemon():
+    hold("script", flags="--on-exit restart")
+    wait(lambda: command().get("state") == "running", "the unit is active")
+    call("systemctl", "restart", "script")
+    wait(lambda: command().get("state") == "running", "the unit is active again")
+    check(command()["exits"] == 0, "a restart is no exit")
+    strike(map(int, processes("script")), signal.SIGKILL)
+    wait(lambda: command().get("exits") == 1 and processes("script"), "the daemon is started again")
+    check("has no process left" in log(), "raftd says why")
+
+
+def lets_only_a_docker_unit_finish_its_stop():
+    for name in ("docker", "podman"):
+        call("cp", "/bin/sleep", f"/test/{name}")
+    hold("docker-run", "podman-run")
+    for victims in (slice(1, 2), slice(0, 1), slice(0, 2)):
+        start()
+        earlier = runs("docker-run")["pid"]
+        wait(lambda: os.path.exists("/run/raft/test/docker-run.service.exited"), "the guard has seen the client")
+        stops = attempt("cat", "/test/stops")[1].count("stopped")
+        strike(peer()[victims], signal.SIGSTOP, signal.SIGKILL)
+        wait(lambda earlier=earlier: str(earlier) not in processes("docker-run"), "the client has ended")
+        check(attempt("cat", "/test/stops")[1].count("stopped") == stops + 1, "ExecStop= has stopped the container")
+        if victims.start == 0:
+            wait(lambda: is_gone("podman-run"), "the other unit is killed")
+            call("systemctl", "stop", "raftd@test")
+    check(not os.path.exists("/test/podman-stopped"), "the other unit was not spared")
+
+
 def ends_a_start():
     hold("slow")
     wait(lambda: show("SubState", "slow") == "start-pre", "the start has passed the gate")
@@ -281,7 +327,8 @@ def inside():
                      reports_a_lost_gate, gives_up_a_loop, ends_a_start, outwaits_its_own_limit_for_a_stop,
                      holds_a_unit_for_which_1_is_a_success, lets_a_unit_without_processes_finish_its_stop,
                      reports_the_stop_of_such_a_unit_after_a_lost_guard, reports_an_umbrella,
-                     leaves_a_paused_unit_alone):
+                     leaves_a_paused_unit_alone, counts_crashes_and_gives_up_a_slow_loop,
+                     notices_the_death_of_a_daemon, lets_only_a_docker_unit_finish_its_stop):
             test()
             print(f"ok: {test.__name__.replace('_', ' ')}")
     finally:

@@ -48,6 +48,7 @@ extension SimulatedCluster {
                 else { return }
                 cluster.tell(cluster.answer(request, at: index), at: index, toGuard: byGuard)
             }
+        case .inspect: break
         case .finish where byGuard: peers[index].unit.connections.ofGuard += 1
         case .finish: peers[index].unit.connections.ofPeer += 1
         }

@@ -199,7 +199,7 @@ extension GuardTasks {
             checkOutput?.read()
             return .checked(.failing(inARow: count, failure, output: checkOutput?.text ?? ""))
         case .ready, .started, .cleaning, .ended, .cannotEnd, .stopped, .checked(.passing),
-            .cleanupFailed, .repeated, .activating, .deactivating, .address:
+            .cleanupFailed, .repeated, .activating, .deactivating, .address, .crashed:
             return report
         }
     }

@@ -38,6 +38,7 @@ package struct HeldResources {
         guard let units else { return }
         let killAt = Instant.now + (units.wereAbandoned ? .zero : grace)
         ServiceManager.notify(ServiceNotification.needs(grace).text)
+        units.spareContainersOfEarlierRun()
         var keeper = UnitKeeper()
         var events = keeper.stop().flatMap(units.perform)
         while !keeper.isIdle {

@@ -40,9 +40,11 @@ package struct UnitGate: Hashable, Sendable {
     /// The file with the variables of the unit, which exists until the unit has ended.
     var environmentPath: String { "\(directory)/\(unit.description.plain).env" }
 
-    /// The file that exists while the unit is active without a process, and during the stop after that.
+    /// The file that exists while the unit is active without a process or runs only Docker's client,
+    /// and during the stop after that.
     ///
-    /// Only `ExecStop=` can end the work of such a unit, so nothing kills it.
+    /// Only `ExecStop=` can end the work of such a unit, so nothing kills it. The drop-ins of
+    /// earlier releases know the file by this name.
     var exitedPath: String { "\(directory)/\(unit.description.plain).exited" }
 
     /// The second condition exits with 254, because some units count status 1 as a success.

@@ -12,10 +12,13 @@ package final class UnitHolder {
     private let variables: String
 
     /// The control group of each unit; a reload of systemd may move it to another slice.
-    private var groups: [String]
+    private var groups: [ControlGroup]
 
-    /// The units that systemd has last called `active (exited)`.
-    private var exited: [Int] = []
+    /// The settings and states of the units when `raftd` started; empty in the guard.
+    private let initialRules: [UnitRules]
+
+    /// What systemd has last said about each unit; empty unless this holder watches them.
+    private var observations: [UnitObservation] = []
 
     private var connection: SystemdConnection?
 
@@ -25,7 +28,8 @@ package final class UnitHolder {
     /// Holds units for the peer with this id in this cluster.
     package init(_ units: [InstalledUnit], cluster: String, id: String) {
         gates = units.map { UnitGate($0.name, cluster: cluster) }
-        groups = units.map(\.controlGroup)
+        groups = units.map { ControlGroup(path: $0.controlGroup) }
+        initialRules = units.map(\.rules)
         let quoted = cluster.map { "\\\"$`".contains($0) ? "\\\($0)" : "\($0)" }.joined()
         variables = "RAFT_CLUSTER=\"\(quoted)\"\nRAFT_ID=\(id)\n"
     }
@@ -36,6 +40,21 @@ package final class UnitHolder {
     /// Whether an earlier run has started the units, and has not seen their end.
     package var wereAbandoned: Bool { gates.contains { WholeFile.exists($0.environmentPath) } }
 
+    /// Lets the containers that run when `raftd` starts finish their `ExecStop=`.
+    ///
+    /// The earlier run's decision is lost, because systemd has emptied the runtime directory.
+    package func spareContainersOfEarlierRun() {
+        for (index, rules) in initialRules.enumerated() {
+            let phase = UnitPhase(
+                activeState: rules["ActiveState"].text, subState: rules["SubState"].text,
+                hasJob: false)
+            let observation = UnitObservation(phase) { rules[$0] }
+            guard observation.inspect(groups[index]).isContainer else { continue }
+            try? makeDirectory(of: gates[index])
+            spare(true, gates[index])
+        }
+    }
+
     /// Performs an action, and returns its immediate results.
     package func perform(_ action: UnitAction) -> [UnitEvent] {
         switch action {
@@ -45,19 +64,27 @@ package final class UnitHolder {
         case .kill:
             let areShut = shutGates()
             let groups = zip(groups, gates).filter { !WholeFile.exists($1.exitedPath) }.map(\.0)
-            return [.killed(isEmpty: groups.map(Self.kill).allSatisfy(\.self) && areShut)]
+            return [.killed(isEmpty: groups.map { $0.kill() }.allSatisfy(\.self) && areShut)]
+        case .inspect:
+            let hasChanged = zip(observations, groups).contains { $0.inspect($1) != $0.contents }
+            return hasChanged ? [.changed] : []
         case .ask(let request): return ask(request)
         case .finish:
             disconnect()
+            observations = []
             for gate in gates { try? WholeFile.remove(gate.environmentPath) }
         }
         return []
     }
 
+    private func makeDirectory(of gate: UnitGate) throws(SystemError) {
+        try WholeFile.makeReadableDirectory("/run/raft")
+        try WholeFile.makeReadableDirectory(gate.directory)
+    }
+
     private func openGates(in term: Term) throws(SystemError) {
         for gate in gates {
-            try WholeFile.makeReadableDirectory("/run/raft")
-            try WholeFile.makeReadableDirectory(gate.directory)
+            try makeDirectory(of: gate)
             try WholeFile.write(variables + "RAFT_TERM=\(term)\n", to: gate.environmentPath)
             try WholeFile.write("", to: gate.path)
         }
@@ -65,10 +92,10 @@ package final class UnitHolder {
 
     /// Returns whether all gates are shut.
     private func shutGates() -> Bool {
-        // systemd does not say when the last process of such a unit ends.
-        for index in exited where WholeFile.exists(gates[index].path) && Self.isEmpty(groups[index])
-        {
-            spare(true, gates[index])
+        // The processes may have changed since the last inspection.
+        for (index, unit) in observations.enumerated() where WholeFile.exists(gates[index].path) {
+            guard let isSpared = unit.mustSpareAtStop(unit.inspect(groups[index])) else { continue }
+            spare(isSpared, gates[index])
         }
         return gates.map { try? WholeFile.remove($0.path) }.allSatisfy { $0 != nil }
     }
@@ -77,30 +104,8 @@ package final class UnitHolder {
         try? isSpared ? WholeFile.write("", to: gate.exitedPath) : WholeFile.remove(gate.exitedPath)
     }
 
-    /// Kills the processes of a control group, and returns whether none was left.
-    private static func kill(_ group: String) -> Bool {
-        guard !isEmpty(group) else { return true }
-        try? WholeFile.write("1", to: "\(group)/cgroup.kill")
-        return false
-    }
-
-    private static func isEmpty(_ group: String) -> Bool {
-        do throws(SystemError) {
-            return try WholeFile.read("\(group)/cgroup.events", atMost: 256)
-                .starts(with: "populated 0".utf8)
-        } catch {
-            return error.number == .notFound || error.number == .noSuchDevice
-        }
-    }
-
     /// The processes in the units, without those in groups below theirs.
-    package var processes: [ProcessID] {
-        groups.flatMap { (try? WholeFile.read("\($0)/cgroup.procs", atMost: .max)) ?? [] }
-            .split(separator: UInt8(ascii: "\n"))
-            .compactMap {
-                CInt(String(decoding: $0, as: UTF8.self)).flatMap(ProcessID.init(rawValue:))
-            }
-    }
+    package var processes: [ProcessID] { groups.flatMap(\.processes) }
 }
 
 // The conversation with systemd.
@@ -119,7 +124,7 @@ extension UnitHolder {
     private func disconnect() { (connection, calls, replies) = (nil, [], []) }
 
     private func calls(for request: UnitRequest) -> [BusCall] {
-        func properties(_ names: String...) -> [BusCall] {
+        func properties(_ names: [String]) -> [BusCall] {
             units.flatMap { unit in names.map { .property($0, of: unit) } }
         }
         // A kill counts as a failure, and a few quick starts would hit the unit's start limit.
@@ -130,11 +135,13 @@ extension UnitHolder {
                 + calls(for: .watch)
         case .watch:
             // In this order, a restart between two calls is not counted twice.
-            return properties("NRestarts") + [.list(units), .property("SystemState")]
-                + properties("MainPID", "Result", "ExecMainCode", "ExecMainStatus", "ControlGroup")
+            return properties(["NRestarts"]) + [.list(units), .property("SystemState")]
+                + properties(["Result", "MainPID", "ExecMainCode", "ExecMainStatus"])
+                + properties(["ControlGroup", "Restart", "RestartUSec"])
+                + properties(UnitObservation.properties)
         case .stop(let resets):
             return units.map { .manager("StopUnit", "\($0)", "replace") }
-                + properties("ControlGroup")
+                + properties(["ControlGroup"])
                 + calls(for: .awaitEnd(resets: resets))
         case .awaitEnd(let resets): return [.list(units)] + (resets ? reset : [])
         }
@@ -154,16 +161,21 @@ extension UnitHolder {
         return (isAnswered ? takeAnswer() : []) + (hasChanged ? [.changed] : [])
     }
 
-    /// Notes which units a kill must spare; a stop or a reload leaves that as it was.
-    private func noteExited(_ entries: [BusValue]) {
-        exited = entries.indices.filter { entries[$0][4].text == "exited" }
-        for (index, entry) in entries.enumerated() {
-            if !exited.contains(index) {
-                if !["deactivating", "reloading"].contains(entry[3].text) {
-                    spare(false, gates[index])
-                }
-            } else if entry[7].number == 0, WholeFile.exists(gates[index].path) {
-                spare(Self.isEmpty(groups[index]), gates[index])
+    /// Records which units a kill must spare, for every process that could kill them.
+    ///
+    /// Once the gate is shut, no further unit is spared. Otherwise a killed unit would be spared as
+    /// soon as its `ExecStop=` runs Docker's client.
+    private func updateSparing(_ phases: [UnitPhase], isWatching: Bool) {
+        for (index, phase) in phases.enumerated() {
+            let gate = gates[index]
+            if phase.hasEnded {
+                spare(false, gate)
+            } else if isWatching, WholeFile.exists(gate.path) {
+                let unit = observations[index]
+                if let isSpared = unit.mustSpare(unit.contents) { spare(isSpared, gate) }
+            } else if !phase.isInTransition, !phase.isExited, !groups[index].holdsDockerClient {
+                // The unit has started again since it was spared.
+                spare(false, gate)
             }
         }
     }
@@ -181,12 +193,29 @@ extension UnitHolder {
         }
         for (index, unit) in units.enumerated() {
             let group = value(.property("ControlGroup", of: unit)).text
-            if !group.isEmpty { groups[index] = InstalledUnit.hierarchy + group }
+            if !group.isEmpty {
+                groups[index] = ControlGroup(path: InstalledUnit.hierarchy + group)
+            }
         }
-        noteExited(entries)
-        let statuses = zip(gates, entries).map { gate, entry in
-            var status = UnitStatus(gate.unit, entry) { value(.property($0, of: gate.unit)) }
+        let phases = entries.map { UnitPhase($0) }
+        let isWatching = answers.contains { call, _ in call == .property("SystemState") }
+        observations = []
+        for index in gates.indices where isWatching {
+            let unit = gates[index].unit
+            var observation = UnitObservation(phases[index]) { value(.property($0, of: unit)) }
+            observation.contents = observation.inspect(groups[index])
+            observations.append(observation)
+        }
+        updateSparing(phases, isWatching: isWatching)
+        let statuses = gates.enumerated().map { index, gate in
+            var status = UnitStatus(gate.unit, entries[index]) {
+                value(.property($0, of: gate.unit))
+            }
             status.isSpared = WholeFile.exists(gate.exitedPath)
+            if isWatching {
+                status.processes = observations[index].contents.processes
+                status.needsInspection = observations[index].needsInspection
+            }
             return status
         }
         let isShuttingDown = value(.property("SystemState")).text == "stopping"
@@ -209,6 +238,11 @@ extension UnitStatus {
         self.init("\(unit)", state, hasJob: entry[7].number != 0)
         process = UInt32(truncatingIfNeeded: property("MainPID").number)
         restarts = UInt32(truncatingIfNeeded: property("NRestarts").number)
+        let delay = min(property("RestartUSec").number, UInt64(Int64.max))
+        restartDelay = .microseconds(delay)
+        restartsOnlyAfterFailure = ["on-failure", "on-abnormal", "on-abort", "on-watchdog"]
+            .contains(property("Restart").text)
+        isForking = property("Type").text == "forking"
         let result = property("Result").text
         failure = ["", "success"].contains(result) ? nil : result
         // The code is 1 after an exit, and higher after a signal (`waitid(2)`).

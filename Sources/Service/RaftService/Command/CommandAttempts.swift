@@ -67,6 +67,14 @@ struct CommandAttempts: Hashable, Sendable {
         return next
     }
 
+    /// Counts the crash of a unit that systemd restarts, which has no other consequence.
+    mutating func countCrash(_ end: CommandEnd, _ turn: inout ServiceTurn) {
+        exits += 1
+        lastStatus = end.exit?.statusOfShell
+        hasFailedCheck = false
+        turn.note(.commandEnded(settings, end, then: nil))
+    }
+
     private mutating func consequence(
         of end: CommandEnd, in term: Term, _ policy: CommandSettings.ExitPolicy, at now: Instant
     ) -> Consequence? {

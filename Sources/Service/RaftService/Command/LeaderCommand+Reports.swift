@@ -18,6 +18,7 @@ extension LeaderCommand {
         case .activating(run?.term):
             if run?.isStopping == false { enter(.starting, at: turn.now) }
             run?.awaitStart()
+        case .crashed(run?.term, let end): attempts.countCrash(end, &turn)
         case .address(let isHeld): noteAddress(isHeld: isHeld, &turn)
         case .started(run?.term, let process): noteStart(process, &turn)
         case .cannotStart(run?.term, let number, let reason):
@@ -30,7 +31,7 @@ extension LeaderCommand {
         case .lingers(run?.term, let reason): giveUp(because: reason, &turn)
         case .stopped(let process): noteStop(of: process, &turn)
         // That was another run.
-        case .started, .cannotStart, .cleaning, .ended, .lingers, .activating: break
+        case .started, .cannotStart, .cleaning, .ended, .lingers, .activating, .crashed: break
         case .cannotEnd(let process, let number):
             let reason = number == 1 ? "it has other rights than raftd" : "system error \(number)"
             survivor = "process \(process) cannot be ended: \(reason)"

@@ -270,6 +270,10 @@ extension LeaderCommand {
             (report.state, report.nextTry, report.reason) = (.cannotStart, nextTry, "\(failure)")
         }
         report.failing = node.fitness.reason
+        // A unit that finishes its `ExecStop=` may already be running beside its successor.
+        if settings.plan.service == .units, !node.isLeader, let run, now >= run.leaseUntil {
+            report.failing = .stuck
+        }
         addMachineCheck(to: &report)
         addAddresses(to: &report, at: now)
         return report

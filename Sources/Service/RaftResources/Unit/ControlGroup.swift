@@ -1,0 +1,74 @@
+internal import RaftPOSIX
+
+/// The control group of a unit, whose directory exists only while the unit runs.
+struct ControlGroup {
+    let path: String
+
+    /// The names of Docker's client and its helpers, which the kernel cuts to 15 bytes.
+    ///
+    /// A prefix would not do: `docker-registry` and `docker-entrypoint.sh` are servers.
+    private static let dockerClients = [
+        "docker", "docker-compose", "docker-buildx", "docker-credenti",
+    ]
+
+    /// Whether no process is in this group or in a group below it.
+    var isEmpty: Bool {
+        do throws(SystemError) {
+            return try WholeFile.read("\(path)/cgroup.events", atMost: 256)
+                .starts(with: "populated 0".utf8)
+        } catch {
+            return error.number == .notFound || error.number == .noSuchDevice
+        }
+    }
+
+    /// The processes in this group, without those in groups below it.
+    var processes: [ProcessID] {
+        let list = (try? WholeFile.read("\(path)/cgroup.procs", atMost: .max)) ?? []
+        return list.split(separator: UInt8(ascii: "\n")).compactMap {
+            CInt(String(decoding: $0, as: UTF8.self)).flatMap(ProcessID.init(rawValue:))
+        }
+    }
+
+    /// Kills all processes, and returns whether none was left.
+    func kill() -> Bool {
+        guard !isEmpty else { return true }
+        try? WholeFile.write("1", to: "\(path)/cgroup.kill")
+        return false
+    }
+
+    var holdsDockerClient: Bool {
+        processes.contains { Self.dockerClients.contains($0.name ?? "") }
+    }
+
+    /// Whether Docker's client is all that runs here, so that a kill would miss the container.
+    ///
+    /// `control` is the command that systemd runs beside the client, if any, such as an
+    /// `ExecStartPost=` that waits for the container. It does not count, nor do its children.
+    func holdsOnlyDockerClient(besides control: ProcessID?) -> Bool {
+        let all = processes
+        let service = all.filter { process in
+            guard let control else { return true }
+            return process != control && !process.descends(from: control)
+        }
+        var hasClient = false
+        for process in service.isEmpty ? all : service {
+            let name = process.name
+            if name == nil, !process.exists { continue }
+            guard let name, Self.dockerClients.contains(name) else { return false }
+            hasClient = true
+        }
+        // Podman can keep its container in a group below the unit's.
+        return hasClient && subgroups.allSatisfy(\.isEmpty)
+    }
+
+    /// Whether a process has left the process group of the command that started it, as a daemon does.
+    func holdsProcess(detachedFrom starter: ProcessID) -> Bool {
+        processes.contains { process in process.group.map { $0 != starter } ?? false }
+    }
+
+    private var subgroups: [ControlGroup] {
+        let names = (try? WholeFile.names(in: path)) ?? []
+        return names.map { ControlGroup(path: "\(path)/\($0)") }
+            .filter { WholeFile.exists("\($0.path)/cgroup.events") }
+    }
+}

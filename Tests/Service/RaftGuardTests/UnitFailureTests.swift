@@ -1,0 +1,171 @@
+import Raft
+import Testing
+
+@testable import RaftGuard
+
+/// Failures that systemd hides behind an active unit, and units that a kill has to spare.
+@Suite struct UnitFailureTests {
+    private var story = GuardStory(GuardPlan(service: .units))
+
+    init() { story.ordered(.start(Term(7), leaseUntil: instant(900_000))) }
+
+    private mutating func answer(_ status: UnitStatus) {
+        story.happens(.unit(.changed))
+        story.happens(.unit(.answered([status])))
+    }
+
+    private mutating func wait(_ milliseconds: UInt64) {
+        story.pauses(to: story.now + milliseconds)
+    }
+
+    private var hasEnded: Bool { story.time(of: .report(.deactivating)) != nil }
+
+    private var reportedCrashes: Int {
+        story.deeds.count { if case .report(.crashed) = $0.action { true } else { false } }
+    }
+
+    private func active(_ processes: UnitStatus.Processes, isForking: Bool = true) -> UnitStatus {
+        var status = UnitStatus("app.service", .active)
+        status.processes = processes
+        status.isForking = isForking
+        return status
+    }
+
+    private mutating func staysEmpty(isForking: Bool = true) {
+        answer(active(.empty, isForking: isForking))
+        wait(250)
+        answer(active(.empty, isForking: isForking))
+    }
+
+    @Test mutating func anEmptyControlGroupIsAnExitOnlyAfterALastingProcess() {
+        let cases: [(UnitStatus.Processes, isForking: Bool, lifetime: UInt64, isExit: Bool)] = [
+            (.daemon, true, 10, true), (.other, true, 2_000, true), (.other, true, 1_000, false),
+            (.empty, true, 100_000, false), (.other, false, 5_000, false),
+            (.other, false, 11_000, true),
+        ]
+        for (processes, isForking, lifetime, isExit) in cases {
+            self = Self()
+            answer(active(processes, isForking: isForking))
+            wait(lifetime)
+            staysEmpty(isForking: isForking)
+            #expect(hasEnded == isExit, "\(processes) for \(lifetime) ms, forking: \(isForking)")
+        }
+    }
+
+    @Test mutating func aSetupScriptThatSucceedsIsNoDaemon() {
+        var status = active(.other, isForking: false)
+        status.process = 812
+        answer(status)
+        wait(30_000)
+        staysEmpty(isForking: false)
+        #expect(!hasEnded)
+    }
+
+    @Test mutating func aRestartMayEmptyTheControlGroupButMustBringTheDaemonBack() {
+        answer(active(.daemon))
+        answer(active(.empty))
+        var restarting = active(.empty)
+        restarting.hasJob = true
+        for state in [UnitStatus.State.active, .changing] {
+            wait(1_000)
+            restarting.state = state
+            answer(restarting)
+        }
+        #expect(!hasEnded)
+        staysEmpty()
+        #expect(hasEnded)
+    }
+
+    @Test mutating func aDeadDaemonIsNoExitUntilThePauseEnds() {
+        answer(active(.daemon))
+        story.ordered(.pause(true))
+        staysEmpty()
+        let reports = story.deeds.filter { if case .report = $0.action { true } else { false } }
+        #expect(reports.last == .init(at: 250, action: .report(.activating(Term(7)))))
+        #expect(!hasEnded)
+        story.ordered(.pause(false))
+        staysEmpty()
+        #expect(hasEnded)
+    }
+
+    @Test mutating func controlGroupsAreInspectedWithoutAskingSystemd() {
+        var status = active(.other)
+        status.needsInspection = true
+        story.happens(.unit(.answered([status])))
+        story.passes(to: 1_200)
+        let inspections = story.deeds.filter { $0.action == .unit(.inspect) }
+        #expect(inspections.map(\.at) == [20, 60, 140, 300, 620, 1_120])
+        #expect(story.time(of: .unit(.ask(.watch))) == nil)
+    }
+
+    @Test mutating func crashesInARowEndTheServiceAndEachIsCountedOnce() {
+        // The service ends with the run of this number; 0 if it survives all five.
+        let cases: [(run: UInt64, delay: UInt64, crashes: Bool, lastRun: Int, reported: Int)] = [
+            (1_000, 30_000, true, 2, 1), (40_000, 100, true, 3, 2), (61_000, 30_000, true, 0, 5),
+            (40_000, 100, false, 0, 0), (1_000, 30_000, false, 0, 0),
+        ]
+        for (run, delay, crashes, lastRun, reported) in cases {
+            self = Self()
+            var runs = 0
+            while runs < 5, !hasEnded {
+                var status = UnitStatus("app.service", .active)
+                status.restarts = UInt32(runs)
+                status.restartDelay = .milliseconds(delay)
+                answer(status)
+                wait(run)
+                status.state = .awaitingRestart
+                status.failure = crashes ? "signal" : nil
+                answer(status)
+                answer(status)
+                wait(delay)
+                runs += 1
+            }
+            #expect((hasEnded ? runs : 0) == lastRun, "runs of \(run) ms, \(delay) ms apart")
+            #expect(reportedCrashes == reported, "runs of \(run) ms, \(delay) ms apart")
+        }
+    }
+
+    @Test mutating func aCrashCountsEvenIfTheRestartIsOverBeforeSystemdAnswers() {
+        var status = UnitStatus("app.service", .active)
+        status.restartsOnlyAfterFailure = true
+        answer(status)
+        status.restarts = 1
+        answer(status)
+        #expect(reportedCrashes == 1)
+        #expect(!hasEnded)
+    }
+
+    private func spared(_ state: UnitStatus.State, hasJob: Bool = false) -> UnitStatus {
+        var status = UnitStatus("app.service", state, hasJob: hasJob)
+        status.isSpared = true
+        return status
+    }
+
+    @Test(arguments: [true, false])
+    mutating func noWillIsSentBeforeASparedUnitHasStopped(stopsInTime: Bool) {
+        story.happens(.unit(.answered([spared(.active)])))
+        story.ordered(.will(.example()))
+        story.happens(.daemonDied)
+        answer(spared(.changing, hasJob: true))
+        story.passes(to: 500)
+        #expect(story.sent == [])
+        if stopsInTime {
+            story.happens(.unit(.answered([UnitStatus("app.service", .inactive)])))
+            story.happens(.unit(.killed(isEmpty: true)))
+            story.happens(.descendantsGone)
+        }
+        story.passes(to: 1_000)
+        #expect(story.sent.contains { $0.hasSuffix("free to 2") } == stopsInTime)
+        #expect(story.sent.isEmpty != stopsInTime)
+        #expect(story.time(of: .exit) != nil)
+    }
+
+    @Test mutating func theStopOfASparedUnitIsRepeatedIfAStartHasCancelledIt() {
+        story.happens(.unit(.answered([spared(.active)])))
+        story.ordered(.stop(by: instant(100)))
+        story.happens(.unit(.answered([spared(.active)])))
+        story.passes(to: 300)
+        let stops = story.deeds.filter { $0.action == .unit(.ask(.stop(resets: true))) }
+        #expect(stops.map(\.at) == [0, 250])
+    }
+}

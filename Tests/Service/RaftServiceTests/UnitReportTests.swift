@@ -1,0 +1,37 @@
+import Raft
+import RaftGuard
+import RaftWire
+import Testing
+
+@testable import RaftServer
+@testable import RaftService
+
+/// What clients learn about a unit that crashes, or that is slow to stop.
+@Suite struct UnitReportTests {
+    private func leader() -> Rig {
+        let plan = GuardPlan(hasCleanup: true, service: .units)
+        var rig = Rig(command: CommandSettings(name: "app", exitPolicy: .resign, plan: plan))
+        rig.lead()
+        rig.take(.guardReport(.started(Term(5), process: 812)))
+        return rig
+    }
+
+    @Test func aCrashThatSystemdHandlesIsCountedButMovesNothing() {
+        var rig = leader()
+        let crash = CommandEnd(.signal(11), because: .itself, cause: "failed (signal)")
+        rig.take(.guardReport(.crashed(Term(5), crash)))
+        #expect(rig.messages(of: "commandEnded") == ["app failed (signal)"])
+        #expect(rig.state()?.command?.exits == 1)
+        #expect(rig.state()?.command?.state == .running)
+        #expect(rig.metric("raft_command_exits_total") == "1")
+    }
+
+    @Test func aFormerLeaderReportsAUnitAsSoonAsItOutlivesItsLease() {
+        var rig = leader()
+        rig.hear(.probe(Probe(term: Term(9))), from: 2, sequence: 1)
+        #expect(rig.state()?.command?.failing == nil)
+        rig.run(for: .milliseconds(600))
+        #expect(rig.state()?.command?.state == .stopping)
+        #expect(rig.state()?.command?.failing == .stuck)
+    }
+}
