@@ -50,6 +50,15 @@ struct ReplacedLeaderTests {
         #expect(rig.orders.suffix(2) == [.releaseAddress, .stop(by: rig.now + .milliseconds(500))])
     }
 
+    @Test("a peer that is shutting down gives up at a later term, and lets every peer hear it")
+    mutating func laterTermDuringShutdown() {
+        rig.take(.signal(.terminate))
+        let digest = rig.server.peer.settings.digest
+        rig.hear(.probe(Probe(term: Term(6))), from: 3, configuration: digest)
+        #expect(count(.releaseAddress) == 1)
+        #expect(Set(rig.sent.map(\.to)) == [2, 3])
+    }
+
     @Test("a leader with a working clock keeps the address until its service has ended")
     mutating func replacedAtEndOfLease() {
         rig.run(for: .milliseconds(2_600))

@@ -8,4 +8,9 @@ extension RaftServer {
         let timeout = node.timing.electionTimeout.lowerBound
         return node.others.filter { peers.isSilent($0, for: timeout, at: now) }
     }
+
+    /// Sends each other member a probe, so that none of them takes this peer for silent.
+    package mutating func probeOthers(_ turn: inout Turn) {
+        for peer in node.others { probe(peer, &turn) }
+    }
 }

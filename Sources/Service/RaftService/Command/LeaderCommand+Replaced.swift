@@ -13,12 +13,16 @@ extension LeaderCommand {
     /// The addresses go at once, and the service gets the notice that it has at the end of a lease.
     /// That also cuts a planned stop short. An ordinary hand-over never gets here, because the next
     /// term begins only when the run has ended or is stuck.
-    mutating func abandonLeaseIfReplaced(_ node: RaftNode, _ turn: inout ServiceTurn) {
-        guard let run, !run.isLeaseAbandoned, !run.isStuck else { return }
+    mutating func abandonLeaseIfReplaced<Machine>(
+        on peer: inout RaftServer<Machine>, _ turn: inout ServiceTurn
+    ) {
+        guard let run, !run.isStandby, !run.isLeaseAbandoned, !run.isStuck else { return }
         // A later term alone proves nothing: a failed candidate can bring one, and this peer may
         // then be elected again. But waiting for the successor's heartbeat can take a second, if its
         // kernel has given up on this machine and has to look up the Ethernet address again.
-        guard node.durable.term > run.term, !node.mayLeadSoon(at: turn.now) else { return }
+        guard peer.node.durable.term > run.term, !peer.node.mayLeadSoon(at: turn.now) else {
+            return
+        }
         let leaseLeft = run.leaseUntil - turn.now
         // With working clocks, followers replace a silent leader just before its lease ends.
         guard leaseLeft > max(Timing.electionHeadStart, settings.plan.noticeBeforeEnd) else {
@@ -26,7 +30,12 @@ extension LeaderCommand {
         }
         self.run?.isLeaseAbandoned = true
         turn.note(.leaseAbandoned(settings.name, in: run.term, leaseLeft: leaseLeft))
-        if settings.plan.holdsAddress { turn.actions.guardOrders.append(.releaseAddress) }
+        if settings.plan.holdsAddress {
+            turn.actions.guardOrders.append(.releaseAddress)
+            // The successor announces when it hears this peer. A peer that is shutting down might
+            // otherwise exit without having sent it anything.
+            peer.probeOthers(&turn.peer)
+        }
         stop(by: turn.now + settings.plan.notice, &turn)
     }
 

@@ -143,8 +143,7 @@ extension LeaderCommand {
         }
         if run.state == .running { attempts.note(run, runningFor: turn.now - since) }
         if !node.isLeader || node.durable.term != run.term {
-            abandonLeaseIfReplaced(node, &turn)
-            if self.run?.isStopping == false { stop(by: run.leaseUntil, &turn) }
+            if !run.isStopping { stop(by: run.leaseUntil, &turn) }
         } else if let lease = node.lease(at: turn.now), !run.isStuck,
             turn.now + lease >= run.leaseUntil + Self.leastExtension,
             // After that, the guard has already asked the command to end.

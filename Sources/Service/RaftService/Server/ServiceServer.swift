@@ -82,6 +82,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         command?.checkMachine(of: peer, &turn)
         command?.announceIfPeerReturned(to: peer, &turn)
         if command?.standBy(on: peer, &turn) != true {
+            command?.abandonLeaseIfReplaced(on: &peer, &turn)
             accept(command?.follow(peer.node, isWanted: peer.wantsWork, &turn), &turn)
         }
         align(&turn)
