@@ -20,7 +20,19 @@ struct CheckSchedule: Hashable, Sendable {
     /// When the next check of a machine is due; `nil` if the interval begins at the end of a check.
     private var nextStart: Instant?
     private var failures: UInt32 = 0
+
+    /// Whether the last result that was reported is a pass.
     private var isPassing = false
+
+    /// Whether a check has passed since the grace period began, which normally ends that period.
+    private var hasPassed = false
+
+    /// Whether the grace period lasts its whole time, even after a pass.
+    private var keepsGrace = false
+
+    /// Whether the present check began before the grace period, so that it may have tested the
+    /// previous process of a unit.
+    private var isOutdated = false
 
     /// Whether the machine was paused during the present check.
     private var wasPaused = false
@@ -39,7 +51,7 @@ struct CheckSchedule: Hashable, Sendable {
     /// The next action for a check.
     enum Step: Hashable {
         case start
-        /// Kill the check, because it has failed. There is a result only if the grace is over.
+        /// Kill the check, because it has failed. There is a result if it has to be reported.
         case kill(CheckResult?)
         case nothing
     }
@@ -56,12 +68,22 @@ struct CheckSchedule: Hashable, Sendable {
         (graceUntil, nextStart, phase) = (now, now, .waiting(until: now))
     }
 
-    /// Forgets all results, gives a new grace, and starts no check while suspended.
+    /// Forgets the failures, begins a new grace period, and starts no check while suspended.
     mutating func restart(isSuspended: Bool, at now: Instant) {
-        (self.isSuspended, isPassing, failures) = (isSuspended, false, 0)
+        self.isSuspended = isSuspended
+        // A unit that replaces its main process stays active, and the daemon goes on relying on the
+        // last pass. It must hear of the next failure, even in the new grace period.
+        if isSuspended { isPassing = false }
+        failures = 0
+        hasPassed = false
+        isOutdated = isRunning
+        keepsGrace = false
         graceUntil = now + plan.grace
         if case .waiting = phase { phase = .waiting(until: now + plan.interval) }
     }
+
+    /// Lets the present grace period last its whole time, even if a check passes.
+    mutating func keepGrace() { keepsGrace = true }
 
     /// Ignores the result of a running check, because the guard kills it for another reason.
     mutating func discard(at now: Instant) {
@@ -90,6 +112,7 @@ struct CheckSchedule: Hashable, Sendable {
         case .waiting(let until) where now >= until && !isSuspended:
             phase = .running(limit: now + plan.timeout, nextLook: now + lookInterval)
             wasPaused = false
+            isOutdated = false
             if nextStart != nil { nextStart = now + plan.interval }
             return .start
         case .running(let limit, _) where now >= limit, .killed(next: let limit) where now >= limit:
@@ -111,24 +134,29 @@ struct CheckSchedule: Hashable, Sendable {
     mutating func finish(_ failure: TaskFailure?, at now: Instant) -> CheckResult? {
         defer { phase = .waiting(until: nextStart ?? now + plan.interval) }
         if case .killed = phase { return nil }
-        guard let failure else { return isSuspended ? nil : pass() }
+        guard let failure else { return isSuspended || isOutdated ? nil : pass() }
         lookForPause(at: now)
         return fail(failure, at: now)
     }
 
     private mutating func fail(_ failure: TaskFailure, at now: Instant) -> CheckResult? {
-        guard now >= graceUntil, !isSuspended else { return nil }
+        let isInGrace = now < graceUntil && (keepsGrace || !hasPassed)
+        guard !isSuspended, !isInGrace || isPassing else { return nil }
         if wasPaused, excuses < Self.mostExcuses {
             excuses += 1
             return nil
         }
         isPassing = false
-        failures += 1
-        return .failing(inARow: failures, failure)
+        if !isInGrace { failures += 1 }
+        return .failing(inARow: isInGrace ? 0 : failures, failure)
     }
 
     private mutating func pass() -> CheckResult? {
-        defer { (isPassing, failures, excuses) = (true, 0, 0) }
-        return isPassing ? nil : .passing
+        let wasPassing = isPassing
+        isPassing = true
+        hasPassed = true
+        failures = 0
+        excuses = 0
+        return wasPassing ? nil : .passing
     }
 }

@@ -72,6 +72,14 @@ extension Guard {
         machineChecks?.restart(isSuspended: isPaused, at: now)
         guard case .running(let run, var checks?) = phase else { return }
         checks.restart(isSuspended: isPaused || plan.service == .units && !units.areActive, at: now)
+        if keepsGrace { checks.keepGrace() }
+        phase = .running(run, checks)
+    }
+
+    mutating func keepGrace(_ isOn: Bool) {
+        keepsGrace = isOn
+        guard isOn, case .running(let run, var checks?) = phase else { return }
+        checks.keepGrace()
         phase = .running(run, checks)
     }
 

@@ -20,6 +20,8 @@ package struct Guard: Hashable, Sendable {
     var address: HeldAddress?
     /// The checks that run whether or not this peer leads, in place of those of a run.
     var machineChecks: CheckSchedule?
+    /// Whether a run keeps the whole grace period of its check; see ``GuardOrder/keepGrace(_:)``.
+    var keepsGrace = false
     var units = UnitKeeper()
     /// Until when to open the will once more if the command ends; later, its lease is over anyway.
     private var laterWillUntil: Instant?
@@ -178,6 +180,7 @@ package struct Guard: Hashable, Sendable {
             repeatBesideStandby(after: term, at: now, &actions)
         case .cleanUp(let term): cleanUp(after: term, isRepeat: true, at: now, &actions)
         case .checkMachine(let isOn): checkMachine(isOn, at: now, &actions)
+        case .keepGrace(let isOn): keepGrace(isOn)
         case .pause(let isPaused):
             units.pause(isPaused, at: now)
             restartChecks(at: now)

@@ -47,6 +47,11 @@ package enum GuardOrder: Hashable, Sendable {
     /// Begin or end to run the check whether or not this peer leads; its failures then end nothing.
     case checkMachine(Bool)
 
+    /// Whether the check's grace period lasts its whole time, instead of ending at the first pass.
+    ///
+    /// `true` also applies to a grace period that has begun, and `false` only to later ones.
+    case keepGrace(Bool)
+
     /// Begin or end a pause, in which the guard runs no check, and neither starts nor misses a unit.
     case pause(Bool)
 
@@ -73,6 +78,7 @@ extension GuardOrder: GuardLine {
         case .cleanUp(let term): "clean-up \(term)"
         case .will(let will): (["will"] + will.words).joined(separator: " ")
         case .checkMachine(let isOn): isOn ? "check-on" : "check-off"
+        case .keepGrace(let isOn): isOn ? "keep-grace-on" : "keep-grace-off"
         case .pause(let isPaused): isPaused ? "pause" : "resume"
         case .quit: "quit"
         }
@@ -102,6 +108,8 @@ extension GuardOrder: GuardLine {
         case "will": return Will(&words).map { .will($0) }
         case "check-on": return .checkMachine(true)
         case "check-off": return .checkMachine(false)
+        case "keep-grace-on": return .keepGrace(true)
+        case "keep-grace-off": return .keepGrace(false)
         case "pause": return .pause(true)
         case "resume": return .pause(false)
         case "quit": return .quit

@@ -154,7 +154,7 @@ package struct CheckPlan: Hashable, Sendable {
     /// How many failures in a row end the command.
     package let failures: UInt32
 
-    /// How long after the start failures do not count.
+    /// How long after the start failures do not count, unless a check has passed.
     package let grace: Duration
 
     package init(

@@ -94,7 +94,7 @@ struct LeaseWatchdog: Hashable, Sendable {
             phase = .cleaning(leaseUntil: limit + Self.margin, limit: limit)
         case (.start, _), (.extend, _), (.stop, _), (.cleanUp, _), (.will, _), (.quit, _),
             (.standBy, _), (.lead, _), (.checkMachine, _), (.pause, _), (.releaseAddress, _),
-            (.announceAddress, _):
+            (.announceAddress, _), (.keepGrace, _):
             break
         }
     }

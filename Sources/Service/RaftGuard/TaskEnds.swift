@@ -81,6 +81,8 @@ package enum CheckResult: Hashable, Sendable {
 
     /// The check has failed this often in a row; the last time, for this reason and with this
     /// output.
+    ///
+    /// Failures in the grace period are not counted. If one follows a pass, it is reported with 0.
     case failing(inARow: UInt32, TaskFailure, output: String = "")
 }
 

@@ -60,5 +60,6 @@ extension Flag {
     package static let checkGrace = Flag(
         "--check-grace", .required("TIME"),
         "how long failures do not count after the command has started, or a unit has become active "
-            + "(default 10s)")
+            + "(default 10s). The first pass ends this time early, unless the service is marked "
+            + "as failing on some peer")
 }

@@ -19,6 +19,7 @@ struct LineTests {
         .start(Term(7), leaseUntil: Instant(microseconds: 12)),
         .extend(until: Instant(microseconds: 1 << 53)), .stop(by: .zero), .will(will),
         .will(Will()), .quit, .cleanUp(after: Term(7)), .releaseAddress, .announceAddress,
+        .keepGrace(true), .keepGrace(false),
     ]
 
     static let reports: [GuardReport] =

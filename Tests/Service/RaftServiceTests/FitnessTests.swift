@@ -121,6 +121,55 @@ struct FitnessTests {
         #expect(rig.server.peer.fitness.failure == nil)
     }
 
+    private func checkedLeader(priorityOfPeer3: Int = 1, beside fitness: Fitness = Fitness()) -> Rig
+    {
+        let plan = GuardPlan(check: CheckPlan())
+        var rig = Rig(
+            Rig.settings(peers: Rig.peers(1, 1, priorityOfPeer3)),
+            command: CommandSettings(name: "./svc", exitPolicy: .restart, plan: plan))
+        rig.fitness[3] = fitness
+        rig.lead()
+        rig.take(.guardReport(.started(Term(5), process: 812)))
+        return rig
+    }
+
+    @Test(arguments: [
+        (Fitness.Reason.run, 1, true), (.start, 1, true), (.start, 0, false), (.network, 1, false),
+    ])
+    func aRunKeepsItsGracePeriodBesideAFailingPeer(
+        reason: Fitness.Reason, priority: Int, isKept: Bool
+    ) {
+        let rig = checkedLeader(priorityOfPeer3: priority, beside: Fitness(failure: .init(reason)))
+        #expect(rig.orders.contains(.keepGrace(true)) == isKept)
+    }
+
+    @Test func aRunKeepsItsGracePeriodAfterAFailureOnItsOwnMachineAndIsNotGreenWhileItFails() {
+        var rig = checkedLeader()
+        #expect(!rig.orders.contains(.keepGrace(true)))
+        rig.take(.commandEnded(143, .check))
+        rig.take([.guardGone, .guardReport(.ready)])
+        #expect(rig.orders.count { $0 == .keepGrace(true) } == 2, "each guard is told")
+        rig.leadOn(for: .milliseconds(300))
+        rig.take(.guardReport(.started(Term(5), process: 813)))
+        rig.take(.guardReport(.checked(.passing)))
+        rig.take(failure(0))
+        #expect(rig.orders.contains(.keepGrace(false)))
+        #expect(rig.state()?.command?.state == .failingCheck)
+        #expect(rig.server.leadAnswer(at: rig.now) == .granted(Term(5)))
+    }
+
+    @Test(arguments: [ExitPolicy.exit, .resign])
+    func aRunKeepsItsGracePeriodAfterAHandOverIfAFailingPeerWouldHaveExited(policy: ExitPolicy) {
+        let plan = GuardPlan(check: CheckPlan())
+        var rig = Rig(command: CommandSettings(name: "./svc", exitPolicy: policy, plan: plan))
+        rig.prepareWork()
+        rig.heartbeat(from: 2, term: 4)
+        rig.hear(.timeoutNow(TimeoutNow(term: Term(4), leader: NodeID(2), lease: .zero)), from: 2)
+        rig.oblige([3])
+        #expect(rig.server.node.isLeader)
+        #expect(rig.orders.contains(.keepGrace(true)) == (policy == .exit))
+    }
+
     /// A drained leader that had no successor, and has lost its majority.
     private func cutOff() -> Rig {
         var rig = Rig()

@@ -13,6 +13,18 @@ package struct RunFailures: Hashable, Sendable {
     /// Each pause is twice as long as the last, until a run was long enough to be healthy.
     private var nextPause = RunFailures.pauses.lowerBound
 
+    /// How long this peer does not preempt after its next resignation.
+    ///
+    /// It doubles like the pause, but only a long run on this peer resets it. Otherwise a preferred
+    /// machine that stays broken would take the work away from a healthy one every minute.
+    private var nextPreemptionDelay = RunFailures.preemptionDelays.lowerBound
+
+    /// When the series was last continued; `nil` if there is nothing to forget.
+    private var continuedAt: Instant?
+
+    /// The hand-overs between peers since the last failure on this peer.
+    private var handOvers = HandOvers()
+
     /// How many runs in a row have failed, and how long a run must last to end that series.
     private var series: UInt64 = 0
     private var probation = Duration.zero
@@ -20,9 +32,10 @@ package struct RunFailures: Hashable, Sendable {
     /// The pauses before a restart, or before a clean-up is repeated: the first and the longest.
     package static let pauses = Duration.milliseconds(100)...Duration.seconds(10)
 
-    /// How long this peer does not preempt after a resignation, as a multiple of the pause
-    /// before a restart: from 10 s to 1,000 s.
-    private static let resignation = 100
+    private static let preemptionDelays = Duration.seconds(10)...Duration.seconds(1_000)
+
+    /// The age at which a series of failures no longer counts.
+    private static let seriesLifetime = Duration.seconds(60)
 
     /// Work no longer counts as failing once it has run for twice as long as the last time,
     /// within these limits.
@@ -33,7 +46,8 @@ package struct RunFailures: Hashable, Sendable {
     /// Begins with the shortest pause again, if a run has outlasted every probation.
     package mutating func reset(afterRunOf length: Duration) {
         if length >= Self.probations.upperBound {
-            (nextPause, series) = (Self.pauses.lowerBound, 0)
+            series = 0
+            resetBackoff()
         }
     }
 
@@ -48,8 +62,33 @@ package struct RunFailures: Hashable, Sendable {
 
     /// How often in a row the work has failed; `nil` unless it keeps failing, although its
     /// present run has lasted this long.
-    package func inRow(despiteRunOf length: Duration) -> UInt64? {
-        series > 1 && length < probation ? series : nil
+    package func inRow(despiteRunOf length: Duration, at now: Instant) -> UInt64? {
+        series > 1 && length < probation && !isOld(at: now) ? series : nil
+    }
+
+    private func isOld(at now: Instant) -> Bool {
+        guard let continuedAt else { return true }
+        return now - continuedAt >= Self.seriesLifetime
+    }
+
+    /// Forgets the series and its pause when it is a minute old, or when another peer has since run
+    /// the work and handed over without failing.
+    ///
+    /// The owner calls this in every turn. ``last`` stays, so that every other peer is still tried
+    /// before this one.
+    package mutating func forgetIfOutdated(_ node: RaftNode, at now: Instant) {
+        guard let continuedAt else { return }
+        // Work that crashes every 10 s takes over a minute to go round seven peers. So the series
+        // stays young as long as no other peer outlasts the probation either.
+        if handOvers.observe(node), now - continuedAt < probation { self.continuedAt = now }
+        // A leader waits for the outcome of its run. With `--check-grace 2m`, a service that never
+        // passes its check fails only every two minutes, and that is still a series.
+        let isOutdated = node.isLeader ? handOvers.findSuccess(node, at: now) : isOld(at: now)
+        guard isOutdated else { return }
+        self.continuedAt = nil
+        series = 0
+        nextPause = Self.pauses.lowerBound
+        pauseEnd = min(pauseEnd, now + nextPause)
     }
 
     /// Begins the pause after a failure.
@@ -57,14 +96,25 @@ package struct RunFailures: Hashable, Sendable {
         pauseEnd = now + nextPause
         // A standby that fails without a lease is only warming.
         if failure.term != .zero {
-            note(failure, unpreferredUntil: handsOver ? now + nextPause * Self.resignation : .zero)
+            note(failure, unpreferredUntil: handsOver ? now + nextPreemptionDelay : .zero)
         }
         nextPause = min(nextPause * 2, Self.pauses.upperBound)
+        nextPreemptionDelay = min(nextPreemptionDelay * 2, Self.preemptionDelays.upperBound)
+        continuedAt = now
+        handOvers = HandOvers()
     }
 
     package mutating func note(_ failure: Fitness.Failure, unpreferredUntil end: Instant = .zero) {
         (last, unpreferredUntil) = (failure, max(unpreferredUntil, end))
     }
 
-    package mutating func endPause() { (pauseEnd, nextPause) = (.zero, Self.pauses.lowerBound) }
+    package mutating func endPause() {
+        pauseEnd = .zero
+        resetBackoff()
+    }
+
+    private mutating func resetBackoff() {
+        nextPause = Self.pauses.lowerBound
+        nextPreemptionDelay = Self.preemptionDelays.lowerBound
+    }
 }

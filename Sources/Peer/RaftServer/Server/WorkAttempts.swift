@@ -23,6 +23,7 @@ struct WorkAttempts: Hashable, Sendable {
     }
 
     mutating func follow(_ work: LeaderWork, _ node: RaftNode, at now: Instant) {
+        failures.forgetIfOutdated(node, at: now)
         if work.runs(at: now) || node.isLeader && finishedTerm == node.durable.term {
             enter(.running, at: now)
             if now - since >= RunFailures.probations.lowerBound { failures.last = nil }
@@ -43,7 +44,9 @@ struct WorkAttempts: Hashable, Sendable {
     func report(_ fitness: Fitness, at now: Instant) -> CommandReport {
         var report = report
         (report.since, report.failing) = (now - since, fitness.reason)
-        if report.state == .running { report.failures = failures.inRow(despiteRunOf: now - since) }
+        if report.state == .running {
+            report.failures = failures.inRow(despiteRunOf: now - since, at: now)
+        }
         return report
     }
 }

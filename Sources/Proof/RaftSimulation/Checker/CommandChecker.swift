@@ -72,7 +72,8 @@ struct CommandChecker: Sendable {
         case .stop:
             stopped.insert(index)
             return []
-        case .cleanUp, .will, .quit, .checkMachine, .pause, .releaseAddress, .announceAddress:
+        case .cleanUp, .will, .quit, .checkMachine, .pause, .releaseAddress, .announceAddress,
+            .keepGrace:
             return []
         }
         // An order that the disk delayed past the end of its lease promises nothing.

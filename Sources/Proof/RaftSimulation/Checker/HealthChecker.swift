@@ -22,6 +22,20 @@ struct HealthChecker: Sendable {
     /// Whether `raftctl pause` is in effect, in which case no failure counts.
     private var isPaused = false
 
+    /// Whether the guard has the order to keep the whole grace period.
+    private var isOrderedToKeepGrace = false
+
+    private var grace = Grace(isKept: false)
+
+    /// What has happened since the present grace period began.
+    private struct Grace {
+        var isKept: Bool
+        var hasStartedCheck = false
+        var hasPassed = false
+
+        var hasEndedEarly: Bool { hasPassed && !isKept }
+    }
+
     /// How late a running guard is allowed to be.
     private static let patience = Duration.milliseconds(100)
 
@@ -50,10 +64,18 @@ struct HealthChecker: Sendable {
         case .taskEnded(.check, let end, _):
             defer { check = nil }
             guard check?.isKilled != true else { break }
-            if end == .status(0) { run?.failures = 0 } else { fail(at: now, plan) }
+            if end == .status(0) { pass() } else { fail(at: now, plan) }
             return lateness(at: now, plan)
-        case .begun: isPaused = false
-        case .order(.pause(let isOn)): (isPaused, run) = (isOn, run.map { _ in (now, 0) })
+        case .begun:
+            isPaused = false
+            isOrderedToKeepGrace = false
+        case .order(.pause(let isOn)):
+            isPaused = isOn
+            run = run.map { _ in (now, 0) }
+            grace = Grace(isKept: isOrderedToKeepGrace)
+        case .order(.keepGrace(let isOn)):
+            isOrderedToKeepGrace = isOn
+            if isOn { grace.isKept = true }
         case .clockAdvanced, .order, .daemonDied, .spawned, .spawnFailed, .taskEnded,
             .descendantsGone, .killRefused, .looked, .addressHeld, .addressRefused,
             .addressDisturbed, .unit:
@@ -85,6 +107,10 @@ struct HealthChecker: Sendable {
         case .report(.started(let term, _)):
             // The checks of a standby begin with its lease, and those of a unit when it is active.
             run = term == .zero ? nil : (now, 0)
+            grace = Grace(isKept: isOrderedToKeepGrace)
+            return []
+        case .spawn(.check, _):
+            grace.hasStartedCheck = true
             return []
         case .spawn, .spawnStandby, .kill, .look, .report, .send, .closeSocket, .exit, .unit,
             .holdAddress, .announceAddress, .releaseAddress:
@@ -92,8 +118,14 @@ struct HealthChecker: Sendable {
         }
     }
 
+    private mutating func pass() {
+        run?.failures = 0
+        if grace.hasStartedCheck { grace.hasPassed = true }
+    }
+
     private mutating func fail(at now: Instant, _ plan: CheckPlan) {
-        guard let (since, failures) = run, now >= since + plan.grace, !isPaused else { return }
+        guard let (since, failures) = run, !isPaused else { return }
+        guard now >= since + plan.grace || grace.hasEndedEarly else { return }
         run?.failures += 1
         pausedFailures = (failures > 0 ? pausedFailures : 0) + (check?.isExcused == true ? 1 : 0)
         hasFailed = failures + 1 >= plan.failures

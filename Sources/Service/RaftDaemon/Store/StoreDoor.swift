@@ -171,7 +171,7 @@ extension GuardOrder {
         case .start(let term, _): .leadership(term)
         case .standBy(let run): .standby(run: run)
         case .lead, .extend, .stop, .cleanUp, .will, .quit, .checkMachine, .pause, .releaseAddress,
-            .announceAddress:
+            .announceAddress, .keepGrace:
             nil
         }
     }

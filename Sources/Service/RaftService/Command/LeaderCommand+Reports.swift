@@ -50,6 +50,7 @@ extension LeaderCommand {
     /// If there is a clean-up, the command has ended when the next guard is ready.
     mutating func loseGuard(_ turn: inout ServiceTurn) -> CommandAttempts.Consequence? {
         (guarding, machineCheck, isGuardPaused) = (.awaited, nil, false)
+        doesGuardKeepGrace = false
         failedCleanup?.end(at: turn.now)
         turn.note(.guardLost(running: run == nil ? nil : settings.name))
         noteAddress(isHeld: false, &turn)

@@ -42,6 +42,8 @@ struct LeaderCommand: Hashable, Sendable {
     var ungatedUnit: String?
     /// Whether the peer is paused, and whether the present guard has been told so.
     var isPaused = false, isGuardPaused = false
+    /// Whether the present guard has the order to keep the whole grace period of the check.
+    var doesGuardKeepGrace = false
     /// When this peer may next hand over because it has no socket.
     private var nextSocketResignation = Instant.zero
 
@@ -261,7 +263,7 @@ extension LeaderCommand {
             report.reason =
                 run.trouble ?? survivor ?? socketProblem.map { "it has no socket: \($0)" }
             report.isUnchecked = settings.plan.check != nil && !run.isStandby && !run.isChecked
-            report.failures = attempts.failures.inRow(despiteRunOf: now - run.ordered)
+            report.failures = attempts.failures.inRow(despiteRunOf: now - run.ordered, at: now)
         case .backingOff:
             (report.state, report.nextTry) = (.backingOff, nextTry)
             report.reason = survivor ?? attempts.advice

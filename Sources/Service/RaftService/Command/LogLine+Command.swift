@@ -91,6 +91,10 @@ extension LogLine {
             "\(settings.name) \(end.description(under: settings.plan))\(consequence)")
     }
 
+    private static func describe(failures count: UInt32) -> String {
+        count == 0 ? "which does not count during --check-grace" : "\(count) times in a row"
+    }
+
     static func commandChecked(_ name: String, _ result: CheckResult) -> LogLine {
         switch result {
         case .passing:
@@ -101,7 +105,7 @@ extension LogLine {
                 .warning, "commandUnhealthy",
                 [.text("command", name), .number("failures", UInt64(count))]
                     + (output.isEmpty ? [] : [.text("output", output)]),
-                "the check of \(name) \(text(failure)), \(count) times in a row"
+                "the check of \(name) \(text(failure)), \(describe(failures: count))"
                     + (output.isEmpty ? "" : ": \(output)"))
         }
     }

@@ -70,6 +70,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             take(.networkChanged(problem: doubt.problem), &turn)
         }
         command?.interruptions.follow(peer.node, at: turn.now)
+        command?.attempts.failures.forgetIfOutdated(peer.node, at: turn.now)
         command?.giveUpWaiting(&turn)
         align(&turn)
         if command?.socketProblem != nil, peer.wantsWork, peer.work != .stuck, !peer.isPaused,
@@ -81,6 +82,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         align(&turn)
         command?.checkMachine(of: peer, &turn)
         command?.announceIfPeerReturned(to: peer, &turn)
+        command?.updateGracePolicy(peer.node, &turn)
         if command?.standBy(on: peer, &turn) != true {
             command?.abandonLeaseIfReplaced(on: &peer, &turn)
             accept(command?.follow(peer.node, isWanted: peer.wantsWork, &turn), &turn)

@@ -1,0 +1,105 @@
+import Raft
+import Testing
+
+@testable import RaftGuard
+
+/// A check runs every second, and its grace period is 20 s.
+@Suite struct CheckGraceTests {
+    enum Kind: CaseIterable { case command, standby, unit, address }
+
+    private var story = GuardStory()
+
+    private mutating func start(_ kind: Kind, keepingGrace: Bool = false) {
+        let check = CheckPlan(grace: .seconds(20))
+        let leaseEnd = instant(600_000)
+        switch kind {
+        case .command, .standby: story = GuardStory(GuardPlan(check: check))
+        case .unit: story = GuardStory(GuardPlan(check: check, service: .units))
+        case .address:
+            story = GuardStory(GuardPlan(check: check, service: .nothing, holdsAddress: true))
+        }
+        story.ordered(.keepGrace(keepingGrace))
+        story.ordered(kind == .standby ? .standBy(run: 1) : .start(Term(7), leaseUntil: leaseEnd))
+        switch kind {
+        case .command, .standby: story.happens(.spawned(.command, process: 812))
+        case .unit: showUnit(.active, process: 812)
+        case .address: story.happens(.addressHeld(isNew: true))
+        }
+        if kind == .standby { story.ordered(.lead(Term(7), leaseUntil: leaseEnd)) }
+    }
+
+    private mutating func showUnit(_ state: UnitStatus.State, process: UInt32 = 0) {
+        var status = UnitStatus("app.service", state, hasJob: state == .changing)
+        status.process = process
+        if story.deeds.last?.action != .unit(.ask(.start)) { story.happens(.unit(.changed)) }
+        story.happens(.unit(.answered([status], isShuttingDown: false)))
+    }
+
+    /// Ends the check of each of the next seconds with this status.
+    private mutating func runChecks(_ count: Int, status: UInt32) {
+        for _ in 0..<count {
+            story.passes(to: story.now + 1_000)
+            story.happens(.taskEnded(.check, .status(status)))
+        }
+    }
+
+    /// The reported results, each with its second.
+    private var reports: [String] {
+        story.deeds.compactMap { deed in
+            switch deed.action {
+            case .report(.checked(.passing)): "\(deed.at / 1_000): pass"
+            case .report(.checked(.failing(let count, _, _))): "\(deed.at / 1_000): fail \(count)"
+            default: nil
+            }
+        }
+    }
+
+    private var isRunning: Bool { if case .running = story.subject.phase { true } else { false } }
+
+    @Test(arguments: Kind.allCases)
+    mutating func theFirstPassEndsTheGracePeriod(kind: Kind) {
+        start(kind)
+        runChecks(4, status: 1)
+        runChecks(1, status: 0)
+        runChecks(3, status: 1)
+        #expect(reports == ["5: pass", "6: fail 1", "7: fail 2", "8: fail 3"])
+        #expect(!isRunning)
+    }
+
+    @Test(arguments: Kind.allCases)
+    mutating func aKeptGracePeriodReportsAFailureAfterAPassButDoesNotCountIt(kind: Kind) {
+        start(kind, keepingGrace: true)
+        runChecks(1, status: 0)
+        // The pass has cleared this peer's own mark.
+        story.ordered(.keepGrace(false))
+        runChecks(20, status: 1)
+        #expect(reports == ["1: pass", "2: fail 0", "20: fail 1", "21: fail 2"])
+        #expect(isRunning)
+        runChecks(1, status: 1)
+        #expect(!isRunning)
+    }
+
+    @Test(arguments: [true, false])
+    mutating func aUnitGetsANewGracePeriodButIsNotLeftPassing(staysActive: Bool) {
+        start(.unit)
+        runChecks(1, status: 0)
+        if !staysActive { showUnit(.changing) }
+        showUnit(.active, process: 813)
+        runChecks(5, status: 1)
+        runChecks(1, status: 0)
+        runChecks(1, status: 1)
+        // A unit that was not active has been reported as activating, which voids the first pass.
+        let inGrace = staysActive ? ["2: fail 0"] : []
+        #expect(reports == ["1: pass"] + inGrace + ["7: pass", "8: fail 1"])
+    }
+
+    @Test mutating func aCheckFromBeforeTheRestartOfAUnitDoesNotEndItsNewGracePeriod() {
+        start(.unit)
+        story.passes(to: 1_000)
+        showUnit(.changing)
+        showUnit(.active, process: 813)
+        story.happens(.taskEnded(.check, .status(0)))
+        runChecks(5, status: 1)
+        #expect(reports == [])
+    }
+}

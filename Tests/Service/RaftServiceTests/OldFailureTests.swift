@@ -1,0 +1,100 @@
+import Raft
+import RaftGuard
+import RaftWire
+import Testing
+
+@testable import RaftServer
+@testable import RaftService
+
+/// The service has crashed twice on peer 1, the second time after 10 s, so its probation is 20 s.
+@Suite struct OldFailureTests {
+    private var rig = Rig.running()
+
+    private static let failed = Fitness(failure: .init(.run, in: Term(6)))
+
+    init() {
+        crash()
+        rig.leadOn(for: .milliseconds(100))
+        rig.take(.guardReport(.started(Term(5), process: 900)))
+        rig.leadOn(for: .seconds(10))
+        crash()
+    }
+
+    private var term: Term { rig.server.node.durable.term }
+
+    private mutating func crash() {
+        rig.take(.guardReport(.ended(term, CommandEnd(.status(3), because: .itself))))
+    }
+
+    /// Another peer takes over in the next term, and leads for this long.
+    private mutating func follow(_ leader: UInt64, seconds: Int) {
+        let heartbeat = AppendEntries(
+            term: term.next, leader: NodeID(leader), previous: .zero, commit: .zero,
+            cause: .leadershipTransfer)
+        for _ in 0..<seconds * 4 {
+            rig.hear(.appendEntries(heartbeat), from: leader)
+            rig.now = rig.now + .milliseconds(250)
+        }
+        rig.hear(.appendEntries(heartbeat), from: leader)
+    }
+
+    /// Peer 1 leads again, on the order of this peer or else after a timeout, and starts the service.
+    private mutating func takeOver(from leader: UInt64?) {
+        if let leader {
+            let order = TimeoutNow(term: term, leader: NodeID(leader), lease: .zero)
+            rig.hear(.timeoutNow(order), from: leader)
+            rig.oblige()
+        }
+        rig.lead()
+        rig.leadOn(for: .milliseconds(400))
+        rig.take(.guardReport(.started(term, process: 901)))
+        #expect(rig.state()?.command?.state == .running)
+    }
+
+    @Test(arguments: [
+        (Fitness(), true), (Fitness(.ready), true), (Fitness(.warming), false), (failed, false),
+    ])
+    mutating func aHandOverWithoutAFailureEndsTheSeries(other: Fitness, isForgotten: Bool) {
+        rig.fitness[2] = other
+        follow(2, seconds: 3)
+        takeOver(from: 2)
+        #expect(rig.state()?.command?.failures == (isForgotten ? nil : 2))
+        #expect(rig.server.peer.fitness.failure == .init(.run, in: Term(5)), "the order is kept")
+        crash()
+        #expect(rig.state()?.command?.nextTry == .milliseconds(isForgotten ? 100 : 400))
+    }
+
+    @Test mutating func aHandOverBetweenTwoOtherPeersEndsTheSeriesToo() {
+        rig.fitness[3] = Self.failed
+        follow(2, seconds: 3)
+        follow(3, seconds: 3)
+        takeOver(from: 3)
+        #expect(rig.state()?.command?.failures == nil)
+    }
+
+    @Test(arguments: [50, 61])
+    mutating func aSeriesEndsWhenItIsAMinuteOld(seconds: Int) {
+        follow(2, seconds: seconds)
+        takeOver(from: nil)
+        #expect(rig.state()?.command?.failures == (seconds < 60 ? 2 : nil))
+        rig.leadOn(for: .seconds(10))
+        #expect(rig.state()?.command?.failures == nil)
+    }
+
+    @Test mutating func aServiceThatCrashesEverywhereKeepsItsSeriesAndBackoffInALongRound() {
+        rig.fitness = [2: Self.failed, 3: Self.failed]
+        for leader: UInt64 in [2, 3, 2, 3, 2, 3, 2] { follow(leader, seconds: 10) }
+        takeOver(from: 2)
+        rig.leadOn(for: .seconds(10))
+        #expect(rig.state()?.command?.failures == 2)
+        crash()
+        #expect(rig.state()?.command?.nextTry == .milliseconds(400))
+    }
+
+    @Test mutating func forgettingASeriesKeepsTheDelayBeforeAPreemption() {
+        follow(2, seconds: 61)
+        takeOver(from: 2)
+        rig.take(.guardReport(.cannotStart(term, errno: 2)))
+        #expect(rig.server.unpreferred(at: rig.now) == .seconds(40))
+    }
+}
