@@ -49,9 +49,15 @@ struct UnitWarningsTests {
             files: ["/etc/app": "# Docker\nPOLICY=\"always\"\n"], always),
         docker(
             "/srv/start",
-            files: ["/srv/start": "#!/bin/sh\n# It's new\ndocker run \\\n --restart always app"],
+            files: [
+                "/srv/start": "#!/bin/sh\n# It's new\nexec docker run \\\n --restart always app"
+            ],
             always),
         docker("/srv/start", files: ["/srv/start": "#!/bin/sh\n/srv/start"]),
+        docker("sh -c 'docker run app'", "directly or with exec"),
+        docker("sudo -u app docker run app", "directly or with exec"),
+        docker("bash -c 'docker pull app; docker run app'"),
+        docker("sh -c 'docker run --rm migrate; exec server'"),
         docker("docker run --restart no app"),
         docker("docker run --restart=no app"),
         docker("docker run --rm app server --restart always"),
@@ -71,7 +77,7 @@ struct UnitWarningsTests {
             files: ["/srv/a.yml": "", "/b.yml": #"{"a": {"image": "a", "restart": "always"}}"#],
             "/b.yml gives"),
         docker(
-            "sh -c 'cd /opt && docker-compose up'",
+            "sh -c 'cd /opt && exec docker-compose up'",
             files: ["/opt/docker-compose.yml": "", "/opt/compose.override.yml": "restart: always"],
             "/opt/compose.override.yml gives"),
         docker(

@@ -8,6 +8,9 @@ struct SimpleCommand: Hashable {
     /// The variables that the unit and the script have set.
     let variables: [String: String]
 
+    /// Whether a shell or a program such as `sudo` stays in the control group, and waits for it.
+    let isWrapped: Bool
+
     /// The program's name without its directory.
     var program: String { words.first?.lastPathComponent ?? "" }
 
@@ -28,21 +31,25 @@ struct CommandReader {
     /// Returns the text of a file, or `nil`; without the text, a script counts as one program.
     var readFile: (String) -> String? = { _ in nil }
 
+    /// Whether a shell or another program waits for the commands that are read now.
+    var isWrapped = false
+
     private static let shells = ["sh", "bash", "dash", "ash"]
     private static let keywords = [
         "exec", "export", "if", "then", "elif", "else", "while", "until", "do", "!", "{",
     ]
 
     /// Programs that run another program, which follows their own options.
-    private static let wrappers = [
-        "env", "sudo", "runuser", "nice", "ionice", "nohup", "setsid", "flock", "timeout",
-    ]
+    private static let wrappers = ["env", "nice", "ionice", "nohup", "setsid"] + waitingWrappers
+    private static let waitingWrappers = ["sudo", "runuser", "flock", "timeout"]
 
     /// The commands that these words run, in order.
     mutating func commands(in line: [String]) -> [SimpleCommand] {
         var words = line.flatMap { expanded($0) }.drop { Self.keywords.contains($0) }
         while let word = words.first, assign(word) { words.removeFirst() }
-        if Self.wrappers.contains(words.first?.lastPathComponent ?? "") {
+        let program = words.first?.lastPathComponent ?? ""
+        if Self.waitingWrappers.contains(program) { isWrapped = true }
+        if Self.wrappers.contains(program) {
             let known = Self.shells + ["docker", "docker-compose"]
             let start = words.firstIndex { known.contains($0.lastPathComponent) }
             words = words[(start ?? words.startIndex)...]
@@ -57,15 +64,19 @@ struct CommandReader {
         if isShell, let flag = arguments.firstIndex(where: Self.isCommandFlag) {
             // The script's variables are expanded later, after it has been split into words.
             let position = line.firstIndex(of: arguments[flag]) ?? line.endIndex
-            return commands(inScript: line.dropFirst(position + 1).first ?? "")
+            let script = line.dropFirst(position + 1).first ?? ""
+            // Unlike Debian's `sh`, `bash -c` replaces itself with its last command.
+            let execsLast = first.lastPathComponent == "bash" && !script.contains { $0 == "|" }
+            return commands(inScript: script, execsLast: execsLast)
         }
-        let command = SimpleCommand(words: Array(words), directory: directory, variables: variables)
+        let command = SimpleCommand(
+            words: Array(words), directory: directory, variables: variables, isWrapped: isWrapped)
         let path = isShell ? arguments.first { !$0.hasPrefix("-") } : first
         guard let path, path.contains("/"), let script = readFile(path.resolved(in: directory)),
             isShell || Self.isShellScript(script)
         else { return [command] }
         // This reader opens no further script, because a script may call itself.
-        let reader = CommandReader(directory: directory, variables: variables)
+        let reader = CommandReader(directory: directory, variables: variables, isWrapped: isWrapped)
         return [command] + reader.commands(inScript: script)
     }
 
@@ -83,9 +94,15 @@ struct CommandReader {
         return true
     }
 
-    private func commands(inScript script: String) -> [SimpleCommand] {
+    private func commands(inScript script: String, execsLast: Bool = false) -> [SimpleCommand] {
         var reader = self
-        return Self.split(script).flatMap { reader.commands(in: $0) }
+        let lines = Self.split(script).filter { !$0.isEmpty }
+        return lines.indices.flatMap { index in
+            let replacesShell =
+                lines[index].contains("exec") || execsLast && index == lines.count - 1
+            reader.isWrapped = isWrapped || !replacesShell
+            return reader.commands(in: lines[index])
+        }
     }
 
     /// Whether a shell's argument is `-c`, alone or as in `-ec`.

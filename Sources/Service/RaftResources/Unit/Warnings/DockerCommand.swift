@@ -7,6 +7,9 @@ struct DockerCommand {
     /// The Compose project; `nil` for a command about single containers.
     let project: ComposeProject?
 
+    /// Whether a shell or another program waits for the client.
+    let isWrapped: Bool
+
     private let arguments: DockerArguments
 
     /// Returns `nil` for another program, and for a call such as `docker pull`.
@@ -19,6 +22,7 @@ struct DockerCommand {
         }
         guard let action = global.operands.first.flatMap(Action.init) else { return nil }
         self.action = action
+        isWrapped = command.isWrapped
         // `-a` has a value after `run`, but not after `start`.
         let rest = global.operands.dropFirst().filter {
             action != .start || !["-a", "-ai", "-ia", "--attach"].contains($0)

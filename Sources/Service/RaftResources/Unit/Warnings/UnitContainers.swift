@@ -6,7 +6,7 @@ struct UnitContainers {
     private let readFile: (String) -> String?
     private var commands: [DockerCommand] = []
 
-    /// The first command that starts a container which keeps running.
+    /// The last command that starts a container which keeps running.
     private(set) var start: DockerCommand?
 
     init(of unit: UnitRules, readFile: @escaping (String) -> String?) {
@@ -19,13 +19,17 @@ struct UnitContainers {
         for variable in unit["Environment"].list { reader.assign(variable.text) }
         for file in unit["EnvironmentFiles"].list { reader.readVariables(from: file[0].text) }
         for key in ["ExecStartPre", "ExecStart", "ExecStartPost"] {
-            let found = unit.commands(key).flatMap { reader.commands(in: $0) }
-                .compactMap { DockerCommand($0) }
-            commands += found
-            let lasting = found.first {
-                $0.startsContainer && (key == "ExecStart" || !$0.waitsForContainer)
+            let programs = unit.commands(key).flatMap { words in
+                var reader = reader
+                return reader.commands(in: words)
             }
-            start = start ?? lasting
+            let found = programs.compactMap { DockerCommand($0) }
+            commands += found
+            // In `docker run migrate; exec server`, the container only prepares the service.
+            let endsInServer = programs.last.map { !$0.isWrapped && DockerCommand($0) == nil }
+            let isService = key == "ExecStart" && endsInServer == false
+            let lasting = found.last { $0.startsContainer && (isService || !$0.waitsForContainer) }
+            start = lasting ?? start
         }
     }
 
@@ -63,8 +67,18 @@ struct UnitContainers {
     }
 
     /// Warns if killing Docker's client would leave the container running.
-    var missingStopWarning: String? {
-        guard let start, unit.commands("ExecStop").isEmpty else { return nil }
+    ///
+    /// `raftd` lets `ExecStop=` finish only if the client is alone in the control group, or if the
+    /// group is empty.
+    var crashWarning: String? {
+        guard let start else { return nil }
+        let hasStop = !unit.commands("ExecStop").isEmpty
+        if start.isWrapped, !unit.remainsAfterExit {
+            return "\(unit.name) runs Docker's client under a shell or another program, so its "
+                + "container survives a crash of raftd. Start the client directly or with exec"
+                + (hasStop ? "" : ", and add an ExecStop= that stops the container")
+        }
+        guard !hasStop else { return nil }
         let remedy =
             if start.project != nil {
                 "Add an ExecStop= that runs docker compose down for the same project"

@@ -29,7 +29,7 @@ package struct UnitWarnings {
         // A clean-up such as `docker rm -f app` stops the container too.
         let hasCleanup = options.cleanup?.split { !$0.isLetter }.contains { $0 == "docker" } == true
         return [
-            containers.restartPolicyWarning, hasCleanup ? nil : containers.missingStopWarning,
+            containers.restartPolicyWarning, hasCleanup ? nil : containers.crashWarning,
             outsideWorkWarning(about: unit, hasContainer: containers.start != nil),
             helperWarning(about: unit), mountWarning(about: unit), timeoutWarning(about: unit),
         ]
