@@ -103,6 +103,14 @@ def its_gates_pass_the_check(site):
     wait(lambda: site.hosts[0].enter("raftctl", "check").returncode == 0, "check passes", 30)
 
 
+def update_replaces_its_gate_without_a_restart(site):
+    first = site.hosts[0]
+    check("db1 and db2 have an old gate" in first.enter("raftctl", "check").stdout, "check warns")
+    check(update(first, "") == (True, False), "update changes a file, and needs no restart")
+    check("+" not in first.read("/etc/systemd/system/app.service.d/raft-web.conf"), "the gate is not root's")
+    wait(lambda: "db2 has an old gate" in first.enter("raftctl", "check").stdout, "check names only db2", 30)
+
+
 def a_new_invitation_keeps_its_file_and_needs_no_restart(site):
     second = site.hosts[1]
     before = second.read("/etc/raft/web.json")
@@ -150,7 +158,8 @@ def it_shrinks_and_is_undone(site):
 
 
 STEPS = [its_machines_start_with_their_store, its_invitation_is_accepted, its_unit_and_address_move,
-         its_gates_pass_the_check, a_new_invitation_keeps_its_file_and_needs_no_restart, a_misspelt_flag_does_not_spread,
+         its_gates_pass_the_check, update_replaces_its_gate_without_a_restart,
+         a_new_invitation_keeps_its_file_and_needs_no_restart, a_misspelt_flag_does_not_spread,
          a_restart_is_due_until_it_is_done, it_shrinks_and_is_undone]
 
 

@@ -37,6 +37,8 @@ let logEvents: [ProgramSyntax.Section] = [
           The health check passes. Fields: command.
         commandLacking (warning)
           The leader has no command, and hands over to a peer that has one. Fields: other.
+        commandFound (info)
+          The cause of commandMissing is gone. Fields: command.
         commandLingers (error)
           The service or its clean-up has survived a kill. Nothing starts here until it is gone.
           Fields: command, detail.

@@ -77,13 +77,4 @@ extension Preflight {
         }
         return units
     }
-
-    mutating func checkGates(of units: [InstalledUnit]) {
-        let gates = units.map { UnitGate($0.name, cluster: run.configuration.cluster) }
-        let missing = MissingGates(
-            gates: zip(units, gates).filter { !$0.rules.isHeld(by: $1) }.map(\.1))
-        guard !missing.gates.isEmpty else { return }
-        checklist.add(.bad, "\(missing)")
-        appendix = missing.dropIns
-    }
 }

@@ -34,7 +34,7 @@ struct Preflight {
         if let name = service.command.first { addProgram(name, called: "command") }
         checkFloatingAddresses()
         let units = checkServiceUnits()
-        if !run.isBeforeSetup { checkGates(of: units) }
+        checkGates(of: units)
         if service.hasService || !units.isEmpty { checkTiming() }
         checkShell("--cleanup", service.cleanup)
         checkShell("--check-command", service.check)

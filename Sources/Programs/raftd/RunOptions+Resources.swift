@@ -15,9 +15,11 @@ extension RunOptions {
         where !options.guarding.units.map(\.name).contains(unit.name) {
             options.guarding.units.append(unit)
         }
-        let missing = options.guarding.units.compactMap(missingGate)
-        guard missing.isEmpty else { throw MissingGates(gates: missing) }
         let cluster = configuration.cluster
+        let ungated = try options.guarding.units
+            .filter { !$0.rules.has(UnitGate($0.name, cluster: cluster)) }
+            .map { try GatedUnit($0.name, cluster: cluster) }
+        guard ungated.isEmpty else { throw MissingGates(units: ungated) }
         return (options, try HeldResources(options.guarding, cluster: cluster, id: "\(id)"))
     }
 
@@ -40,23 +42,18 @@ extension RunOptions {
         }
         return nil
     }
-
-    /// The gate of the unit, if systemd has not loaded its drop-in.
-    private func missingGate(of unit: InstalledUnit) -> UnitGate? {
-        let gate = UnitGate(unit.name, cluster: configuration.cluster)
-        return unit.rules.has(gate) ? nil : gate
-    }
 }
 
 /// Some units could start on a machine without the lease.
 struct MissingGates: Error, CustomStringConvertible {
-    let gates: [UnitGate]
+    let units: [GatedUnit]
 
     var description: String {
-        gates.map { "\($0.unit) could start without the lease: write the drop-in \($0.dropInPath)" }
+        units.map(\.gate)
+            .map { "\($0.unit) could start without the lease: write the drop-in \($0.dropInPath)" }
             .joined(separator: "; ") + " as below, and run systemctl daemon-reload"
     }
 
     /// The drop-ins, each after a comment with its path.
-    var dropIns: String { gates.map { "# \($0.dropInPath)\n\($0.dropIn)" }.joined() }
+    var dropIns: String { units.map { "# \($0.gate.dropInPath)\n\($0.dropIn)" }.joined() }
 }

@@ -121,8 +121,9 @@ package struct Daemon: ~Copyable {
                 cluster: configuration.cluster, peer: id,
                 level: options.logLevel(under: configuration), format: options.logFormat),
             storeDoor: storeDoor, network: network)
-        machine.gates = GateWatch(
-            options.guarding.units.map(\.name), cluster: configuration.cluster)
+        machine.service = ServiceWatch(
+            program: options.guarding.command.first, units: options.guarding.units.map(\.name),
+            cluster: configuration.cluster)
         if options.watchesConfiguration {
             machine.reader = SettingsReader(
                 watching: SettingsFiles.Contents(

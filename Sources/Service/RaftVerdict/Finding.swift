@@ -16,6 +16,7 @@ package struct Finding: Hashable, Sendable {
         case standbysWarming, replyShortened, ungatedUnit, stateMachineBlocked, snapshotFails
 
         case paused, stateMachineWarming
+        case gateOutdated, gateExposesRoot
         case tooFar, pathCut, clusterExists, memberHeard, waitsToJoin, membersChanging, needsRestart
         case otherLayout, noVote, catchingUp, networkUnfit, checkFails, cannotStart, failedBefore
         case unchecked, interrupted, successorsDrained, drained, noSpare, storeFilling, sharedHost
@@ -83,7 +84,7 @@ extension Finding.Code {
         case .tooFar, .pathCut, .clusterExists, .memberHeard, .waitsToJoin, .needsRestart,
             .otherLayout, .checkFails,
             .noVote, .catchingUp, .networkUnfit, .cannotStart, .failedBefore, .interrupted,
-            .drained, .storeFilling, .sharedHost:
+            .drained, .storeFilling, .sharedHost, .gateOutdated, .gateExposesRoot:
             (.warning, false)
         case .notReady, .pathsUntried: (.advice, true)
         case .lastUpgrade, .mixedBootstrap, .mixedStandbys, .mayEscape, .unsignedWithoutKeys,

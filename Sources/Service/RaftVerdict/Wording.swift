@@ -72,6 +72,16 @@ extension Verdict {
                 "\(names) \(have) lost the gate of a unit, or it does not hold, so the unit may run twice",
                 "renew the drop-in with raftctl join there"
             )
+        case .gateOutdated:
+            (
+                "\(names) \(have) an old gate that runs as root, which the service's account may misuse",
+                "run raftctl update \(view.cluster.inShell) there; it restarts nothing"
+            )
+        case .gateExposesRoot:
+            (
+                "the gate on \(names) has to run as root, and another user can change its environment",
+                "run raftctl update \(view.cluster.inShell) there, which names the file to protect"
+            )
         case .ungatedUnit:
             (
                 "the unit on \(names) only pulls in \(detail), which has no gate and may run twice",

@@ -29,6 +29,16 @@ import Testing
         #expect(verdict.findings.first?.code == .stillStopping && !verdict.passesCheck)
     }
 
+    @Test func aGateThatRunsAsRootIsAWarningThatLetsItsRemedyRollOut() throws {
+        let verdict = try servingView {
+            $0[1].command?.hasOutdatedGate = true
+            $0[2].command?.gateExposesRoot = true
+        }.verdict
+        #expect(verdict.findings.map(\.code) == [.gateOutdated, .gateExposesRoot])
+        #expect(verdict.isReady)
+        #expect(verdict.passesCheck)
+    }
+
     @Test func anUmbrellaUnitFailsTheCheckButLetsItsRemedyRollOut() throws {
         let verdict = try servingView { $0[1].command?.ungatedUnit = "work.service" }.verdict
         #expect(verdict.isReady && !verdict.passesCheck)

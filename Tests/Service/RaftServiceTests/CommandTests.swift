@@ -183,6 +183,31 @@ struct CommandTests {
         #expect(rig.state()?.command?.state == .cannotStart)
     }
 
+    @Test("a follower that could not start the service is no spare until that is repaired")
+    func obstacleOnFollower() {
+        var rig = Rig.commanding()
+        rig.take(.inspected(ServiceInspection(obstacle: "app.service is masked")))
+        #expect(rig.state()?.command?.state == .cannotStart)
+        #expect(rig.state()?.command?.reason == "app.service is masked")
+        #expect(rig.server.peer.fitness.reason == .start)
+        #expect(rig.server.peer.fitness.hasFailedLately)
+
+        rig.take(.inspected(ServiceInspection()))
+        #expect(rig.state()?.command?.state == .idle)
+        #expect(rig.server.peer.fitness == Fitness())
+        #expect(rig.messages(of: "commandFound").count == 1)
+    }
+
+    @Test("a service that runs is not disturbed when its program is removed")
+    func obstacleOnLeader() {
+        var rig = Rig.commanding()
+        rig.lead()
+        rig.take(.guardReport(.started(rig.server.node.durable.term, process: 812)))
+        rig.take(.inspected(ServiceInspection(obstacle: "./svc does not exist")))
+        #expect(rig.state()?.command?.state == .running)
+        #expect(rig.server.peer.fitness.reason == nil)
+    }
+
     @Test("a command is reported as unchecked until it has passed its health check")
     func unchecked() {
         let check = CheckPlan(

@@ -84,6 +84,12 @@ package struct CommandReport: Hashable, Sendable {
     /// A unit without a gate that does the work of one with a gate.
     package var ungatedUnit: String?
 
+    /// Whether a unit's gate runs as root without need, as earlier releases wrote it.
+    package var hasOutdatedGate = false
+
+    /// Whether a unit's gate has to run as root, with an environment that another user can change.
+    package var gateExposesRoot = false
+
     /// The floating addresses, as ``summary(ofAddresses:)`` writes them; `nil` if there are none.
     package var addresses: String?
 
@@ -141,6 +147,8 @@ extension CommandReport: WireObject {
         lacksGate = try fields.flagIfPresent("lacksGate")
         unit = try fields.textIfPresent("unit")
         ungatedUnit = try fields.textIfPresent("ungated")
+        hasOutdatedGate = try fields.flagIfPresent("oldGate")
+        gateExposesRoot = try fields.flagIfPresent("rootGate")
         addresses = try fields.textIfPresent("ips")
         holdsAddresses = try fields.flagIfPresent("hasIPs")
         hasStrayAddress = try fields.flagIfPresent("strayIP")
@@ -167,6 +175,8 @@ extension CommandReport: WireObject {
         fields.writeIfSet(lacksGate, "lacksGate")
         fields.writeIfPresent(unit, "unit")
         fields.writeIfPresent(ungatedUnit, "ungated")
+        fields.writeIfSet(hasOutdatedGate, "oldGate")
+        fields.writeIfSet(gateExposesRoot, "rootGate")
         fields.writeIfPresent(addresses, "ips")
         fields.writeIfSet(holdsAddresses, "hasIPs")
         fields.writeIfSet(hasStrayAddress, "strayIP")

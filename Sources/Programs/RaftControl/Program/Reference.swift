@@ -84,6 +84,9 @@ extension Raftctl {
             lacksGate, mayEscape
               in command: true if a unit has no gate that holds; if raftd has CAP_SETUID without
               CAP_KILL
+            gateOutdated, gateExposesRoot
+              in command: true if a unit's gate runs as root without need; if it has to run as root,
+              and another user can change the unit's environment
             unchecked, failedCheck
               in command: true until this run has passed its health check; if that ended the last run
             interruptions, sparingTimeout

@@ -118,8 +118,9 @@ final class Installation {
     func install(_ plan: Plan) throws {
         try write(plan.files.configuration, to: paths.configuration)
         let cluster = plan.configuration.cluster
-        for gate in plan.units.map({ UnitGate($0, cluster: cluster) }) {
-            try write(gate.dropIn, to: gate.dropInPath)
+        for name in plan.units {
+            let unit = try GatedUnit(name, cluster: cluster)
+            try write(unit.dropIn, to: unit.gate.dropInPath)
         }
         // Until its restart, the peer may run a unit that the service no longer has.
         let gates = gatedUnits(of: cluster).map { UnitGate($0, cluster: cluster) }

@@ -124,6 +124,8 @@ extension CommandReport {
         if mayEscape { json.write(true, "mayEscape") }
         if isUnchecked { json.write(true, "unchecked") }
         if lacksGate { json.write(true, "lacksGate") }
+        if hasOutdatedGate { json.write(true, "gateOutdated") }
+        if gateExposesRoot { json.write(true, "gateExposesRoot") }
         if let addresses {
             json.write(addresses, "floatingIPs")
             json.write(holdsAddresses, "holdsFloatingIPs")

@@ -56,7 +56,7 @@ struct LocalMachine: DaemonHost, ~Copyable {
     var lister = Jobs<ListingJob, ServiceInput> { $0.run() }
     var reader = SettingsReader()
     var network = NetworkWatch()
-    var gates = GateWatch()
+    var service = ServiceWatch()
     var watchdog = SystemdWatchdog()
 
     /// The deadline of the last wait; before it, only a ready descriptor has news.
@@ -92,7 +92,7 @@ struct LocalMachine: DaemonHost, ~Copyable {
         let now = now
         if let contents = reader.advance(files, at: now) { inputs += reload(contents) }
         if doors.isReady(network.descriptor) { inputs += network.look() }
-        if let news = gates.look(at: now) { inputs.append(news) }
+        if let inspection = service.advance(at: now) { inputs.append(inspection) }
         watchdog.advance(at: now)
         if guardDoor.deadline.map({ now >= $0 }) == true || doors.isReady(guardDoor.descriptor) {
             inputs += guardDoor.advance(sparing: hook.process)

@@ -9,6 +9,9 @@ enum BusValue: Hashable, Sendable {
     var text: String { if case .text(let text) = self { text } else { "" } }
     var list: [BusValue] { if case .list(let values) = self { values } else { [] } }
 
+    /// The elements of a list of texts.
+    var texts: [String] { list.map(\.text) }
+
     /// An element of a list; an empty list if there is none.
     subscript(index: Int) -> BusValue { list.dropFirst(index).first ?? .list([]) }
 

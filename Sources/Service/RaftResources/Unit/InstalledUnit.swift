@@ -13,9 +13,6 @@ package struct InstalledUnit: Hashable, Sendable {
     /// Its settings; empty if another process has found the unit.
     package private(set) var rules: UnitRules
 
-    /// How long systemd may take to answer, as during a reload.
-    private static let patience = Duration.seconds(25)
-
     /// A unit that another process has found.
     package init(_ name: UnitName, controlGroup: String) {
         (self.name, self.controlGroup, rules) = (name, controlGroup, UnitRules(name, .list([])))
@@ -39,9 +36,8 @@ package struct InstalledUnit: Hashable, Sendable {
             let calls: [BusCall] = [
                 .list([given]), .property("ControlGroup"), .properties(of: given),
             ]
-            return try SystemdConnection().ask(calls, until: .now + Self.patience).map {
-                $0.body[0]
-            }
+            let limit = Instant.now + SystemdConnection.timeout
+            return try SystemdConnection().ask(calls, until: limit).map { $0.body[0] }
         }
         let (entry, top) = (replies[0][0], Self.hierarchy + replies[1].text)
         guard entry[2].text == "loaded", let name = UnitName(entry[0].text) else {

@@ -14,6 +14,9 @@ final class SystemdConnection {
 
     static let path = "/run/systemd/private"
 
+    /// How long systemd may take to answer, as during a reload.
+    static let timeout = Duration.seconds(25)
+
     /// The descriptor to wait on.
     var descriptor: CInt { socket.rawValue }
 

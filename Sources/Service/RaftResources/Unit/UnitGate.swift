@@ -52,20 +52,32 @@ package struct UnitGate: Hashable, Sendable {
 
     package var dropInPath: String { "/etc/systemd/system/\(unit).d/raft-\(cluster).conf" }
 
-    /// The text of the drop-in.
+    /// The programs of the gate's conditions.
+    static let programs = ["/usr/bin/test", "/bin/sh"]
+
+    /// The unit of the peer that opens this gate; `nil` if no unit can have the cluster's name.
+    var peerUnit: UnitName? { UnitName("raftd@\(cluster)") }
+
+    /// The text of the drop-in; ``GatedUnit`` decides whether its conditions run as root.
     ///
     /// `ConditionPathExists=` spares a follower the unit's `ExecStopPost=`, but systemd skips it at a
-    /// restart. The `+` lifts the unit's sandbox, which may forbid every other program.
-    package var dropIn: String {
-        """
-        [Unit]
-        ConditionPathExists=\(path)
-        [Service]
-        ExecCondition=+/usr/bin/test -e \(path)
-        ExecCondition=+/bin/sh -c '\(script)'
-        EnvironmentFile=-\(environmentPath)
+    /// restart. Earlier releases recognize the gate by the arguments of `test`.
+    func dropIn(asRoot: Bool) -> String {
+        let prefix = asRoot ? "+" : ""
+        return """
+            [Unit]
+            ConditionPathExists=\(path)
+            [Service]
+            ExecCondition=\(prefix)/usr/bin/test -e \(path)
+            ExecCondition=\(prefix)/bin/sh -c '\(script)'
+            EnvironmentFile=-\(environmentPath)
 
-        """
+            """
+    }
+
+    /// Whether a command line is one of this gate's conditions.
+    func isOwnCondition(_ arguments: [String]) -> Bool {
+        arguments.dropFirst() == ["-e", path] || arguments.last == script
     }
 
     /// The lines for `[Service]` of `raftd@NAME` that let it end units, and systemd end it if frozen.

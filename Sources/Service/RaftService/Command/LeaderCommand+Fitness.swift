@@ -16,6 +16,11 @@ extension LeaderCommand {
         var fitness =
             inability ?? Fitness(readiness(on: peer, at: now), failure: attempts.failures.last)
         fitness.hasFailedLately = now < attempts.failures.unpreferredUntil
+        // Such a peer never preempts. It still leads as a last resort, because a start may work.
+        if obstacleToStart != nil, !settings.isStandby {
+            fitness.failure = fitness.failure ?? Fitness.Failure(.start)
+            fitness.hasFailedLately = true
+        }
         return fitness
     }
 

@@ -70,15 +70,6 @@ extension LeaderCommand {
         return finishLost(&turn)
     }
 
-    /// Notes why the program cannot be started; clients see that until a start is tried.
-    mutating func noteMissing(_ problem: String, _ turn: inout ServiceTurn) {
-        turn.note(.commandMissing(settings.name, problem))
-        if !settings.isStandby { attempts.failures.note(.init(.start)) }
-        if phase == .idle {
-            enter(.cannotStart(.refused(errno: 0, because: problem)), at: turn.now)
-        }
-    }
-
     /// Notes why the command has no socket for the store; `nil` if it has one again.
     mutating func noteSocket(problem: String?, _ turn: inout ServiceTurn) {
         socketProblem = problem

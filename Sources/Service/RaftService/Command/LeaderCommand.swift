@@ -36,10 +36,8 @@ struct LeaderCommand: Hashable, Sendable {
     var addressSeen: Instant?
     /// The peers that this leader does not hear, while it has the addresses.
     var silentPeers: [NodeID] = []
-    /// Whether a unit could start without the lease.
-    var lacksGate = false
-    /// A unit without a gate that does the work of one with a gate.
-    var ungatedUnit: String?
+    /// What this machine's files say about the service and its gates.
+    var inspection = ServiceInspection()
     /// Whether the peer is paused, and whether the present guard has been told so.
     var isPaused = false, isGuardPaused = false
     /// Whether the present guard has the order to keep the whole grace period of the check.
@@ -250,9 +248,8 @@ extension LeaderCommand {
             lastStatus: attempts.lastStatus.map { UInt64($0) }, reason: survivor)
         (report.cleanup, report.failedCheck) = (failedCleanup?.problem, attempts.hasFailedCheck)
         interruptions.add(to: &report, node.timing, at: now)
-        (report.mayEscape, report.lacksGate) = (settings.mayEscape, lacksGate)
+        report.mayEscape = settings.mayEscape
         report.unit = settings.unit
-        report.ungatedUnit = ungatedUnit.map { String($0.prefix(64)) }
         switch phase {
         case .idle:
             guard case .impossible(let failure) = guarding else { break }
@@ -275,6 +272,7 @@ extension LeaderCommand {
         if settings.plan.service == .units, !node.isLeader, let run, now >= run.leaseUntil {
             report.failing = .stuck
         }
+        addInspection(to: &report)
         addMachineCheck(to: &report)
         addAddresses(to: &report, at: now)
         return report

@@ -43,6 +43,12 @@ extension LogLine {
             "will not be able to start \(name) if this peer leads: \(problem)")
     }
 
+    static func commandFound(_ name: String) -> LogLine {
+        LogLine(
+            .info, "commandFound", [.text("command", name)],
+            "will be able to start \(name) again if this peer leads")
+    }
+
     static func commandCannotStart(_ name: String, _ failure: StartFailure) -> LogLine {
         LogLine(
             .error, "commandCannotStart", [.text("command", name), .detail("\(failure)")],

@@ -49,8 +49,8 @@ package enum ServiceInput: Hashable, Sendable {
     /// Whether the kernel has any of the floating addresses, whichever program has added it.
     case addressChanged(isPresent: Bool)
 
-    /// Whether the gate of a unit is missing or does not hold, and a unit without one that does its work.
-    case gateChanged(isLost: Bool, ungatedUnit: String?)
+    /// The files of the service, or its units and their gates, have changed.
+    case inspected(ServiceInspection)
 
     /// The command for changes of leader has ended, successfully or not.
     case hookEnded

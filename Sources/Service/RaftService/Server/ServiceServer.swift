@@ -109,7 +109,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             if let query = peer.take(input, &turn.peer) { answer(query, &turn) }
         case .signal(let signal): take(signal, &turn)
         case .prepared(let commandProblem, let cleanupProblem):
-            if let commandProblem { command?.noteMissing(commandProblem, &turn) }
+            command?.update(ServiceInspection(obstacle: commandProblem), &turn)
             guard let cleanupProblem else { return }
             if command == nil { turn.note(.cleanupFailed(cleanupProblem)) }
             command?.failCleanup(cleanupProblem, &turn)
@@ -138,9 +138,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         case .socketRestored: command?.noteSocket(problem: nil, &turn)
         case .networkChanged(let problem): command?.noteNetwork(problem: problem, &turn)
         case .addressChanged(let isPresent): command?.addressSeen = isPresent ? turn.now : nil
-        case .gateChanged(let isLost, let unit):
-            command?.lacksGate = isLost
-            command?.ungatedUnit = unit
+        case .inspected(let inspection): command?.update(inspection, &turn)
         case .hookEnded: notifier?.end()
         case .hookFailed(let reason):
             notifier?.end()

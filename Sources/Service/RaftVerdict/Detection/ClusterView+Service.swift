@@ -10,6 +10,8 @@ extension ClusterView {
         let parts: [[Finding]] = [
             onLeader, withoutCommand, withoutSuccessor.filter { $0.code != .commandMissing },
             find(.gateLost) { $0.command?.lacksGate == true },
+            find(.gateOutdated) { $0.command?.hasOutdatedGate == true },
+            find(.gateExposesRoot) { $0.command?.gateExposesRoot == true },
             find(.ungatedUnit, by: \.command?.ungatedUnit), find(.paused, where: \.isPaused),
             find(.stillStopping) {
                 $0.id != leader && $0.command?.state == .stopping && $0.command?.failing == .stuck

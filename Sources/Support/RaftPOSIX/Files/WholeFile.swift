@@ -69,6 +69,11 @@ package enum WholeFile {
         unsafe access(path.systemString, F_OK) == 0
     }
 
+    /// Whether there is certainly nothing at this path; a private directory may hide a file.
+    package static func isMissing(_ path: String) -> Bool {
+        unsafe access(path.systemString, F_OK) != 0 && errno == ENOENT
+    }
+
     /// A number that changes whenever the file or directory does; `nil` if there is none.
     package static func modificationTime(of path: String) -> Int? {
         var status = stat()

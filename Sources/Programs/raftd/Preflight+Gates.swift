@@ -1,0 +1,29 @@
+import RaftCommandLine
+import RaftConfiguration
+import RaftResources
+
+extension Preflight {
+    /// Checks that each unit has a gate that holds, and that gives the service's account nothing.
+    mutating func checkGates(of installed: [InstalledUnit]) {
+        let units: [GatedUnit]
+        do {
+            units = try installed.map { try GatedUnit($0.name, cluster: run.configuration.cluster) }
+        } catch {
+            return checklist.add(.bad, "\(error)")
+        }
+        for warning in units.compactMap(\.rootExposure) { checklist.add(.doubtful, warning) }
+
+        // `init`, `join` and `update` are about to write new gates.
+        guard !run.isBeforeSetup else { return }
+        for unit in units where unit.hasOutdatedGate {
+            checklist.add(
+                .doubtful,
+                "the gate of \(unit.gate.unit) runs as root without need: run raftctl update, or "
+                    + "remove each + from \(unit.gate.dropInPath)")
+        }
+        let missing = MissingGates(units: units.filter { !$0.rules.isHeld(by: $0.gate) })
+        guard !missing.units.isEmpty else { return }
+        checklist.add(.bad, "\(missing)")
+        appendix = missing.dropIns
+    }
+}

@@ -1,0 +1,53 @@
+internal import RaftPOSIX
+
+// Whether a user other than root can make the unit's commands load code of that user's choice.
+extension UnitRules {
+    /// A path that steers the dynamic loader of the unit's commands, and that not only root can
+    /// change; `nil` if there is none.
+    ///
+    /// That is an environment file, or a path in a variable such as `LD_PRELOAD`.
+    func changeableLoaderInput(ignoring ownFile: String) -> String? {
+        let patterns = self["EnvironmentFiles"].list.map { $0[0].text }.filter { $0 != ownFile }
+        let files = patterns.flatMap(WholeFile.paths(matching:))
+        if let file = (files + patterns).first(where: Self.othersMayChange) { return file }
+
+        let lines = files.flatMap { file in
+            let bytes = (try? WholeFile.read(file, atMost: 1 << 20)) ?? []
+            return String(systemBytes: bytes).split(whereSeparator: \.isNewline).map(String.init)
+        }
+        return (self["Environment"].texts + lines).flatMap(loaderPaths(in:))
+            .first(where: Self.othersMayChange)
+    }
+
+    /// The paths from which an assignment such as `LD_LIBRARY_PATH=/a:/b` lets programs load code.
+    private func loaderPaths(in assignment: String) -> [String] {
+        let parts = assignment.split(separator: "=", maxSplits: 1)
+        guard parts.count == 2 else { return [] }
+        let name = parts[0].filter { !$0.isWhitespace }
+        let value = parts[1].filter { !"\"'".contains($0) }
+        let entries: [Substring]
+        switch name {
+        case "LD_PRELOAD", "LD_AUDIT":
+            // The loader looks for a name without a slash in the system's directories.
+            entries = value.split { " :".contains($0) }.filter { $0.contains("/") }
+        case "LD_LIBRARY_PATH", "GCONV_PATH", "LD_DEBUG_OUTPUT":
+            // An empty entry stands for the working directory.
+            entries = value.split(omittingEmptySubsequences: false) { ":;".contains($0) }
+        default:
+            return []
+        }
+        let directory = self["WorkingDirectory"].text.drop { $0 == "!" }
+        return entries.map { $0.hasPrefix("/") ? String($0) : "\(directory)/\($0)" }
+    }
+
+    /// Whether a user other than root can write a file, or replace it through its directories.
+    private static func othersMayChange(_ path: String) -> Bool {
+        // `WorkingDirectory=~` is the home of the unit's user.
+        if path.hasPrefix("~") { return true }
+        return (path.pathAndParents + WholeFile.resolved(path).pathAndParents).contains {
+            guard let status = try? FileOwnership(of: $0) else { return false }
+            let groupMayWrite = status.group != 0 && status.permissions & 0o020 != 0
+            return status.user != 0 || groupMayWrite || status.permissions & 0o002 != 0
+        }
+    }
+}

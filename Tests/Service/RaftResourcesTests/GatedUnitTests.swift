@@ -1,0 +1,162 @@
+import Testing
+
+@testable import RaftResources
+
+private typealias Settings = [String: BusValue]
+
+private func texts(_ texts: String...) -> BusValue { .list(texts.map(BusValue.text)) }
+
+/// Commands as in the property `ExecStart`: the program, its arguments, and the prefix `-`.
+private func commands(_ programs: String..., ignoringFailure: Bool = false) -> BusValue {
+    .list(programs.map { .list([.text($0), texts($0), .number(ignoringFailure ? 1 : 0)]) })
+}
+
+private func environmentFile(_ path: String, isOptional: Bool = false) -> BusValue {
+    .list([.list([.text(path), .number(isOptional ? 1 : 0)])])
+}
+
+private func systemCalls(allowing isAllowList: Bool, _ names: [String]) -> BusValue {
+    .list([.number(isAllowList ? 1 : 0), .list(names.map(BusValue.text))])
+}
+
+private let gatePath = "/run/raft/web/app.service.gate"
+private let sandbox: Settings = ["NoExecPaths": texts("/"), "ExecPaths": texts("/opt/app")]
+private let rootPreparation = BusValue.list([
+    .list([.text("/bin/mkdir"), texts("/bin/mkdir"), texts("privileged")])
+])
+
+/// The conditions of a gate that systemd has loaded.
+private func loadedGate(asRoot: Bool) -> Settings {
+    let condition = [.text("/usr/bin/test"), texts("/usr/bin/test", "-e", gatePath)]
+    return [
+        "ExecCondition": .list([.list(condition + [.number(0)])]),
+        "ExecConditionEx": .list([.list(condition + [asRoot ? texts("privileged") : texts()])]),
+    ]
+}
+
+/// The unit `app` of the user `app`, with these settings.
+private func unit(_ settings: Settings...) throws -> GatedUnit {
+    let name = try #require(UnitName("app"))
+    let usual: Settings = ["LoadState": .text("loaded"), "User": .text("app")]
+    let all = settings.reduce(usual) { $0.merging($1) { $1 } }
+    let rules = UnitRules(name, .list(all.map { .list([.text($0), $1]) }))
+    return GatedUnit(gate: UnitGate(name, cluster: "web"), rules: rules)
+}
+
+extension GatedUnit {
+    fileprivate var writesGateAsRoot: Bool { dropIn.contains("ExecCondition=+") }
+}
+
+struct GatedUnitTests {
+    @Test("the gate runs as the unit's user wherever the sandbox lets it open")
+    func unprivileged() throws {
+        let harmless: [Settings] = [
+            [:],
+            ["NoExecPaths": texts("/tmp", "-/var")],
+            ["NoExecPaths": texts("/"), "ExecPaths": texts("/usr", "/bin", "/lib", "/lib64")],
+            ["InaccessiblePaths": texts("-/run/dbus", "/run/raftx")],
+            ["SystemCallFilter": systemCalls(allowing: false, ["mount:EPERM", "swapon"])],
+            ["SystemCallFilter": systemCalls(allowing: true, Array(UnitRules.systemCallsOfGate))],
+            ["ExecStartPreEx": rootPreparation, "WorkingDirectory": .text("/usr")],
+        ]
+        for settings in harmless {
+            let dropIn = try unit(settings).dropIn
+            #expect(dropIn.contains("ExecCondition=/usr/bin/test -e \(gatePath)\n"), "\(settings)")
+            #expect(!dropIn.contains("+"), "\(settings)")
+        }
+    }
+
+    @Test("the gate runs as root in a sandbox that could keep it shut")
+    func privileged() throws {
+        let blocking: [Settings] = [
+            sandbox,
+            ["NoExecPaths": texts("/"), "ExecPaths": texts("/usr/bin", "/bin")],
+            ["InaccessiblePaths": texts("-/run/raft")],
+            ["InaccessiblePaths": texts("/bin/sh")],
+            ["SystemCallFilter": systemCalls(allowing: true, ["read", "write"])],
+            ["SystemCallFilter": systemCalls(allowing: false, ["openat:EPERM"])],
+            ["AppArmorProfile": .list([.number(0), .text("app")])],
+            ["ExecStartPreEx": rootPreparation, "ReadOnlyPaths": texts("/run/app")],
+        ]
+        for settings in blocking { #expect(try unit(settings).writesGateAsRoot, "\(settings)") }
+
+        var hidden = try unit()
+        hidden.isGateDirectoryPrivate = true
+        #expect(hidden.writesGateAsRoot)
+    }
+
+    @Test("a gate as root is outdated only if the unit does not need it")
+    func outdated() throws {
+        #expect(try unit(loadedGate(asRoot: true)).hasOutdatedGate)
+        #expect(try !unit(loadedGate(asRoot: true), sandbox).hasOutdatedGate)
+        #expect(try !unit(loadedGate(asRoot: false)).hasOutdatedGate)
+    }
+
+    @Test("a gate as root gets a warning if another user can steer its loader")
+    func exposure() throws {
+        // Everybody may write to /tmp, and only root to /etc and /usr.
+        let cases: [(Settings, path: String?)] = [
+            (["EnvironmentFiles": environmentFile("/tmp/app.env")], "/tmp/app.env"),
+            (["Environment": texts("LD_PRELOAD=libz.so.1 /tmp/own.so")], "/tmp/own.so"),
+            (
+                ["Environment": texts("LD_LIBRARY_PATH=lib"), "WorkingDirectory": .text("/tmp")],
+                "/tmp/lib"
+            ),
+            (["EnvironmentFiles": environmentFile("/etc/no-such-app.env")], nil),
+            (["Environment": texts("LD_PRELOAD=libz.so.1:/usr/lib/a.so", "DATA=/tmp")], nil),
+        ]
+        for (settings, path) in cases {
+            let warning = try unit(sandbox, settings).rootExposure
+            #expect(warning?.contains("change \(path ?? "") ") == path.map { _ in true })
+            #expect(try unit(settings).rootExposure == nil)
+            #expect(try unit(sandbox, settings, ["User": .text("")]).rootExposure == nil)
+
+            var startOnly = try unit(settings)
+            startOnly.runsConditionsAsRoot = true
+            #expect((startOnly.rootExposure == nil) == (path == nil))
+        }
+    }
+
+    @Test("a follower knows why its unit could not start")
+    func obstacles() throws {
+        let gone = "/opt/no-such-app/server"
+        let cases: [(Settings, String)] = [
+            (["LoadState": .text("masked")], "app.service is masked"),
+            (["LoadState": .text("not-found")], "app.service is not installed"),
+            (["ExecStart": commands(gone)], "\(gone) does not exist"),
+            (["ExecStartPre": commands(gone)], "\(gone) does not exist"),
+            (["EnvironmentFiles": environmentFile(gone)], "\(gone) does not exist"),
+            (
+                ["ExecStart": commands("/usr/bin/no-such-app"), "Wants": texts("db.service")],
+                "/usr/bin/no-such-app does not exist"
+            ),
+            (sandbox, "NoExecPaths= may keep its gate shut; run raftctl update"),
+        ]
+        for (settings, obstacle) in cases {
+            let unit = try unit(loadedGate(asRoot: false), settings)
+            #expect(unit.obstacleToStart(isAlone: true) == obstacle)
+        }
+        var needy = try unit()
+        needy.brokenRequirement = GatedUnit.Requirement(name: "db.service", loadState: "masked")
+        #expect(needy.obstacleToStart(isAlone: true) == "the required db.service is masked")
+    }
+
+    @Test("a program that may be there at the start is no obstacle")
+    func noFalseAlarm() throws {
+        let gone: Settings = ["ExecStart": commands("/opt/no-such-app/server")]
+        let doubts: [Settings] = [
+            ["RootDirectory": .text("/srv/root")],
+            ["BindPaths": .list([texts("/srv/app", "/opt/no-such-app")])],
+            ["Requires": texts("opt-no-such-app.mount")],
+            ["Wants": texts("download.service")],
+            ["ExecStartPre": commands("/bin/sh")],
+            ["ExecStart": commands("no-such-app")],
+            ["ExecStart": commands("/tmp/no-such-app/server")],
+            ["ExecStart": commands("/opt/no-such-app/server", ignoringFailure: true)],
+        ]
+        for settings in doubts {
+            #expect(try unit(gone, settings).obstacleToStart(isAlone: true) == nil, "\(settings)")
+        }
+        #expect(try unit(gone).obstacleToStart(isAlone: false) == nil)
+    }
+}
