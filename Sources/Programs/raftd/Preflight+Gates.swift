@@ -11,7 +11,7 @@ extension Preflight {
         } catch {
             return checklist.add(.bad, "\(error)")
         }
-        for warning in units.compactMap(\.rootExposure) { checklist.add(.doubtful, warning) }
+        for warning in units.compactMap(\.rootWarning) { checklist.add(.doubtful, warning) }
 
         // `init`, `join` and `update` are about to write new gates.
         guard !run.isBeforeSetup else { return }

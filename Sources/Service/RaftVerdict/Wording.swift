@@ -22,6 +22,7 @@ extension Verdict {
         let restart = view.script.map { "run \($0) stop, and then \($0)" } ?? "restart raftd there"
         let sameCommand = "give raftd the same command there, or priority 0"
         let retry = "correct what the log there names, then try it with raftctl transfer"
+        let repair = "correct that there; if this finding stays, try it with raftctl transfer"
         let spread =
             "after raftctl update, invite every machine; or copy the newer file, and reload"
         let makeRoom = "make room with raftctl delete --prefix"
@@ -79,8 +80,8 @@ extension Verdict {
             )
         case .gateExposesRoot:
             (
-                "the gate on \(names) has to run as root, and another user can change its environment",
-                "run raftctl update \(view.cluster.inShell) there, which names the file to protect"
+                "the gate on \(names) has to run as root, so a user who can change \(detail) can become root",
+                "let only root change that path and its directories"
             )
         case .ungatedUnit:
             (
@@ -170,6 +171,11 @@ extension Verdict {
                 "give raftd the same --floating-ip everywhere; after raftctl update, invite and restart all"
             )
         case .cleanupFailed: ("the clean-up on \(names) \(detail), and is being repeated", log)
+        case .noSuccessor where !detail.isEmpty:
+            (
+                "no other peer can start the service, because it fails on \(names) (\(detail))",
+                repair
+            )
         case .noSuccessor:
             ("no other peer can start the service, because it fails on \(names)", retry)
         case .standbysFail:
@@ -225,7 +231,7 @@ extension Verdict {
         case .networkUnfit:
             ("\(names) cannot lead, because \(detail)", "check its network, and its --floating-ip")
         case .checkFails: ("the health check fails on \(names)", log)
-        case .cannotStart: ("\(names) could not start the service (\(detail))", retry)
+        case .cannotStart: ("\(names) cannot start the service (\(detail))", repair)
         case .failedBefore: ("\(names) \(have) not run the service since it failed there", retry)
         case .unchecked: ("the service has not passed its health check yet", "wait")
         case .interrupted:

@@ -84,8 +84,8 @@ struct ServiceViewTests {
         }
         #expect(
             view.verdict.description.hasSuffix(
-                "; no other peer can start the service, because it fails on peers 2 and 3: "
-                    + "correct what the log there names, then try it with raftctl transfer"
+                "; no other peer can start the service, because it fails on peers 2 and 3 (not found): "
+                    + "correct that there; if this finding stays, try it with raftctl transfer"
             ))
         #expect(view.verdict.colour == .doubtful)
     }
@@ -103,7 +103,7 @@ struct ServiceViewTests {
         #expect(lines[1].hasSuffix("  running for 3.0 s"))
         #expect(lines[2].hasSuffix("  idle"))
         #expect(lines[3].hasSuffix("  cannot start"))
-        #expect(lines[5].hasPrefix("! peer 3 could not start the service (not found)"))
+        #expect(lines[5].hasPrefix("! peer 3 cannot start the service (not found)"))
         #expect(
             view.json.contains(
                 #""command":{"state":"running","pid":812,"since":3000,"exits":0,"lastStatus":null,"#

@@ -32,7 +32,7 @@ import Testing
     @Test func aGateThatRunsAsRootIsAWarningThatLetsItsRemedyRollOut() throws {
         let verdict = try servingView {
             $0[1].command?.hasOutdatedGate = true
-            $0[2].command?.gateExposesRoot = true
+            $0[2].command?.pathThatExposesRoot = "/home/app/.env"
         }.verdict
         #expect(verdict.findings.map(\.code) == [.gateOutdated, .gateExposesRoot])
         #expect(verdict.isReady)

@@ -106,14 +106,13 @@ struct GatedUnitTests {
             (["Environment": texts("LD_PRELOAD=libz.so.1:/usr/lib/a.so", "DATA=/tmp")], nil),
         ]
         for (settings, path) in cases {
-            let warning = try unit(sandbox, settings).rootExposure
-            #expect(warning?.contains("change \(path ?? "") ") == path.map { _ in true })
-            #expect(try unit(settings).rootExposure == nil)
-            #expect(try unit(sandbox, settings, ["User": .text("")]).rootExposure == nil)
+            #expect(try unit(sandbox, settings).pathThatExposesRoot == path)
+            #expect(try unit(settings).rootWarning == nil)
+            #expect(try unit(sandbox, settings, ["User": .text("")]).rootWarning == nil)
 
             var startOnly = try unit(settings)
             startOnly.runsConditionsAsRoot = true
-            #expect((startOnly.rootExposure == nil) == (path == nil))
+            #expect(startOnly.pathThatExposesRoot == path)
         }
     }
 
@@ -130,7 +129,7 @@ struct GatedUnitTests {
                 ["ExecStart": commands("/usr/bin/no-such-app"), "Wants": texts("db.service")],
                 "/usr/bin/no-such-app does not exist"
             ),
-            (sandbox, "NoExecPaths= may keep its gate shut; run raftctl update"),
+            (sandbox, "NoExecPaths= may keep its gate shut until raftctl update renews it"),
         ]
         for (settings, obstacle) in cases {
             let unit = try unit(loadedGate(asRoot: false), settings)

@@ -37,15 +37,15 @@ def list_peers(count):
 def root_never_gets_the_environment_of_a_hardened_unit():
     hold("hardened")
     runs("hardened")
+    wait(lambda: len(glob.glob("/srv/app/loader.*")) >= 3, "both conditions and the service have run")
     users = [os.stat(path).st_uid for path in glob.glob("/srv/app/loader.*")]
-    check(len(users) == 3, f"both conditions and the service have run: {users}")
     check(0 not in users, "none has run as root")
 
 
 def a_unit_that_forbids_other_programs_starts_with_a_warning():
     hold("confined")
     runs("confined")
-    wait(lambda: command().get("gateExposesRoot"), "the peer reports the risk")
+    wait(lambda: command().get("gateExposesRoot") == ENVIRONMENT, "the peer reports the risk")
     output = attempt("raftd", "--check", "--config", CONFIG, "--unit", "confined")[1]
     check(ENVIRONMENT in output and "NoExecPaths=" in output, output)
     call("chown", "-R", "root", "/srv/app")

@@ -265,6 +265,7 @@ extension StateReport {
         { $0.configuration?.standing = nil },
         { $0.refusingPeers = [] },
         {
+            $0.command?.pathThatExposesRoot = nil
             $0.command?.reason = nil
             $0.command?.nextTry = nil
         },

@@ -87,8 +87,8 @@ package struct CommandReport: Hashable, Sendable {
     /// Whether a unit's gate runs as root without need, as earlier releases wrote it.
     package var hasOutdatedGate = false
 
-    /// Whether a unit's gate has to run as root, with an environment that another user can change.
-    package var gateExposesRoot = false
+    /// If a gate has to run as root: a path through which another user can steer it.
+    package var pathThatExposesRoot: String?
 
     /// The floating addresses, as ``summary(ofAddresses:)`` writes them; `nil` if there are none.
     package var addresses: String?
@@ -148,7 +148,7 @@ extension CommandReport: WireObject {
         unit = try fields.textIfPresent("unit")
         ungatedUnit = try fields.textIfPresent("ungated")
         hasOutdatedGate = try fields.flagIfPresent("oldGate")
-        gateExposesRoot = try fields.flagIfPresent("rootGate")
+        pathThatExposesRoot = try fields.textIfPresent("rootGate")
         addresses = try fields.textIfPresent("ips")
         holdsAddresses = try fields.flagIfPresent("hasIPs")
         hasStrayAddress = try fields.flagIfPresent("strayIP")
@@ -176,7 +176,7 @@ extension CommandReport: WireObject {
         fields.writeIfPresent(unit, "unit")
         fields.writeIfPresent(ungatedUnit, "ungated")
         fields.writeIfSet(hasOutdatedGate, "oldGate")
-        fields.writeIfSet(gateExposesRoot, "rootGate")
+        fields.writeIfPresent(pathThatExposesRoot, "rootGate")
         fields.writeIfPresent(addresses, "ips")
         fields.writeIfSet(holdsAddresses, "hasIPs")
         fields.writeIfSet(hasStrayAddress, "strayIP")

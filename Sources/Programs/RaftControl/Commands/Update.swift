@@ -22,8 +22,9 @@ extension Command {
             "update", "change the machines, the timing or the service of a cluster",
             explanation: """
                 Type this as root on one machine, with the words of init that are to change; the rest
-                stays. With NAME alone, it prints the present words. MACHINEs are the whole list, and a
-                machine keeps its id, even if it returns. A command replaces --unit, and the reverse.
+                stays. With NAME alone, it prints the present words, and only renews a unit's gate that is
+                out of date. MACHINEs are the whole list, and a machine keeps its id, even if it returns. A
+                command replaces --unit, and the reverse.
 
                 A new address must be free, and a new health check must pass if the service runs here.
                 After a mistake, nothing has changed. It needs no majority.
@@ -56,8 +57,12 @@ extension Command {
             return try context.update(old, on: machine, view)
         }
         let words = ["raftctl update", machine.paths.name] + old.phrases
-        return try context.report(
-            machine.outcome(of: context.configuration(), view), [words.joined(separator: " ")])
+        var outcome = try machine.outcome(of: context.configuration(), view)
+        for unit in try machine.renewStaleGates(of: context.configuration().cluster) {
+            context.console.note("renewed the gate of \(unit)")
+            outcome.isChanged = true
+        }
+        return try context.report(outcome, [words.joined(separator: " ")])
     }
 }
 

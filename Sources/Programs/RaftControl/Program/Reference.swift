@@ -86,7 +86,7 @@ extension Raftctl {
               CAP_KILL
             gateOutdated, gateExposesRoot
               in command: true if a unit's gate runs as root without need; if it has to run as root,
-              and another user can change the unit's environment
+              a path through which another user can become root
             unchecked, failedCheck
               in command: true until this run has passed its health check; if that ended the last run
             interruptions, sparingTimeout

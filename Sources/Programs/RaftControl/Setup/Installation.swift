@@ -130,6 +130,15 @@ final class Installation {
         try systemctl("daemon-reload")
     }
 
+    /// Replaces the gates that run as root without need, or that could not open, and names their units.
+    func renewStaleGates(of cluster: String) throws -> [UnitName] {
+        let stale = try gatedUnits(of: cluster).map { try GatedUnit($0, cluster: cluster) }
+            .filter(\.needsNewGate)
+        for unit in stale { try write(unit.dropIn, to: unit.gate.dropInPath) }
+        if !stale.isEmpty { try systemctl("daemon-reload") }
+        return stale.map(\.gate.unit)
+    }
+
     /// The links that start a unit at a boot.
     ///
     /// `systemctl disable` removes more: a linked unit itself, the links of its `Also=` units, and its

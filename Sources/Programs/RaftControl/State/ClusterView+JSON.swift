@@ -125,7 +125,7 @@ extension CommandReport {
         if isUnchecked { json.write(true, "unchecked") }
         if lacksGate { json.write(true, "lacksGate") }
         if hasOutdatedGate { json.write(true, "gateOutdated") }
-        if gateExposesRoot { json.write(true, "gateExposesRoot") }
+        if let pathThatExposesRoot { json.write(pathThatExposesRoot, "gateExposesRoot") }
         if let addresses {
             json.write(addresses, "floatingIPs")
             json.write(holdsAddresses, "holdsFloatingIPs")

@@ -105,7 +105,7 @@ private struct Inspector: Sendable {
         inspection.lacksGate = isDropInRemoved || loaded.contains { !$0.rules.isHeld(by: $0.gate) }
         inspection.ungatedUnit = loaded.flatMap { $0.rules.workers(besides: names) }.first
         inspection.hasOutdatedGate = loaded.contains(where: \.hasOutdatedGate)
-        inspection.gateExposesRoot = loaded.contains { $0.rootExposure != nil }
+        inspection.pathThatExposesRoot = loaded.compactMap(\.pathThatExposesRoot).first
         return inspection
     }
 }

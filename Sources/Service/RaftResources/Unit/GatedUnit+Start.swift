@@ -17,7 +17,7 @@ extension GatedUnit {
             return "the required \(required.name) \(words)"
         }
         if let setting = settingThatShutsGate {
-            return "\(setting) may keep its gate shut; run raftctl update"
+            return "\(setting) may keep its gate shut until raftctl update renews it"
         }
         let othersMayProvideFiles = !isAlone || rules.startsOtherWork
         let missing = (requiredEnvironmentFiles + firstProgram).first { path in

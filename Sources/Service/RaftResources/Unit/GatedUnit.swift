@@ -35,16 +35,22 @@ package struct GatedUnit: Hashable, Sendable {
     /// Whether the loaded gate runs as root without need, as earlier releases wrote it.
     package var hasOutdatedGate: Bool { loadedGateHasRootPrefix && reasonForRoot == nil }
 
-    /// A warning if the gate has to run as root, and the service's account can take advantage.
-    package var rootExposure: String? {
-        let reason = runsConditionsAsRoot ? "PermissionsStartOnly=" : reasonForRoot
-        guard let reason, !rules.runsAsRoot else { return nil }
-        guard let path = rules.changeableLoaderInput(ignoring: gate.environmentPath) else {
-            return nil
-        }
-        return "the gate of \(gate.unit) runs as root because of \(reason), and a user who can "
-            + "change \(path) can become root through the unit's environment: let only root "
-            + "change that path and its directories, or remove \(reason)"
+    /// Whether ``dropIn`` should replace the loaded gate.
+    package var needsNewGate: Bool { hasOutdatedGate || settingThatShutsGate != nil }
+
+    /// If the gate has to run as root: a path through which another user can steer it.
+    package var pathThatExposesRoot: String? {
+        guard runsConditionsAsRoot || reasonForRoot != nil, !rules.runsAsRoot else { return nil }
+        return rules.changeableLoaderInput(ignoring: gate.environmentPath)
+    }
+
+    /// The warning about ``pathThatExposesRoot``.
+    package var rootWarning: String? {
+        guard let path = pathThatExposesRoot else { return nil }
+        let reason = reasonForRoot ?? "PermissionsStartOnly="
+        return "the gate of \(gate.unit) runs as root because of \(reason), so a user who can "
+            + "change \(path) can become root, as with LD_PRELOAD: let only root change that "
+            + "path and its directories, or remove \(reason)"
     }
 
     /// The setting that would keep the loaded gate shut even on the leader; `nil` if it can open.

@@ -16,8 +16,8 @@ package struct ServiceInspection: Hashable, Sendable {
     /// Whether a gate runs as root without need, as earlier releases wrote it.
     package var hasOutdatedGate = false
 
-    /// Whether a gate has to run as root, with an environment that another user can change.
-    package var gateExposesRoot = false
+    /// If a gate has to run as root: a path through which another user can steer it.
+    package var pathThatExposesRoot: String?
 
     package init(obstacle: String? = nil) { self.obstacle = obstacle }
 }
@@ -46,10 +46,10 @@ extension LeaderCommand {
         report.lacksGate = inspection.lacksGate
         report.ungatedUnit = inspection.ungatedUnit.map { String($0.prefix(64)) }
         report.hasOutdatedGate = inspection.hasOutdatedGate
-        report.gateExposesRoot = inspection.gateExposesRoot
+        report.pathThatExposesRoot = inspection.pathThatExposesRoot?.cut(to: 64)
         // A failed start has a more exact reason.
         guard let obstacleToStart, report.state != .cannotStart else { return }
         report.state = .cannotStart
-        report.reason = obstacleToStart
+        report.reason = obstacleToStart.cut(to: 120)
     }
 }

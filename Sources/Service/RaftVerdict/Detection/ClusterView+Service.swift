@@ -11,7 +11,7 @@ extension ClusterView {
             onLeader, withoutCommand, withoutSuccessor.filter { $0.code != .commandMissing },
             find(.gateLost) { $0.command?.lacksGate == true },
             find(.gateOutdated) { $0.command?.hasOutdatedGate == true },
-            find(.gateExposesRoot) { $0.command?.gateExposesRoot == true },
+            find(.gateExposesRoot, by: \.command?.pathThatExposesRoot),
             find(.ungatedUnit, by: \.command?.ungatedUnit), find(.paused, where: \.isPaused),
             find(.stillStopping) {
                 $0.id != leader && $0.command?.state == .stopping && $0.command?.failing == .stuck
@@ -132,7 +132,10 @@ extension ClusterView {
         let (ids, commands) = (unable.map(\.id), unable.compactMap(\.command))
         guard !commands.isEmpty else { return [Finding(.commandMissing, ids)] }
         let warming = commands.filter { $0.waiting == .warming }
-        guard !warming.isEmpty else { return [Finding(.noSuccessor, ids)] }
+        guard !warming.isEmpty else {
+            let reasons = Set(commands.compactMap(\.obstacleToStart)).sorted()
+            return [Finding(.noSuccessor, ids, detail: reasons.joined(separator: "; "))]
+        }
         return [
             Finding(warming.contains { $0.reason == nil } ? .standbysWarming : .standbysFail, ids)
         ]
