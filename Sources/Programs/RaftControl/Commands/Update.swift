@@ -59,7 +59,7 @@ extension Command {
         let words = ["raftctl update", machine.paths.name] + old.phrases
         var outcome = try machine.outcome(of: context.configuration(), view)
         for unit in try machine.renewStaleGates(of: context.configuration().cluster) {
-            context.console.note("renewed the gate of \(unit)")
+            if !context.isJSON { context.console.note("renewed the gate of \(unit)") }
             outcome.isChanged = true
         }
         return try context.report(outcome, [words.joined(separator: " ")])
