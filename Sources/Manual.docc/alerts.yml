@@ -84,7 +84,7 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: The command of peer {{ $labels.peer }}, which leads, does not run ({{ $labels.state }}).
+          summary: The service does not work, and its state on peer {{ $labels.peer }} is {{ $labels.state }}.
       - alert: RaftCommandKeepsFailing
         expr: max by (cluster, exported_cluster, peer) (increase(raft_command_exits_total[5m])) > 4
         labels: { severity: page }

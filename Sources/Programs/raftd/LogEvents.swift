@@ -32,13 +32,14 @@ let logEvents: [ProgramSyntax.Section] = [
         commandCannotStart (error)
           The service cannot be started. Fields: command, detail.
         commandEnded (info, warning)
-          The service has ended. Fields: command, reason, status.
+          The service has ended, or a unit has crashed and systemd restarts it.
+          Fields: command, reason, status.
+        commandFound (info)
+          The cause of commandMissing is gone. Fields: command.
         commandHealthy (info)
           The health check passes. Fields: command.
         commandLacking (warning)
           The leader has no command, and hands over to a peer that has one. Fields: other.
-        commandFound (info)
-          The cause of commandMissing is gone. Fields: command.
         commandLingers (error)
           The service or its clean-up has survived a kill. Nothing starts here until it is gone.
           Fields: command, detail.
@@ -51,7 +52,8 @@ let logEvents: [ProgramSyntax.Section] = [
         commandStopped (warning)
           A signal has suspended a process of the service. Fields: command, pid.
         commandUnhealthy (warning)
-          The health check has failed. Fields: command, failures, output.
+          The health check has failed. During --check-grace, failures is 0.
+          Fields: command, failures, output.
         committed (debug)
           The log is committed up to this entry. Fields: index.
         configurationRead (info, warning)

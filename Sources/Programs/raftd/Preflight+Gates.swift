@@ -18,12 +18,12 @@ extension Preflight {
         for unit in units where unit.hasOutdatedGate {
             checklist.add(
                 .doubtful,
-                "the gate of \(unit.gate.unit) runs as root without need: run raftctl update, or "
-                    + "remove each + from \(unit.gate.dropInPath)")
+                "the gate of \(unit.gate.unit) is out of date: run raftctl update "
+                    + "\(run.configuration.cluster.inShell), or replace its drop-in as below")
         }
-        let missing = MissingGates(units: units.filter { !$0.rules.isHeld(by: $0.gate) })
-        guard !missing.units.isEmpty else { return }
-        checklist.add(.bad, "\(missing)")
-        appendix = missing.dropIns
+        let missing = units.filter { !$0.rules.isHeld(by: $0.gate) }
+        if !missing.isEmpty { checklist.add(.bad, "\(MissingGates(units: missing))") }
+        let toWrite = units.filter { $0.hasOutdatedGate || missing.contains($0) }
+        if !toWrite.isEmpty { appendix = MissingGates(units: toWrite).dropIns }
     }
 }

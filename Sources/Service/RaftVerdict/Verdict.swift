@@ -2,7 +2,7 @@ package import Raft
 package import RaftClient
 internal import RaftWire
 
-/// Whether the service runs once, and would survive the loss of any one machine.
+/// Whether the service runs once, and whether another machine is ready to take it over.
 ///
 /// It is a pure function of what the peers report. Every command, page and metric renders or
 /// filters it, and the simulator tests it by killing each peer.

@@ -75,7 +75,7 @@ extension Verdict {
             )
         case .gateOutdated:
             (
-                "\(names) \(have) an old gate that runs as root, which the service's account may misuse",
+                "\(names) \(have) an old gate, which may give the service's account root or keep the unit from starting",
                 "run raftctl update \(view.cluster.inShell) there; it restarts nothing"
             )
         case .gateExposesRoot:
@@ -173,7 +173,7 @@ extension Verdict {
         case .cleanupFailed: ("the clean-up on \(names) \(detail), and is being repeated", log)
         case .noSuccessor where !detail.isEmpty:
             (
-                "no other peer can start the service, because it fails on \(names) (\(detail))",
+                "no other peer can start the service (on \(names): \(detail))",
                 repair
             )
         case .noSuccessor:
@@ -194,7 +194,7 @@ extension Verdict {
             ("the state of \(names) is too long for a reply, so a part is unknown", log)
         case .reverted:
             (
-                "\(names) may have been reverted to a snapshot, because "
+                "\(names) may have been reverted to a virtual machine's snapshot, because "
                     + "\(ids.count == 1 ? "its" : "their") datagrams keep counting as replayed",
                 "stop raftd there, empty its data directory, and start it, one machine at a time; "
                     + "the old data may lack votes that the peer has cast"

@@ -146,9 +146,9 @@ struct FindingTests {
         #expect(reverted.spare == 0 && gates(reverted) == [false, false])
         #expect(
             reverted.texts == [
-                "peer 3 may have been reverted to a snapshot, because its datagrams keep counting as "
-                    + "replayed: stop raftd there, empty its data directory, and start it, one machine "
-                    + "at a time; the old data may lack votes that the peer has cast"
+                "peer 3 may have been reverted to a virtual machine's snapshot, because its datagrams "
+                    + "keep counting as replayed: stop raftd there, empty its data directory, and start "
+                    + "it, one machine at a time; the old data may lack votes that the peer has cast"
             ])
         #expect(try view(of: 3, unheard: [3], replayed: []).codes == [.pathCut])
         #expect(try view(of: 3, unheard: [], replayed: [3]).codes == [])

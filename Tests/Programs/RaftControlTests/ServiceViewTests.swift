@@ -84,7 +84,7 @@ struct ServiceViewTests {
         }
         #expect(
             view.verdict.description.hasSuffix(
-                "; no other peer can start the service, because it fails on peers 2 and 3 (not found): "
+                "; no other peer can start the service (on peers 2 and 3: not found): "
                     + "correct that there; if this finding stays, try it with raftctl transfer"
             ))
         #expect(view.verdict.colour == .doubtful)

@@ -85,11 +85,12 @@ struct GatedUnitTests {
         #expect(hidden.writesGateAsRoot)
     }
 
-    @Test("a gate as root is outdated only if the unit does not need it")
+    @Test("a gate is outdated if it runs as root without need, or as the user where it cannot open")
     func outdated() throws {
         #expect(try unit(loadedGate(asRoot: true)).hasOutdatedGate)
         #expect(try !unit(loadedGate(asRoot: true), sandbox).hasOutdatedGate)
         #expect(try !unit(loadedGate(asRoot: false)).hasOutdatedGate)
+        #expect(try unit(loadedGate(asRoot: false), sandbox).hasOutdatedGate)
     }
 
     @Test("a gate as root gets a warning if another user can steer its loader")
@@ -129,7 +130,7 @@ struct GatedUnitTests {
                 ["ExecStart": commands("/usr/bin/no-such-app"), "Wants": texts("db.service")],
                 "/usr/bin/no-such-app does not exist"
             ),
-            (sandbox, "NoExecPaths= may keep its gate shut until raftctl update renews it"),
+            (sandbox, "NoExecPaths= may keep its gate shut"),
         ]
         for (settings, obstacle) in cases {
             let unit = try unit(loadedGate(asRoot: false), settings)

@@ -134,12 +134,14 @@ struct FitnessTests {
     }
 
     @Test(arguments: [
-        (Fitness.Reason.run, 1, true), (.start, 1, true), (.start, 0, false), (.network, 1, false),
+        (Fitness.Failure(.run, in: Term(4)), 1, true), (.init(.start, in: Term(4)), 1, true),
+        (.init(.start, in: Term(4)), 0, false), (.init(.start), 1, false),
+        (.init(.network), 1, false),
     ])
     func aRunKeepsItsGracePeriodBesideAFailingPeer(
-        reason: Fitness.Reason, priority: Int, isKept: Bool
+        failure: Fitness.Failure, priority: Int, isKept: Bool
     ) {
-        let rig = checkedLeader(priorityOfPeer3: priority, beside: Fitness(failure: .init(reason)))
+        let rig = checkedLeader(priorityOfPeer3: priority, beside: Fitness(failure: failure))
         #expect(rig.orders.contains(.keepGrace(true)) == isKept)
     }
 

@@ -84,7 +84,7 @@ tests:
       - { eval_time: 120s, alertname: RaftLeaderFlaps, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a}, exp_annotations: {summary: The leader changed more than four times in 15 min.} } ] }
       - { eval_time: 300s, alertname: RaftLeaseLost, exp_alerts: [] }
       - { eval_time: 100s, alertname: RaftCommandDown, exp_alerts: [] }
-      - { eval_time: 130s, alertname: RaftCommandDown, exp_alerts: [ { exp_labels: {severity: page, cluster: a, peer: "1", state: cannot-start}, exp_annotations: {summary: "The command of peer 1, which leads, does not run (cannot-start)."} } ] }
+      - { eval_time: 130s, alertname: RaftCommandDown, exp_alerts: [ { exp_labels: {severity: page, cluster: a, peer: "1", state: cannot-start}, exp_annotations: {summary: "The service does not work, and its state on peer 1 is cannot-start."} } ] }
       - { eval_time: 11m, alertname: RaftConfigurationsDiffer, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "1"}, exp_annotations: {summary: Peer 1 has another cluster.json than 2 of the others.} } ] }
       - { eval_time: 16m, alertname: RaftDatagramsDropped, exp_alerts: [ { exp_labels: {severity: ticket, cluster: a, peer: "2", reason: stranger}, exp_annotations: {summary: Peer 2 drops datagrams (stranger).} } ] }
       - { eval_time: 100s, alertname: RaftDiskFull, exp_alerts: [] }

@@ -37,16 +37,6 @@ struct Reloads: Hashable, Sendable {
     }
 }
 
-extension String {
-    /// The beginning of this text that has at most this many bytes, and dots if there is more.
-    package func cut(to bytes: Int) -> String {
-        guard utf8.count > bytes else { return self }
-        var kept = prefix(bytes)
-        while kept.utf8.count > bytes - 3 { kept.removeLast() }
-        return kept + "..."
-    }
-}
-
 extension RaftServer {
     /// Applies a reloaded file, unless it cannot be right.
     mutating func reload(_ change: ConfigurationChange, _ turn: inout Turn) {

@@ -84,7 +84,7 @@ package struct CommandReport: Hashable, Sendable {
     /// A unit without a gate that does the work of one with a gate.
     package var ungatedUnit: String?
 
-    /// Whether a unit's gate runs as root without need, as earlier releases wrote it.
+    /// Whether a unit's gate runs as root without need, or may not open in its unit's sandbox.
     package var hasOutdatedGate = false
 
     /// If a gate has to run as root: a path through which another user can steer it.

@@ -58,15 +58,25 @@ extension Command {
         }
         let words = ["raftctl update", machine.paths.name] + old.phrases
         var outcome = try machine.outcome(of: context.configuration(), view)
-        for unit in try machine.renewStaleGates(of: context.configuration().cluster) {
-            if !context.isJSON { context.console.note("renewed the gate of \(unit)") }
-            outcome.isChanged = true
-        }
+        outcome.isChanged = try context.renewOutdatedGates(on: machine)
         return try context.report(outcome, [words.joined(separator: " ")])
     }
 }
 
 extension CommandContext {
+    /// Returns whether any gate was out of date.
+    fileprivate func renewOutdatedGates(on machine: Installation) throws -> Bool {
+        let cluster = try configuration().cluster
+        let units = try machine.gatedUnits(of: cluster).map { try GatedUnit($0, cluster: cluster) }
+        let outdated = units.filter(\.hasOutdatedGate)
+        try machine.renewGates(of: outdated)
+        if !isJSON {
+            for unit in outdated { console.note("renewed the gate of \(unit.gate.unit)") }
+            for warning in units.compactMap(\.rootWarning) { console.note(warning.printable) }
+        }
+        return !outdated.isEmpty
+    }
+
     fileprivate func update(_ old: SharedFiles, on machine: Installation, _ view: ClusterView)
         throws -> ExitStatus
     {

@@ -85,7 +85,7 @@ extension Raftctl {
               in command: true if a unit has no gate that holds; if raftd has CAP_SETUID without
               CAP_KILL
             gateOutdated, gateExposesRoot
-              in command: true if a unit's gate runs as root without need; if it has to run as root,
+              in command: true if a unit's gate should be renewed; if it has to run as root,
               a path through which another user can become root
             unchecked, failedCheck
               in command: true until this run has passed its health check; if that ended the last run

@@ -130,13 +130,11 @@ final class Installation {
         try systemctl("daemon-reload")
     }
 
-    /// Replaces the gates that run as root without need, or that could not open, and names their units.
-    func renewStaleGates(of cluster: String) throws -> [UnitName] {
-        let stale = try gatedUnits(of: cluster).map { try GatedUnit($0, cluster: cluster) }
-            .filter(\.needsNewGate)
-        for unit in stale { try write(unit.dropIn, to: unit.gate.dropInPath) }
-        if !stale.isEmpty { try systemctl("daemon-reload") }
-        return stale.map(\.gate.unit)
+    /// Writes the gates of these units again, and has systemd load them.
+    func renewGates(of units: [GatedUnit]) throws {
+        guard !units.isEmpty else { return }
+        for unit in units { try write(unit.dropIn, to: unit.gate.dropInPath) }
+        try systemctl("daemon-reload")
     }
 
     /// The links that start a unit at a boot.

@@ -4,7 +4,7 @@ internal import RaftPOSIX
 internal import RaftResources
 internal import RaftService
 
-/// Tells the server whether this machine could start the service, and whether its gates are sound.
+/// Tells the server whether this machine could start the service, and whether its gates are intact.
 ///
 /// A follower never starts the service, so without this watch, a removed package or a masked unit
 /// would show only at the next failover. The work happens on a thread of its own, because systemd

@@ -1,4 +1,12 @@
 extension String {
+    var lastPathComponent: String { String(split(separator: "/").last ?? "") }
+
+    /// This path, as a process with that working directory sees it.
+    func resolved(in directory: String) -> String {
+        if hasPrefix("/") { return self }
+        return directory.hasSuffix("/") ? directory + self : "\(directory)/\(self)"
+    }
+
     /// Whether this absolute path is the given one, or lies in that directory.
     func isAtOrBelow(_ directory: String) -> Bool {
         split(separator: "/").starts(with: directory.split(separator: "/"))

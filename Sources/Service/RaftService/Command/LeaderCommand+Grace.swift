@@ -25,11 +25,13 @@ extension LeaderCommand {
 extension RaftNode {
     /// Whether this peer leads, and a follower reports that the service has failed there.
     ///
-    /// A witness does not count, because it need not have the service's program at all.
+    /// A witness does not count. Nor does a failure in the term zero, which stands for a missing
+    /// program or unit that was never started.
     fileprivate var hasFailingFollower: Bool {
         guard isLeader else { return false }
         return others.contains { peer in
             switch fitness(of: peer).rank {
+            case .failed(.zero): false
             case .failed, .failing: membership.priority(of: peer) > 0
             case .sound, .last: false
             }

@@ -13,7 +13,7 @@ package struct ServiceInspection: Hashable, Sendable {
     /// A unit without a gate that does the work of one with a gate.
     package var ungatedUnit: String?
 
-    /// Whether a gate runs as root without need, as earlier releases wrote it.
+    /// Whether a gate runs as root without need, or may not open in its unit's sandbox.
     package var hasOutdatedGate = false
 
     /// If a gate has to run as root: a path through which another user can steer it.
@@ -44,7 +44,7 @@ extension LeaderCommand {
 
     func addInspection(to report: inout CommandReport) {
         report.lacksGate = inspection.lacksGate
-        report.ungatedUnit = inspection.ungatedUnit.map { String($0.prefix(64)) }
+        report.ungatedUnit = inspection.ungatedUnit?.cut(to: 64)
         report.hasOutdatedGate = inspection.hasOutdatedGate
         report.pathThatExposesRoot = inspection.pathThatExposesRoot?.cut(to: 64)
         // A failed start has a more exact reason.

@@ -13,9 +13,7 @@ struct UnitContainers {
         self.unit = unit
         self.readFile = readFile
         var reader = CommandReader(readFile: readFile)
-        // systemd puts `!` before a directory that may be missing.
-        reader.directory = String(unit["WorkingDirectory"].text.drop { $0 == "!" }).resolved(
-            in: "/")
+        reader.directory = unit.workingDirectory.resolved(in: "/")
         for variable in unit["Environment"].list { reader.assign(variable.text) }
         for file in unit["EnvironmentFiles"].list { reader.readVariables(from: file[0].text) }
         for key in ["ExecStartPre", "ExecStart", "ExecStartPost"] {

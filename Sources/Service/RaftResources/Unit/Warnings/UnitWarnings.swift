@@ -27,7 +27,10 @@ package struct UnitWarnings {
     private func warnings(about unit: UnitRules) -> [String?] {
         let containers = UnitContainers(of: unit, readFile: readFile)
         // A clean-up such as `docker rm -f app` stops the container too.
-        let hasCleanup = options.cleanup?.split { !$0.isLetter }.contains { $0 == "docker" } == true
+        let words = options.cleanup?.split { !$0.isLetter } ?? []
+        let hasCleanup =
+            words.contains("docker")
+            && words.contains(where: ["rm", "stop", "kill", "down"].contains)
         return [
             containers.restartPolicyWarning, hasCleanup ? nil : containers.crashWarning,
             outsideWorkWarning(about: unit, hasContainer: containers.start != nil),
@@ -63,11 +66,10 @@ package struct UnitWarnings {
     }
 
     private func mountWarning(about unit: UnitRules) -> String? {
-        // systemd adds these by itself, as for `PrivateTmp=` and `StateDirectory=`.
-        let usual = ["-", "run", "tmp", "usr", "var", "var-tmp", "var-log"].map { "\($0).mount" }
         let kernelPrefixes = ["proc-", "sys-", "dev-"]
         let mounts = unit.dependencies(ofType: "mount").filter { mount in
-            !usual.contains(mount) && !kernelPrefixes.contains { mount.hasPrefix($0) }
+            !UnitRules.implicitMounts.contains(mount)
+                && !kernelPrefixes.contains { mount.hasPrefix($0) }
         }
         guard !mounts.isEmpty else { return nil }
         return "\(unit.name) asks for \(mounts.listed(with: "and")), which can stay mounted "
@@ -155,7 +157,7 @@ extension UnitWarnings {
 
     private static func askSystemd(about unit: String) -> BusValue {
         let call = BusCall.properties(ofAnyUnit: unit)
-        let replies = try? SystemdConnection().ask([call], until: .now + .seconds(5))
+        let replies = try? SystemdConnection().ask([call], until: .now + SystemdConnection.timeout)
         return replies?.first?.body[0] ?? .list([])
     }
 }

@@ -172,13 +172,3 @@ struct CommandReader {
 extension Character {
     fileprivate var isPartOfVariableName: Bool { isLetter || isNumber || self == "_" }
 }
-
-extension String {
-    fileprivate var lastPathComponent: String { String(split(separator: "/").last ?? "") }
-
-    /// This path, as a process with that working directory sees it.
-    func resolved(in directory: String) -> String {
-        if hasPrefix("/") { return self }
-        return directory.hasSuffix("/") ? directory + self : "\(directory)/\(self)"
-    }
-}

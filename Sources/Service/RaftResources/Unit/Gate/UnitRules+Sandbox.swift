@@ -65,7 +65,6 @@ extension UnitRules {
             !Set(command[2].texts).isDisjoint(with: ["privileged", "no-setuid"])
         }
         guard preparesAsRoot else { return nil }
-        let workingDirectory = self["WorkingDirectory"].text
         if !runsAsRoot, workingDirectory.hasPrefix("/"),
             workingDirectory.pathAndParents.contains(where: Self.onlyRootMayEnter)
         {
@@ -96,7 +95,7 @@ extension UnitRules {
     private static let codeOfGate: [String] = {
         let maps = (try? WholeFile.read("/proc/self/maps", atMost: .max)) ?? []
         let libraries = String(systemBytes: maps).split(whereSeparator: \.isWhitespace).filter {
-            let name = $0.split(separator: "/").last ?? ""
+            let name = String($0).lastPathComponent
             return name.hasPrefix("libc.so") || name.hasPrefix("ld-")
         }
         return UnitGate.programs.map(WholeFile.resolved) + Set(libraries).map(String.init)

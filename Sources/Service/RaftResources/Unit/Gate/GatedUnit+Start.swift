@@ -8,16 +8,16 @@ extension GatedUnit {
     ///
     /// - Parameter isAlone: whether the service has no other unit, which could mount a disk.
     package func obstacleToStart(isAlone: Bool) -> String? {
-        if let words = Self.words(forLoadState: rules["LoadState"].text) {
-            return "\(gate.unit) \(words)"
+        if let problem = Self.description(ofLoadState: rules["LoadState"].text) {
+            return "\(gate.unit) \(problem)"
         }
         if let required = brokenRequirement,
-            let words = Self.words(forLoadState: required.loadState)
+            let problem = Self.description(ofLoadState: required.loadState)
         {
-            return "the required \(required.name) \(words)"
+            return "the required \(required.name) \(problem)"
         }
         if let setting = settingThatShutsGate {
-            return "\(setting) may keep its gate shut until raftctl update renews it"
+            return "\(setting) may keep its gate shut"
         }
         let othersMayProvideFiles = !isAlone || rules.startsOtherWork
         let missing = (requiredEnvironmentFiles + firstProgram).first { path in
@@ -26,7 +26,7 @@ extension GatedUnit {
         return missing.map { "\($0) does not exist" }
     }
 
-    private static func words(forLoadState state: String) -> String? {
+    private static func description(ofLoadState state: String) -> String? {
         switch state {
         case "masked": "is masked"
         case "not-found": "is not installed"
@@ -67,38 +67,5 @@ extension GatedUnit {
             where: path.isAtOrBelow)
         let isLink = (try? FileOwnership(of: path, followsLink: false))?.isSymbolicLink == true
         return othersMayProvideFiles && (isLink || !isPackaged)
-    }
-}
-
-extension UnitRules {
-    /// The services without which systemd refuses to start this unit.
-    var requiredServices: [UnitName] {
-        ["Requires", "Requisite", "BindsTo"].flatMap { self[$0].texts }
-            .filter { $0.hasSuffix(".service") }.compactMap(UnitName.init)
-    }
-
-    /// Whether a start also starts a unit that could mount a disk or write files.
-    fileprivate var startsOtherWork: Bool {
-        // systemd adds these mounts by itself, as for `PrivateTmp=` and `StateDirectory=`.
-        let harmless = [
-            "-.mount", "run.mount", "tmp.mount", "usr.mount", "var.mount", "var-log.mount",
-            "var-tmp.mount", "sysinit.target", "basic.target", "network.target",
-            "network-online.target", "nss-lookup.target", "time-sync.target",
-        ]
-        return ["Wants", "Requires", "BindsTo"].flatMap { self[$0].texts }.contains { name in
-            !harmless.contains(name) && !name.hasSuffix(".slice") && !name.hasSuffix(".socket")
-        }
-    }
-
-    /// Whether the unit may see another file at this path than the rest of the machine does.
-    fileprivate func mountsOwnFiles(at path: String) -> Bool {
-        let roots = ["RootDirectory", "RootImage"].map { self[$0].text }
-        let images = ["MountImages", "ExtensionImages", "ExtensionDirectories"].map {
-            self[$0].list
-        }
-        let bindTargets = ["BindPaths", "BindReadOnlyPaths"].flatMap { self[$0].list }
-            .map { $0[1].text }
-        return roots.contains { !$0.isEmpty } || images.contains { !$0.isEmpty }
-            || bindTargets.contains(where: path.isAtOrBelow)
     }
 }

@@ -36,8 +36,7 @@ extension UnitRules {
         default:
             return []
         }
-        let directory = self["WorkingDirectory"].text.drop { $0 == "!" }
-        return entries.map { $0.hasPrefix("/") ? String($0) : "\(directory)/\($0)" }
+        return entries.map { String($0).resolved(in: workingDirectory) }
     }
 
     /// Whether a user other than root can write a file, or replace it through its directories.

@@ -32,11 +32,12 @@ package struct GatedUnit: Hashable, Sendable {
     /// The text of the gate's drop-in for this unit.
     package var dropIn: String { gate.dropIn(asRoot: reasonForRoot != nil) }
 
-    /// Whether the loaded gate runs as root without need, as earlier releases wrote it.
-    package var hasOutdatedGate: Bool { loadedGateHasRootPrefix && reasonForRoot == nil }
-
     /// Whether ``dropIn`` should replace the loaded gate.
-    package var needsNewGate: Bool { hasOutdatedGate || settingThatShutsGate != nil }
+    ///
+    /// Either that gate runs as root without need, as earlier releases wrote it, or it may not open.
+    package var hasOutdatedGate: Bool {
+        rules.has(gate) && loadedGateHasRootPrefix != (reasonForRoot != nil)
+    }
 
     /// If the gate has to run as root: a path through which another user can steer it.
     package var pathThatExposesRoot: String? {
@@ -63,7 +64,7 @@ package struct GatedUnit: Hashable, Sendable {
     /// The setting because of which the gate needs the prefix `+`; `nil` if it opens without.
     private var reasonForRoot: String? {
         guard !runsConditionsAsRoot else { return nil }
-        if isGateDirectoryPrivate, !rules.runsAsRoot { return "RuntimeDirectoryMode= of raftd" }
+        if isGateDirectoryPrivate, !rules.runsAsRoot { return "the peer's RuntimeDirectoryMode=" }
         return rules.settingThatMayBlock(gate)
     }
 

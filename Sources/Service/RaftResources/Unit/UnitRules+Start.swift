@@ -1,0 +1,44 @@
+// What else is involved when a unit starts: other units, mounts and its working directory.
+extension UnitRules {
+    /// The mounts that systemd adds by itself, as for `PrivateTmp=` and `StateDirectory=`.
+    static let implicitMounts = ["-", "run", "tmp", "usr", "var", "var-tmp", "var-log"].map {
+        "\($0).mount"
+    }
+
+    /// The working directory of the unit's commands; `~` stands for the home of its user.
+    var workingDirectory: String {
+        // systemd puts `!` before a directory that may be missing.
+        let directory = String(self["WorkingDirectory"].text.drop { $0 == "!" })
+        return directory.isEmpty ? "/" : directory
+    }
+
+    /// The services without which systemd refuses to start this unit.
+    var requiredServices: [UnitName] {
+        ["Requires", "Requisite", "BindsTo"].flatMap { self[$0].texts }
+            .filter { $0.hasSuffix(".service") }.compactMap(UnitName.init)
+    }
+
+    /// Whether a start also starts a unit that could mount a disk or write files.
+    var startsOtherWork: Bool {
+        let harmless =
+            Self.implicitMounts
+            + ["sysinit", "basic", "network", "network-online", "nss-lookup", "time-sync"].map {
+                "\($0).target"
+            }
+        return ["Wants", "Requires", "BindsTo"].flatMap { self[$0].texts }.contains { name in
+            !harmless.contains(name) && !name.hasSuffix(".slice") && !name.hasSuffix(".socket")
+        }
+    }
+
+    /// Whether the unit may see another file at this path than the rest of the machine does.
+    func mountsOwnFiles(at path: String) -> Bool {
+        let roots = ["RootDirectory", "RootImage"].map { self[$0].text }
+        let images = ["MountImages", "ExtensionImages", "ExtensionDirectories"].map {
+            self[$0].list
+        }
+        let bindTargets = ["BindPaths", "BindReadOnlyPaths"].flatMap { self[$0].list }
+            .map { $0[1].text }
+        return roots.contains { !$0.isEmpty } || images.contains { !$0.isEmpty }
+            || bindTargets.contains(where: path.isAtOrBelow)
+    }
+}
