@@ -95,6 +95,9 @@ struct UnitWarningsTests {
         unit("ExecStart=docker run app", "Give the container a --name"),
         unit("ExecStart=docker compose up", "restart policy", "runs docker compose down"),
         unit("ExecStart=docker run app", flags: "--cleanup /srv/docker-rm"),
+        unit(
+            "ExecStart=docker run app", flags: "--cleanup /srv/docker-prune",
+            "Give the container a --name"),
         unit("ExecStartPre=docker run --rm migrate | ExecStart=server"),
         unit(
             "Type=forking | RemainAfterExit=1 | ExecStart=/etc/init.d/app start | ExecStop=stop",

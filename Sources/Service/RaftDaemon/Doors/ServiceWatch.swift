@@ -62,8 +62,10 @@ private struct Inspector: Sendable {
 
     private(set) var result: ServiceInspection?
 
-    /// Each `systemctl daemon-reload` changes the first directory. systemd also reads a stopped
-    /// unit from the others without a reload.
+    /// The directories whose change makes systemd's answers stale.
+    ///
+    /// Each `systemctl daemon-reload` changes the first one. systemd also reads a stopped unit from
+    /// the others without a reload.
     private static let unitDirectories = [
         "/run/systemd", "/run/systemd/system", "/etc/systemd/system", "/lib/systemd/system",
         "/usr/local/lib/systemd/system",

@@ -6,7 +6,7 @@ extension GatedUnit {
     ///
     /// A false alarm would make `raftctl check` fail for good, so this is `nil` in doubt.
     ///
-    /// - Parameter isAlone: whether the service has no other unit, which could mount a disk.
+    /// Unless the unit `isAlone` in its service, another unit may mount a disk for it.
     package func obstacleToStart(isAlone: Bool) -> String? {
         if let problem = Self.description(ofLoadState: rules["LoadState"].text) {
             return "\(gate.unit) \(problem)"
