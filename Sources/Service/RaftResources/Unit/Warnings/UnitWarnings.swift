@@ -27,10 +27,9 @@ package struct UnitWarnings {
     private func warnings(about unit: UnitRules) -> [String?] {
         let containers = UnitContainers(of: unit, readFile: readFile)
         // A clean-up such as `docker rm -f app` stops the container too.
-        let words = options.cleanup?.split { !$0.isLetter } ?? []
-        let hasCleanup =
-            words.contains("docker")
-            && words.contains(where: ["rm", "stop", "kill", "down"].contains)
+        let words = Set(options.cleanup?.split { !$0.isLetter }.map { String($0) } ?? [])
+        let stopsSomething = !words.isDisjoint(with: ["rm", "stop", "kill", "down"])
+        let hasCleanup = words.contains("docker") && stopsSomething
         return [
             containers.restartPolicyWarning, hasCleanup ? nil : containers.crashWarning,
             outsideWorkWarning(about: unit, hasContainer: containers.start != nil),
