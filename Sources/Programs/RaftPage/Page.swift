@@ -112,6 +112,6 @@ extension String {
     /// JSON in which no tag can begin or end: `<` only stands in strings there, where it may be
     /// escaped.
     fileprivate var withoutTags: String {
-        split(separator: "<", omittingEmptySubsequences: false).joined(separator: "\\u003c")
+        replacing(text: "<", with: "\\u003c")
     }
 }

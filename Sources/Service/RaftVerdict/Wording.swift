@@ -278,7 +278,8 @@ extension Verdict {
 
     private func advice(_ shortestTimeout: Duration?) -> String? {
         shortestTimeout.map {
-            "type raftctl update \(view.cluster) --election-timeout \($0.milliseconds)ms, or "
+            "type raftctl update \(view.cluster.inShell) "
+                + "--election-timeout \($0.milliseconds)ms, or "
                 + view.namingFile(
                     in: Observation.advice(Timing(shortestTimeout: $0).electionTimeout))
         }

@@ -19,7 +19,22 @@ extension StringProtocol {
 
     package func contains(text: String) -> Bool { parts(around: text).count > 1 }
 
+    /// Replaces every occurrence of the text's bytes, which makes it safe for escaping.
+    ///
+    /// A search by `Character` would miss an apostrophe that is followed by a combining accent,
+    /// because Swift counts the two as one character. A shell still sees the apostrophe.
     package func replacing(text: String, with replacement: String) -> String {
-        parts(around: text).joined(separator: replacement)
+        precondition(!text.isEmpty, "the text to replace has a character")
+        var result: [UInt8] = []
+        var rest = Array(utf8)[...]
+        while !rest.isEmpty {
+            if rest.starts(with: text.utf8) {
+                result += replacement.utf8
+                rest.removeFirst(text.utf8.count)
+            } else {
+                result.append(rest.removeFirst())
+            }
+        }
+        return String(decoding: result, as: UTF8.self)
     }
 }

@@ -33,6 +33,13 @@ struct StartLineTests {
         ])
     func spelling(_ argument: String, _ spelling: String) { #expect(argument.inUnit == spelling) }
 
+    @Test("a shell gets a word unchanged, even if an accent or a prefix hides its apostrophe")
+    func shellWords() throws {
+        for word in ["it's", "a'\u{301} b", "\u{600}' b", "'\u{200d}$HOME'\u{200d}"] {
+            #expect(try Array(shell("printf %s \(word.inShell)").utf8) == Array(word.utf8))
+        }
+    }
+
     @Test("every pair of bytes comes back from a drop-in as it went in")
     func roundTrip() throws {
         let partners = Array("%$\\\"'{ x".utf8)

@@ -52,6 +52,11 @@ import Testing
         #expect(gate.path == "/run/raft/..+2f+25i+20+24b/a+40x+5cx2d.service.gate")
     }
 
+    @Test func anAccentOrAPrefixHidesNoSpecialByte() {
+        #expect("a\"\u{301}\u{600}$".inEnvironmentFile == "\"a\\\"\u{301}\u{600}\\$\"")
+        #expect(UnitName("a\u{600}") == nil)
+    }
+
     @Test func theGroupOfAUnitLiesInAllItsSlices() throws {
         let group = InstalledUnit.group(of: try #require(UnitName("cpu")), in: "system-db.slice")
         #expect(group == "/system.slice/system-db.slice/_cpu.service")

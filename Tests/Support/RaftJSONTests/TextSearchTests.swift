@@ -11,6 +11,15 @@ struct TextSearchTests {
         let parts = text.split(separator: wanted, omittingEmptySubsequences: false)
         #expect(text.parts(around: wanted) == parts)
         #expect(text.contains(text: wanted) == (parts.count > 1))
-        #expect(text.replacing(text: wanted, with: "-") == text.replacing(wanted, with: "-"))
+    }
+
+    @Test(
+        "replaces bytes, even those that are only a part of a character",
+        arguments: [
+            ("", "a", ""), ("xaaay", "aa", "x-ay"), ("abab", "ab", "--"),
+            ("'\u{301}", "'", "-\u{301}"), ("\u{600}<", "<", "\u{600}-"), ("\r\n", "\n", "\r-"),
+        ])
+    func replaces(_ text: String, _ wanted: String, _ result: String) {
+        #expect(text.replacing(text: wanted, with: "-") == result)
     }
 }

@@ -30,8 +30,7 @@ package final class UnitHolder {
         gates = units.map { UnitGate($0.name, cluster: cluster) }
         groups = units.map { ControlGroup(path: $0.controlGroup) }
         initialRules = units.map(\.rules)
-        let quoted = cluster.map { "\\\"$`".contains($0) ? "\\\($0)" : "\($0)" }.joined()
-        variables = "RAFT_CLUSTER=\"\(quoted)\"\nRAFT_ID=\(id)\n"
+        variables = "RAFT_CLUSTER=\(cluster.inEnvironmentFile)\nRAFT_ID=\(id)\n"
     }
 
     /// The descriptor to wait on before ``receive()``; `nil` while there is no connection.
@@ -248,5 +247,16 @@ extension UnitStatus {
         // The code is 1 after an exit, and higher after a signal (`waitid(2)`).
         let value = UInt32(truncatingIfNeeded: property("ExecMainStatus").number)
         exit = property("ExecMainCode").number > 1 ? .signal(value) : .status(value)
+    }
+}
+
+extension String {
+    /// The text as a quoted value in a file for `EnvironmentFile=`.
+    ///
+    /// It looks at scalars, because a `Character` can hide a quotation mark under a combining accent.
+    var inEnvironmentFile: String {
+        let special = #"\"$`"#.unicodeScalars
+        let escaped = unicodeScalars.map { special.contains($0) ? "\\\($0)" : "\($0)" }
+        return "\"\(escaped.joined())\""
     }
 }

@@ -14,7 +14,7 @@ package struct UnitName: Hashable, Sendable, CustomStringConvertible {
     package init?(_ text: String) {
         description = text.hasSuffix(".service") ? text : text + ".service"
         guard description.utf8.count <= 255, !stem.isEmpty, stem.first != "@", stem.last != "@",
-            stem.utf8.allSatisfy({ $0.isPlain || ":\\@".utf8.contains($0) }),
+            description.utf8.allSatisfy({ $0.isPlain || ":\\@".utf8.contains($0) }),
             !Self.otherKinds.contains(where: { text.hasSuffix(".\($0)") })
         else { return nil }
     }
