@@ -1,6 +1,6 @@
 extension RaftNode {
     /// How long a peer must have been steady before a leader of lower priority hands over to it.
-    static let preemptionDelay = Duration.seconds(30)
+    package static let preemptionDelay = Duration.seconds(30)
 
     /// Whether this peer would lead now: it may stand, and is needed or not cooling down.
     package func isWilling(at now: Instant) -> Bool {

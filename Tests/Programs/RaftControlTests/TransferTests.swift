@@ -1,6 +1,7 @@
 import RaftCommandLine
 import Raft
 import RaftClient
+import RaftConfiguration
 import RaftWire
 import Testing
 
@@ -34,27 +35,68 @@ struct TransferTests {
         }
     }
 
-    @Test(
-        "the default timeout follows a slow stop or start, but not its repeats",
-        arguments: [false, true])
-    func patience(hasTimeout: Bool) throws {
-        let words = ["transfer"] + (hasTimeout ? ["--timeout", "1s"] : [])
-        guard case .run(let arguments) = try Raftctl.syntax.parse(words) else {
+    /// For how many seconds a command waits while the service goes through these phases.
+    ///
+    /// Each phase is on the next machine, and after the last one the service backs off for good.
+    private func secondsWaited(_ phases: [(CommandReport.State, Int)], _ flags: [String] = [])
+        throws -> Int64
+    {
+        guard case .run(let arguments) = try Raftctl.syntax.parse(["wait"] + flags) else {
             throw CommandError("no command")
         }
-        var patience = Patience(try CommandContext(arguments, .standard))
-        let start = patience.deadline
-        let looks: [(CommandReport.State, Int)] = [
-            (.stopping, 1), (.stopping, 900), (.starting, 500), (.starting, 1), (.running, 1),
-        ]
-        let deadlines = try looks.enumerated().map { index, look in
-            let view = try servingView {
-                $0[0].command = CommandReport(state: look.0, since: .milliseconds(look.1))
+        let context = try CommandContext(arguments, .standard).waitingByDefault(.seconds(60))
+        var patience = Patience(context)
+        var now = context.deadline - context.timeout
+        for (index, (state, seconds)) in phases.enumerated() {
+            for second in 1...seconds where now < patience.deadline {
+                now = now + .seconds(1)
+                let view = try servingView { reports in
+                    for peer in reports.indices {
+                        reports[peer].leader = reports[index % 3].id
+                        reports[peer].role = peer == index % 3 ? .leader : .follower
+                    }
+                    reports[index % 3].command = .init(state: state, since: .seconds(second))
+                }
+                patience.note(view, at: now)
             }
-            patience.note(view, at: start + .seconds(index))
-            return (patience.deadline - start).components.seconds
         }
-        #expect(deadlines == (hasTimeout ? [0, 0, 0, 0, 0] : [2, 3, 4, 4, 4]))
+        return patience.extendedTimeout.components.seconds
+    }
+
+    @Test("the default timeout grows by one stop and one start, but not by their repeats")
+    func patience() throws {
+        #expect(try secondsWaited([(.running, 5)]) == 60)
+        #expect(try secondsWaited([(.stopping, 70), (.starting, 80)]) == 210)
+        #expect(try secondsWaited([(.starting, 70)], ["--timeout", "5s"]) == 5)
+        #expect(try secondsWaited(Array(repeating: (.starting, 70), count: 3)) == 130)
+        let failing: [(CommandReport.State, Int)] = [
+            (.starting, 4), (.failingCheck, 30), (.starting, 4), (.failingCheck, 20),
+            (.starting, 5),
+        ]
+        #expect(try secondsWaited(failing) == 67)
+    }
+
+    @Test("transfer names a preferred peer that will take over, unless that peer cannot")
+    func preemption() throws {
+        let json = """
+            {"cluster": "demo", "preempt": true, "peers": [{"id": 1, "address": "db1:7001"},
+            {"id": 2, "address": "db2:7001", "priority": 2}, {"id": 3, "address": "db3:7001"}]}
+            """
+        let file = try ClusterConfiguration(json: Array(json.utf8), fileName: "demo.json")
+        func warning(
+            leader: UInt64 = 1, former: UInt64 = 2, _ change: (inout [StateReport]) -> Void
+        ) throws -> String? {
+            try ClusterView(of: servingView { change(&$0) }.reports, in: file)
+                .preemptionWarning(for: NodeID(leader), after: NodeID(former))
+        }
+        #expect(
+            try warning { _ in } == "db2 is preferred, so the service will move back to db2 in "
+                + "about 30 s. To prevent that, run: raftctl drain db2")
+        #expect(try warning(former: 3) { _ in }?.contains("will move to db2") == true)
+        #expect(try warning(leader: 2, former: 1) { _ in } == nil)
+        #expect(try warning { $0[1].isDrained = true } == nil)
+        #expect(try warning { $0[1].command?.failing = .check } == nil)
+        #expect(try warning { $0[0].isPaused = true } == nil)
     }
 
     @Test("a refusal names the machine to use only if the request was not local")

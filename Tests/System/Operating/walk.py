@@ -158,7 +158,8 @@ def drain(walk):
 
 
 def deploy(walk):
-    walk.moves(lambda leader: walk.type(leader, "Deploy a new version", "transfer"))
+    former, _ = walk.moves(lambda leader: walk.type(leader, "Deploy a new version", "raftctl drain"))
+    walk.type(former, "Deploy a new version", "raftctl undrain")
     leader = walk.settles()
     leader.write("/usr/local/bin/migrate", "#!/bin/sh\nsleep 0.5; ! systemctl is-active nginx\n", 0o755)
     walk.type(leader, "Deploy a new version", "pause")

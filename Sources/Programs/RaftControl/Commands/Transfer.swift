@@ -22,6 +22,9 @@ extension Command {
                 machine. Without --timeout, it waits as long as the leader's command takes to end.
                 Exits with 1 if the leadership was not transferred, or not to the peer that --to
                 names.
+
+                If another machine is preferred, the service moves there after about 30 s, and transfer
+                says so. To keep the service off a machine, use raftctl drain.
                 """,
             flags: [.to], examples: ["raftctl transfer --to 3", "raftctl transfer --to db2"])
     ) { context in
@@ -34,6 +37,7 @@ extension Command {
         }
         guard old.leader != target else {
             try context.write(old, client, as: "\(old) already")
+            context.warnOfPreemption(of: old.leader, after: old.leader, client)
             return .done
         }
         let begun = Instant.now
@@ -44,11 +48,25 @@ extension Command {
         let span = (.now - begun).inWords
         let (leader, former) = (view.machines.describe(new), view.machines.names([old.leader]))
         try context.write(new, client, as: "\(leader); \(former) handed over in \(span)")
+        context.warnOfPreemption(of: new.leader, after: old.leader, client)
         return .done
     }
 }
 
 extension CommandContext {
+    /// Says so if a preferred peer is going to take over from the new leader.
+    fileprivate func warnOfPreemption(
+        of leader: NodeID, after former: NodeID, _ client: ClusterClient
+    ) {
+        let file = client.configuration
+        guard !isJSON, file.isPreempting, let priority = file.peer(leader)?.priority,
+            file.peers.contains(where: { $0.priority > priority }),
+            let view = try? client.view(until: .now + .milliseconds(500), isEnough: \.isComplete),
+            let warning = view.preemptionWarning(for: leader, after: former)
+        else { return }
+        console.note(warning)
+    }
+
     /// Asks the leader to hand off, once, and waits for a leader in a later term.
     ///
     /// If the first reply is lost, the retry can find the old leader already following its
@@ -67,6 +85,30 @@ extension CommandContext {
                     + "was agreed on within \(elapsed.inWords); see raftctl state")
         }
         return new
+    }
+}
+
+extension ClusterView {
+    /// Which peer will take over from this leader in a cluster with `preempt`; `nil` if none will.
+    func preemptionWarning(for leader: NodeID, after former: NodeID) -> String? {
+        guard let current = peers.first(where: { $0.id == leader }) else { return nil }
+        let candidates = peers.filter { candidate in
+            guard let report = candidate.report, !report.isDrained else { return false }
+            // A failed run only delays the preemption; other failures prevent it.
+            let failing = report.command?.failing
+            return candidate.peer.priority > current.peer.priority
+                && (failing == nil || failing == .run)
+        }
+        guard current.report?.isPaused != true,
+            let preferred = candidates.max(by: { $0.peer.priority < $1.peer.priority })
+        else { return nil }
+        let name = machines.names([preferred.id])
+        let subject = current.report?.command == nil ? "the leadership" : "the service"
+        let direction = preferred.id == former ? "back to" : "to"
+        let operand = machines.areNamed ? name.inShell : "\(preferred.id)"
+        return "\(name) is preferred, so \(subject) will move \(direction) \(name) in about "
+            + "\(RaftNode.preemptionDelay.components.seconds) s. To prevent that, run: "
+            + "raftctl drain \(operand)"
     }
 }
 

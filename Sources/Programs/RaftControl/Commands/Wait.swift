@@ -31,7 +31,8 @@ extension Command {
                 With --ready it returns when the service runs and the cluster can lose any one peer:
                 every member answers, votes and has the log, the members are not changing, and every
                 standby is ready. Otherwise it prints what is missing. Use it between two steps of a
-                rolling restart. Without --timeout, it also waits as long as a unit stops or starts.
+                rolling restart. Without --timeout, the limit grows by the longest stop and the longest
+                start of the service, but not by repeated ones.
                 """,
             flags: [.termAfter, .not, .here, .ready],
             examples: [
@@ -65,7 +66,8 @@ extension Command {
             guard let leadership else {
                 let wanted =
                     isHere ? "this machine's peer does not lead after" : "no new leader within"
-                throw CommandError("\(wanted) \(context.timeout.inWords): \(view.verdict)")
+                let waited = patience.extendedTimeout.inWords
+                throw CommandError("\(wanted) \(waited): \(view.verdict)")
             }
             guard try !isHere || client.hasLease(leadership.leader, until: patience.deadline) else {
                 continue
@@ -103,7 +105,7 @@ extension CommandContext {
             try client.addWait(to: &view, until: .now + .milliseconds(500))
             let missing = view.verdict.obstaclesToRollout.map(view.verdict.text)
             for line in missing.dropFirst() { console.note(line) }
-            throw CommandError("not ready after \(timeout.inWords): \(missing[0])")
+            throw CommandError("not ready after \(patience.extendedTimeout.inWords): \(missing[0])")
         }
         try write(leadership, client)
         if !isJSON { console.note("\(view.cluster) is ready: \(view.verdict.summaryWithCause)") }

@@ -11,14 +11,24 @@ struct Patience {
     private let context: CommandContext
     private let states: [CommandReport.State]
 
-    /// The longest stop and start on each machine so far.
+    /// The longest stop and the longest start so far, on any machine.
     ///
-    /// Only a longer one postpones the deadline, because a unit that fails starts again and again.
-    private var spans: [String: Duration] = [:]
+    /// The deadline moves by at most their sum and ``margin``, because a unit that fails starts again
+    /// and again. With a timeout of 60 s and starts of 4 s, the wait ends after about 66 s.
+    private var longest: [CommandReport.State: Duration] = [:]
+
+    /// The notes that were printed already.
+    private var printed: Set<String> = []
+
+    /// The time to see that a stop or start is still going on, however short the timeout is.
+    private static let margin = Duration.seconds(2)
 
     init(_ context: CommandContext, while states: [CommandReport.State] = [.stopping, .starting]) {
         (self.context, self.states, deadline) = (context, states, context.deadline)
     }
+
+    /// The length of the whole wait: the timeout, and the time by which it was postponed.
+    var extendedTimeout: Duration { context.timeout + (deadline - context.deadline) }
 
     /// Notes the state of the leader's service, and says what takes longer than 2 s.
     mutating func note(_ view: ClusterView, at now: Instant = .now) {
@@ -27,13 +37,17 @@ struct Patience {
         else { return }
         let words =
             "the service is \(command.state.rawValue) on \(view.machines.names([leader.id]))"
-        let before = spans[words, default: .zero]
-        guard command.since > before else { return }
-        spans[words] = command.since
-        if before < .seconds(2), command.since >= .seconds(2) {
+        if command.since >= .seconds(2), printed.insert(words).inserted {
             context.console.note("waiting: \(words)")
         }
-        if !context.arguments.has(.timeout) { deadline = now + max(context.timeout, .seconds(2)) }
+        // The part of a stop or start before this wait began has used none of the timeout.
+        let waited = context.timeout + (now - context.deadline)
+        let duration = min(command.since, waited)
+        guard !context.arguments.has(.timeout), duration > longest[command.state, default: .zero]
+        else { return }
+        longest[command.state] = duration
+        let latest = context.deadline + longest.values.reduce(Self.margin, +)
+        deadline = max(deadline, min(latest, now + max(context.timeout, Self.margin)))
     }
 
     /// Waits for a leader that is wanted.
