@@ -28,12 +28,16 @@ name_next_step() {
 
 # Names the gates that stay: without them, a unit that is enabled would run on every machine.
 warn_of_gates() {
-    local path unit
+    local path unit start
     for path in /etc/systemd/system/*.service.d/raft-*.conf; do
         [[ -e $path ]] || continue
         unit=$(basename -- "${path%.d/*}")
-        printf 'Warning: %s cannot start while its gate %s stays. %s\n' "$unit" "$path" \
-            "To run it without raftd, remove that file and type systemctl daemon-reload."
+        # init and join have disabled the unit. A generated one, such as Podman's, cannot be enabled and needs no link.
+        start='enable --now'
+        if [[ $(systemctl is-enabled -- "$unit" 2>/dev/null) == generated ]]; then start=start; fi
+        printf 'Warning: %s cannot start while its gate %s stays. ' "$unit" "$path"
+        printf 'To run it without raftd, now and after a boot, type on one machine only:\n'
+        printf '  rm %q && systemctl daemon-reload && systemctl %s %q\n' "$path" "$start" "$unit"
     done
 }
 

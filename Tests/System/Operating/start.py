@@ -324,8 +324,13 @@ def replace_a_machine(start):
 
 
 def remove_the_package(start):
-    said = start.follower().type("dpkg -r raft")
+    host = start.follower()
+    said = host.type("dpkg -r raft")
     check("nginx.service cannot start while its gate /etc/systemd/system/nginx.service.d/raft-web.conf" in said, said)
+    # The advice starts nginx beside the cluster's copy.
+    start.watch.hosts.remove(host)
+    host.type(re.search(r"^  (rm .*)$", said, re.MULTILINE)[1])
+    host.type("systemctl is-active nginx && systemctl is-enabled nginx")
 
 
 STEPS = [install, restart_nginx_alone, three_commands, nginx_survives_a_pause_of_its_machine,
