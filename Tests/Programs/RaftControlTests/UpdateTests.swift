@@ -183,6 +183,26 @@ struct UpdateTests {
                 """)
     }
 
+    @Test("the leader is invited first, so that it can refuse a check before others have it")
+    func leaderFirst() throws {
+        #expect(
+            try commands("", [.follows(3, 1), .follows(3, 1), .leads(1)])
+                == "db3 join; db2 join; wait --ready")
+    }
+
+    @Test(
+        "a preferred leader restarts without handing over, and any other leader hands over",
+        arguments: [
+            ("db2", "drain db1; drain db3; db2 restart && wait; undrain db1; undrain db3; wait"),
+            ("db3", "db2 restart && wait"),
+        ])
+    func preferredLeader(_ preferred: String, _ last: String) throws {
+        let followers = "restart && wait --ready; db3 restart && wait --ready"
+        #expect(
+            try commands("--prefer \(preferred)", outdated: [1, 2, 3])
+                == "db2 join; db3 join; \(followers); \(last) --ready")
+    }
+
     @Test(
         "for a new timing, the leader's restart completes the majority, and a newcomer joins after it"
     )

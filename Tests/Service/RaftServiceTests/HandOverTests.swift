@@ -119,6 +119,17 @@ struct HandOverTests {
         }
     }
 
+    @Test("a leader that has to restart for a new service does not hand over for a priority")
+    func preemptionWaitsForTheRestart() {
+        var rig = leader(Rig.peers(1, 1, 2), isPreempting: true)
+        rig.take(.configurationRead(.init(restartKeys: ["service"])))
+        rig.leadOn(for: .seconds(32))
+        #expect(rig.messages(of: "givesWay").isEmpty)
+        rig.take(.configurationRead(.init(restartKeys: ["keyFile"])))
+        rig.leadOn(for: .seconds(1))
+        #expect(rig.messages(of: "givesWay").count == 1)
+    }
+
     @Test("the time for which a peer reports a failed command doubles with each failure")
     func failsAgain() {
         var rig = Rig.running(.resign)

@@ -9,6 +9,13 @@ struct Reloads: Hashable, Sendable {
     /// The keys of the file that take effect only after a restart.
     fileprivate(set) var restartKeys: [String] = []
 
+    /// Whether this peer has to restart to run a new service; until then, `preempt` is suspended.
+    ///
+    /// Suppose that one update changes the service and prefers peer 2. If leader 1 handed over at
+    /// once, peer 2 would start the old service, and move it twice more for its own restart. Instead
+    /// the leader restarts last, and then hands over to the highest priority anyway.
+    var isServiceOutdated: Bool { restartKeys.contains("service") }
+
     /// A reloaded file with other ids, which takes effect when this peer has a record.
     fileprivate var nextFile: ClusterFile?
 

@@ -92,7 +92,7 @@ extension RaftServer {
 
     private func preferredSuccession(at now: Instant) -> Succession? {
         // As an argument, this would copy the node in every turn.
-        let isPreempting = settings.isPreempting && !isPaused
+        let isPreempting = settings.isPreempting && !isPaused && !reloads.isServiceOutdated
         return node.preferredSuccession(at: now, isPreempting: isPreempting)
     }
 

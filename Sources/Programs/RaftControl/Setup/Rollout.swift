@@ -36,7 +36,9 @@ struct Rollout {
 
     var commands: [String] {
         let leaving = running.filter { !listed.contains($0) }
-        let invitations = (listed + leaving).filter { $0 != own }
+        let others = (listed + leaving).filter { $0 != own }
+        // Only the leader can try a new check, and it should refuse one before others install it.
+        let invitations = (others.filter(isLeader) + others.filter { !isLeader($0) })
             .map { "raftctl invite \(name) | \(on($0, "raftctl join"))" }
         let gone = lost.map(host).joined(separator: ",")
         let members =
@@ -63,28 +65,51 @@ struct Rollout {
     }
 
     private func restartsInTurn(_ ids: [NodeID]) -> [String] {
-        let leader = view.leaderReport?.id
-        return (ids.filter { $0 != leader } + ids.filter { $0 == leader })
-            .map { "\(restart($0)) && \(wait)" }
+        let followers = ids.filter { !isLeader($0) }.map { "\(restart($0)) && \(wait)" }
+        guard let leader = ids.first(where: isLeader) else { return followers }
+        let standIns = temporarySuccessors(of: leader)
+        guard !standIns.isEmpty else { return followers + ["\(restart(leader)) && \(wait)"] }
+        return followers + draining(standIns, during: ["\(restart(leader)) && \(raftctl) wait"])
+    }
+
+    /// The peers that could take over from a preferred leader, only to hand back soon afterwards.
+    ///
+    /// That would restart the service twice, so they are drained while the leader restarts.
+    private func temporarySuccessors(of leader: NodeID) -> [NodeID] {
+        guard file.isPreempting, mayLead(leader), let priority = file.peer(leader)?.priority else {
+            return []
+        }
+        let successors = file.peers.filter {
+            $0.id != leader && running.contains($0.id) && mayLead($0.id)
+        }
+        return successors.allSatisfy { $0.priority < priority } ? successors.map(\.id) : []
+    }
+
+    private func isLeader(_ id: NodeID) -> Bool { id == view.leaderReport?.id }
+
+    private func mayLead(_ id: NodeID) -> Bool {
+        file.peer(id)?.priority != 0 && view.report(of: id)?.isDrained != true
+    }
+
+    private func draining(_ ids: [NodeID], during commands: [String]) -> [String] {
+        ids.map { "\(raftctl) drain \(host($0))" } + commands
+            + ids.map { "\(raftctl) undrain \(host($0))" }
     }
 
     /// The leader's restart completes the majority with the new timing.
     ///
     /// Peers with different timings ignore each other, so the leader must hand over to none.
     private func restartsForTiming(_ ids: [NodeID], of count: Int) -> [String] {
-        let eligible = ids.filter {
-            file.peer($0)?.priority != 0 && view.report(of: $0)?.isDrained != true
-        }
-        let leader = eligible.first { $0 == view.leaderReport?.id } ?? eligible.first
-        let drained = eligible.filter { $0 != leader && listed.contains($0) }.map(host)
+        let eligible = ids.filter(mayLead)
+        let leader = eligible.first(where: isLeader) ?? eligible.first
+        let drained = eligible.filter { $0 != leader && listed.contains($0) }
         let due = ids.filter { hasOldTiming($0) || outdated.contains($0) }
         var restarts = due.filter { $0 != leader }.map(restart)
         if let leader, due.contains(leader) {
             let place = min(restarts.count, max(0, count / 2 - (ids.count - due.count)))
             restarts.insert("\(restart(leader)) && \(raftctl) wait", at: place)
         }
-        return drained.map { "\(raftctl) drain \($0)" } + restarts
-            + drained.map { "\(raftctl) undrain \($0)" }
+        return draining(drained, during: restarts)
     }
 
     private func restart(_ id: NodeID) -> String { on(id, "systemctl restart raftd@\(name)") }
