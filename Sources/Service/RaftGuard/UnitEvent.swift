@@ -35,6 +35,9 @@ package enum UnitRequest: Hashable, Sendable {
     /// Stop the units, and forget their failures if `resets`.
     case stop(resets: Bool)
 
+    /// Stop these units without waiting for the units that systemd would stop first.
+    case stopIgnoringOrder([String], resets: Bool)
+
     /// Ask whether the units have ended, and forget their failures if `resets`.
     case awaitEnd(resets: Bool)
 }
@@ -82,6 +85,15 @@ package struct UnitStatus: Hashable, Sendable {
 
     /// Whether systemd has an order for the unit, as it does throughout `systemctl restart`.
     package var hasJob: Bool
+
+    /// Whether that order is to stop the unit.
+    package var hasStopJob = false
+
+    /// Whether the stop can begin only after `raftd` has exited (see ``JobQueue``).
+    package var isStopDeadlocked = false
+
+    /// The units that systemd stops before this one; known only while the units are being stopped.
+    package var stopsAfter: [String] = []
 
     /// The main process; 0 if there is none.
     package var process: UInt32 = 0

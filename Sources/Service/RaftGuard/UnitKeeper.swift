@@ -47,8 +47,7 @@ package struct UnitKeeper: Hashable, Sendable {
     /// Whether to forget failures; the operator should see one that the keeper has not caused.
     private var resets = true
     private var isFinishing = false
-    /// Whether a start has cancelled the stop of a spared unit, which no kill would end.
-    private var mustRepeatStop = false
+    private var stopProgress = StopProgress()
     /// The main process of the first unit; `nil` unless all units are active.
     private var process: UInt32?
     /// Whether only units are left that may finish their `ExecStop=`.
@@ -156,7 +155,7 @@ package struct UnitKeeper: Hashable, Sendable {
             nextInspection = now + inspectionInterval
             actions.append(.inspect)
         }
-        if nextLook.map({ now >= $0 }) == true { look() }
+        if nextLook.map({ now >= $0 }) == true { look(at: now) }
         if nextConnection.map({ now >= $0 }) == true { nextConnection = nil }
         if isPaused, wanted == .start { wanted = .watch }
         if asked == nil, nextConnection == nil, let request = wanted.take() {
@@ -166,12 +165,14 @@ package struct UnitKeeper: Hashable, Sendable {
         return actions
     }
 
-    private mutating func look() {
+    private mutating func look(at now: Instant) {
         nextLook = nil
         switch phase {
         case .starting, .running: wanted = wanted ?? .watch
         case .stopping, .killing(_, false):
-            wanted = wanted ?? (mustRepeatStop ? .stop(resets: resets) : .awaitEnd(resets: resets))
+            guard wanted == nil else { break }
+            let mustRepeat = stopProgress.takeRepeat(at: now)
+            wanted = mustRepeat ? .stop(resets: resets) : .awaitEnd(resets: resets)
         case .idle, .failed, .killing(_, true): break
         }
     }
@@ -182,7 +183,7 @@ extension UnitKeeper {
     /// Notes an event, and returns the news that it brings.
     package mutating func note(_ event: UnitEvent, at now: Instant) -> News? {
         switch event {
-        case .changed: look()
+        case .changed: look(at: now)
         case .disconnected where isIdle: break
         case .disconnected:
             // `systemctl daemon-reexec` closes the connection, and may lose an order.
@@ -190,7 +191,7 @@ extension UnitKeeper {
             nextConnection = now + Self.connectionPause
             if case .starting = phase { wanted = .start }
             if isEnding { wanted = .stop(resets: resets) }
-            look()
+            look(at: now)
         case .refused(let reason):
             guard case .starting = phase else { break }
             return fail(CommandEnd(.status(1), because: .itself, cause: "cannot start: \(reason)"))
@@ -204,7 +205,7 @@ extension UnitKeeper {
             // An answer from before the end of a pause is out of date.
             case .start?, .watch?:
                 return wanted == .start ? nil : watch(units, isShuttingDown, at: now)
-            case .stop?, .awaitEnd?: awaitEnd(of: units, at: now)
+            case .stop?, .stopIgnoringOrder?, .awaitEnd?: awaitEnd(of: units, at: now)
             case nil: break
             }
         }
@@ -214,7 +215,8 @@ extension UnitKeeper {
     private mutating func awaitEnd(of units: [UnitStatus], at now: Instant) {
         let left = units.filter { $0.state != .inactive }
         isSparing = !left.isEmpty && left.allSatisfy(\.isSpared)
-        mustRepeatStop = left.contains { $0.isSpared && $0.state == .active && !$0.hasJob }
+        let deadlocked = stopProgress.update(with: left, at: now)
+        if !deadlocked.isEmpty { wanted = .stopIgnoringOrder(deadlocked, resets: resets) }
         guard left.isEmpty else {
             return nextLook = now + Self.lookInterval
         }
@@ -232,6 +234,8 @@ extension UnitKeeper {
         if daemons.count != units.count { daemons = units.map { _ in DaemonWatch() } }
         for (index, unit) in zip(restarts.indices, units) {
             daemons[index].update(with: unit, at: now)
+            // `raftd` may get its own signal much later, and the followers must know of the stop.
+            if isShuttingDown, unit.hasStopJob, !isPaused { return fail(.atShutdown) }
             guard !isPaused, let end = judge(unit, number: index, at: now) else { continue }
             return fail(isShuttingDown ? .atShutdown : end)
         }

@@ -81,7 +81,8 @@ extension SimulatedCluster {
                 }
                 cluster.awaitEmptyUnit(at: index)
             }
-        case (.start, _), (.stop, .inactive), (.watch, _), (.awaitEnd, _): break
+        case (.start, _), (.stop, .inactive), (.stopIgnoringOrder, _), (.watch, _), (.awaitEnd, _):
+            break
         }
         var status = UnitStatus("unit", peers[index].unit.state)
         status.restarts = peers[index].unit.restarts

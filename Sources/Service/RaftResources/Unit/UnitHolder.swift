@@ -142,7 +142,12 @@ extension UnitHolder {
             return units.map { .manager("StopUnit", "\($0)", "replace") }
                 + properties(["ControlGroup"])
                 + calls(for: .awaitEnd(resets: resets))
-        case .awaitEnd(let resets): return [.list(units)] + (resets ? reset : [])
+        case .stopIgnoringOrder(let names, let resets):
+            return names.map { .manager("StopUnit", $0, "ignore-dependencies") }
+                + calls(for: .awaitEnd(resets: resets))
+        case .awaitEnd(let resets):
+            return [.list(units), .listJobs, .ownUnitName] + units.map { .laterUnits(than: $0) }
+                + (resets ? reset : [])
         }
     }
 
@@ -206,11 +211,17 @@ extension UnitHolder {
             observations.append(observation)
         }
         updateSparing(phases, isWatching: isWatching)
+        let jobs = value(.listJobs).list.map {
+            JobQueue.Job(unit: $0[1].text, type: $0[2].text, isRunning: $0[3].text == "running")
+        }
+        let queue = JobQueue(jobs, ownUnit: value(.ownUnitName).text)
         let statuses = gates.enumerated().map { index, gate in
             var status = UnitStatus(gate.unit, entries[index]) {
                 value(.property($0, of: gate.unit))
             }
             status.isSpared = WholeFile.exists(gate.exitedPath)
+            status.isStopDeadlocked = queue.isStopDeadlocked(of: status.name)
+            status.stopsAfter = value(.laterUnits(than: gate.unit)).texts
             if isWatching {
                 status.processes = observations[index].contents.processes
                 status.needsInspection = observations[index].needsInspection
@@ -235,6 +246,7 @@ extension UnitStatus {
             case _: entry[4].text == "auto-restart" ? .awaitingRestart : .changing
             }
         self.init("\(unit)", state, hasJob: entry[7].number != 0)
+        hasStopJob = entry[8].text == "stop"
         process = UInt32(truncatingIfNeeded: property("MainPID").number)
         restarts = UInt32(truncatingIfNeeded: property("NRestarts").number)
         let delay = min(property("RestartUSec").number, UInt64(Int64.max))

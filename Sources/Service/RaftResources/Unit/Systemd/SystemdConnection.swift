@@ -95,6 +95,22 @@ extension BusCall {
             arguments: [.list(units.map { .text("\($0)") })])
     }
 
+    static var listJobs: BusCall { manager("ListJobs") }
+
+    /// Asks for the name of the unit in which this process runs.
+    static var ownUnitName: BusCall { unitProperty("Id", at: "self".unitObjectPath) }
+
+    /// Asks for the units that start after this one, and so stop before it.
+    static func laterUnits(than unit: UnitName) -> BusCall {
+        unitProperty("Before", at: unit.objectPath)
+    }
+
+    private static func unitProperty(_ name: String, at path: String) -> BusCall {
+        BusCall(
+            path: path, interface: "org.freedesktop.DBus.Properties", member: "Get",
+            arguments: [.text("\(prefix).Unit"), .text(name)])
+    }
+
     /// Asks for all properties of a unit.
     static func properties(of unit: UnitName) -> BusCall { properties(ofAnyUnit: "\(unit)") }
 

@@ -1,0 +1,100 @@
+import Raft
+import Testing
+
+@testable import RaftGuard
+
+/// Stops that systemd accepts, but would never finish.
+@Suite struct UnitStopTests {
+    private var story = GuardStory(GuardPlan(service: .units))
+
+    init() {
+        story.ordered(.start(Term(7), leaseUntil: instant(900_000)))
+        story.happens(.unit(.answered([UnitStatus("app.service", .active)])))
+    }
+
+    private var requests: [UnitRequest] {
+        story.deeds.compactMap {
+            if case .unit(.ask(let request)) = $0.action { request } else { nil }
+        }
+    }
+
+    private func stopping(_ name: String = "app.service", isDeadlocked: Bool = false) -> UnitStatus
+    {
+        var status = UnitStatus(name, .active, hasJob: true)
+        status.hasStopJob = true
+        status.isStopDeadlocked = isDeadlocked
+        return status
+    }
+
+    /// Answers the open request, and lets the time pass until the next one.
+    private mutating func answer(_ units: UnitStatus...) {
+        story.happens(.unit(.answered(units)))
+        story.passes(to: story.now + 250)
+    }
+
+    @Test mutating func aStopIsRepeatedOnlyIfAnotherJobHasCancelledIt() {
+        let cases: [(UnitStatus, isRepeated: Bool)] = [
+            (UnitStatus("app.service", .active), true),
+            (UnitStatus("app.service", .active, hasJob: true), true),
+            (UnitStatus("app.service", .changing, hasJob: true), true),
+            (UnitStatus("app.service", .awaitingRestart), true),
+            (UnitStatus("app.service", .changing), false),
+            (stopping(), false),
+        ]
+        for (status, isRepeated) in cases {
+            self = Self()
+            story.ordered(.stop(by: instant(90_000)))
+            answer(status)
+            let expected: UnitRequest = isRepeated ? .stop(resets: true) : .awaitEnd(resets: true)
+            #expect(requests == [.start, .stop(resets: true), expected], "\(status)")
+        }
+    }
+
+    @Test mutating func signalsDoNotSpeedUpTheRepeats() {
+        story.ordered(.stop(by: instant(90_000)))
+        for _ in 1...5 {
+            story.happens(.unit(.answered([UnitStatus("app.service", .active)])))
+            story.happens(.unit(.changed))
+        }
+        #expect(requests.count { $0 == .stop(resets: true) } == 2)
+    }
+
+    @Test mutating func onlyALastingDeadlockIsBrokenAndTheUnitsKeepTheirOwnOrder() {
+        var database = stopping("db.service", isDeadlocked: true)
+        database.stopsAfter = ["app.service", "network.target"]
+        let app = stopping(isDeadlocked: true)
+        story.ordered(.stop(by: instant(90_000)))
+        answer(database, app)
+        answer(stopping("db.service"), stopping())
+        answer(database, app)
+        #expect(requests.dropFirst(2).allSatisfy { $0 == .awaitEnd(resets: true) })
+        answer(database, app)
+        #expect(requests.last == .stopIgnoringOrder(["app.service"], resets: true))
+        for _ in 1...2 { answer(database, UnitStatus("app.service", .inactive)) }
+        #expect(requests.last == .stopIgnoringOrder(["db.service"], resets: true))
+    }
+
+    @Test func aStopIsDeadlockedIfOnlyPeersAreStopping() {
+        let cases: [(running: [String], isDeadlocked: Bool)] = [
+            (["own.service"], true), (["raftd@mail.service", "own.service"], true),
+            (["own.service", "dependent.service"], false), (["dependent.service"], false),
+            ([], false),
+        ]
+        for (running, isDeadlocked) in cases {
+            var jobs = running.map { JobQueue.Job(unit: $0, type: "stop", isRunning: true) }
+            jobs.append(JobQueue.Job(unit: "app.service", type: "stop", isRunning: false))
+            jobs.append(JobQueue.Job(unit: "splash.service", type: "start", isRunning: true))
+            let queue = JobQueue(jobs, ownUnit: "own.service")
+            #expect(queue.isStopDeadlocked(of: "app.service") == isDeadlocked, "\(running)")
+            #expect(!queue.isStopDeadlocked(of: "other.service"))
+        }
+    }
+
+    @Test mutating func aStopIsReportedAsSoonAsTheShutdownOrdersIt() {
+        for isShuttingDown in [false, true] {
+            story.happens(.unit(.changed))
+            story.happens(.unit(.answered([stopping()], isShuttingDown: isShuttingDown)))
+            #expect((story.time(of: .report(.deactivating)) != nil) == isShuttingDown)
+        }
+    }
+}
