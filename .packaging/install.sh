@@ -9,7 +9,7 @@ me=${RAFT_COMMAND:-$0}
 
 programs=(raftd raftctl raftsim)
 shells=(bash zsh fish)
-units=(raftd@.service raftctl-serve@.service raftctl-serve.service)
+units=(raftd@.service raft-system-state.service raftctl-serve@.service raftctl-serve.service)
 examples=(alerts.yml grafana-dashboard.json)
 zsh_place=site-functions
 

@@ -212,6 +212,8 @@ let logEvents: [ProgramSyntax.Section] = [
           Another machine runs a second history of this cluster. Fields: other, address.
         segmentsDropped (warning)
           The path to a peer drops batched datagrams, so they leave one by one. Fields: other.
+        shutdownDelayed (info)
+          The machine shuts down, but the peer stays until the leader has stopped the service.
         signalReceived (info)
           The peer has received a signal. Fields: signal.
         snapshotEmpty (error)

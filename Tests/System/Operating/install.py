@@ -62,7 +62,8 @@ def is_built_by_the_owner_of_the_sources():
     write("/home/alice/.profile", "PATH=$HOME/swift:$PATH\n")
     write("/home/alice/swift/swift", f"#!/bin/sh\ncd ~/raft && mkdir -p .build && ln -sfn {BUILT} .build/release\n")
     os.chmod("/home/alice/swift/swift", 0o755)
-    for name in "install.sh", "machine.sh", "raftd@.service", "raftctl-serve@.service", "raftctl-serve.service":
+    for name in ("install.sh", "machine.sh", "raftd@.service", "raft-system-state.service", "raftctl-serve@.service",
+                 "raftctl-serve.service"):
         os.makedirs("/home/alice/raft/.packaging", exist_ok=True)
         shutil.copy(f"/test/{name}", "/home/alice/raft/.packaging")
     os.makedirs("/home/alice/raft/.build/left-by-root")

@@ -98,7 +98,7 @@ def is_installed():
     check("raftctl init NAME" in said and os.path.isdir("/etc/raft"), f"the next step: {said}")
     configure()
     files = files_of_package()
-    check(len(files) == 22, f"files: {files}")
+    check(len(files) == 23, f"files: {files}")
     check({"/usr/share/raft/alerts.yml", "/usr/share/raft/grafana-dashboard.json"} < set(files), f"files: {files}")
     for program in ("raftd", "raftctl", "raftsim"):
         call(program, "--version")

@@ -35,6 +35,11 @@ UNITS = {
     "umbrella": "Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n[Unit]\nWants=worker.service",
     "worker": "ExecStart=/bin/sleep 1000\n[Unit]\nPartOf=umbrella.service",
     "migrated": "ExecStart=/bin/sleep 1000",
+    "needed": "ExecStart=/bin/sleep 1000\nExecStop=/bin/sh -c 'echo needed >>/test/order'\n"
+              "[Unit]\nBefore=raftd@test.service",
+    "dependent": "ExecStart=/bin/sleep 1000\n"
+                 "ExecStop=/bin/sh -c 'until rm /test/release; do sleep 0.1; done; echo dependent >>/test/order'\n"
+                 "[Unit]\nRequires=needed.service\nAfter=needed.service",
     # What systemd makes of an init script.
     "script": "Type=forking\nRemainAfterExit=yes\nGuessMainPID=no\nExecStart=/usr/bin/setsid --fork sleep 1000",
     "crashing": "ExecStart=/bin/sleep 1000\nRestart=always\nRestartSec=1000",
@@ -313,6 +318,48 @@ def leaves_a_paused_unit_alone():
     runs("migrated")
 
 
+def stop_beside_a_dependent():
+    """Stops the peer that holds "needed", and returns once the dependent of that unit is stopping."""
+    runs("needed")
+    write("/test/order", "")
+    call("systemctl", "start", "dependent")
+    call("systemctl", "stop", "--no-block", "raftd@test")
+    wait(lambda: show("ActiveState", "dependent") == "deactivating", "the dependent stops")
+
+
+def release_the_dependent():
+    write("/test/release", "")
+    wait(lambda: show("ActiveState") == "inactive", "the peer exits")
+    order = call("cat", "/test/order").split()
+    check(order == ["dependent", "needed"], f"the order of the stops: {order}")
+
+
+def stops_a_unit_that_systemd_would_stop_after_the_peer():
+    hold("needed")
+    stop_beside_a_dependent()
+    # This is longer than the peer takes to recognize a deadlock.
+    time.sleep(0.7)
+    release_the_dependent()
+
+
+def repeats_a_stop_that_a_start_has_cancelled():
+    start()
+    stop_beside_a_dependent()
+    # The peer cancels this job in turn.
+    attempt("systemctl", "start", "--no-block", "needed")
+    release_the_dependent()
+
+
+def publishes_the_state_of_the_system():
+    """This machine boots as long as the test runs."""
+    start()
+    booting = ("initializing\n", "starting\n")
+    wait(lambda: attempt("cat", "/run/raft-system-state")[1] in booting, "the file says that the machine boots")
+    call("systemctl", "stop", "raftd@test")
+    wait(lambda: is_gone("raft-system-state"), "its unit stops with the last peer")
+    check(not os.path.exists("/run/raft-system-state"), "a stop of the peer is no shutdown")
+
+
 def inside():
     call("rm", "-f", "/var/lib/man-db/auto-update")
     call("dpkg", "-i", *glob.glob("/test/*.deb"))
@@ -328,7 +375,9 @@ def inside():
                      holds_a_unit_for_which_1_is_a_success, lets_a_unit_without_processes_finish_its_stop,
                      reports_the_stop_of_such_a_unit_after_a_lost_guard, reports_an_umbrella,
                      leaves_a_paused_unit_alone, counts_crashes_and_gives_up_a_slow_loop,
-                     notices_the_death_of_a_daemon, lets_only_a_docker_unit_finish_its_stop):
+                     notices_the_death_of_a_daemon, lets_only_a_docker_unit_finish_its_stop,
+                     stops_a_unit_that_systemd_would_stop_after_the_peer, repeats_a_stop_that_a_start_has_cancelled,
+                     publishes_the_state_of_the_system):
             test()
             print(f"ok: {test.__name__.replace('_', ' ')}")
     finally:

@@ -35,7 +35,7 @@ extension RaftServer {
         // A peer that asks about a history does that as a client, from its own address.
         var speaker = codec.isQuery(datagram.bytes) ? nil : peers.peer(at: datagram.source)
         guard speaker != nil || strangerBudget.spend(at: turn.now) else { throw .tooMany }
-        if takeAnswer(datagram, &turn) { return nil }
+        if receiveLeaderService(datagram) || takeAnswer(datagram, &turn) { return nil }
         speaker = speaker ?? speakerBehindRouter(datagram, &turn)
         guard let proof = try prove(datagram, from: speaker, &turn) else { return nil }
         let input = turn.input

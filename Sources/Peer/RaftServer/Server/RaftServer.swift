@@ -31,7 +31,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var members: MembersPolicy
     var exchange: RecordExchange
     var schedule = QuestionSchedule()
-    var historyQuestions: [SocketAddress: HistoryQuestion] = [:]
+    var historyQuestions: [SocketAddress: StateQuery] = [:]
+    var leaderServiceQuery: LeaderServiceQuery?
     var saving = RecordSaving()
     var promise: SavedPromise
     var disk = DiskHealth()

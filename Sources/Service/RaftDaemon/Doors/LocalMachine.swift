@@ -57,6 +57,7 @@ struct LocalMachine: DaemonHost, ~Copyable {
     var reader = SettingsReader()
     var network = NetworkWatch()
     var service = ServiceWatch()
+    var systemState = SystemStateWatch()
     var watchdog = SystemdWatchdog()
 
     /// The deadline of the last wait; before it, only a ready descriptor has news.
@@ -90,6 +91,9 @@ struct LocalMachine: DaemonHost, ~Copyable {
         let results = doors.takeResults().map(ServiceInput.peer)
         var inputs = doors.isReady(signals.descriptor) ? takeSignals() : []
         let now = now
+        if let change = systemState.advance(at: now, isUrgent: !inputs.isEmpty) {
+            inputs.insert(change, at: 0)
+        }
         if let contents = reader.advance(files, at: now) { inputs += reload(contents) }
         if doors.isReady(network.descriptor) { inputs += network.look() }
         if let inspection = service.advance(at: now) { inputs.append(inspection) }

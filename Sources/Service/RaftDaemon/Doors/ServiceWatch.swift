@@ -108,6 +108,9 @@ private struct Inspector: Sendable {
         inspection.ungatedUnit = loaded.flatMap { $0.rules.workers(besides: names) }.first
         inspection.hasOutdatedGate = loaded.contains(where: \.hasOutdatedGate)
         inspection.pathThatExposesRoot = loaded.compactMap(\.pathThatExposesRoot).first
+        if !loaded.isEmpty, loaded.count == names.count {
+            inspection.longestStop = loaded.map(\.rules.longestStop).reduce(.zero, +)
+        }
         return inspection
     }
 }

@@ -26,6 +26,14 @@ package struct UnitRules: Hashable, Sendable {
     private var isOneshot: Bool { self["Type"].text == "oneshot" }
     var remainsAfterExit: Bool { self["RemainAfterExit"].number != 0 }
 
+    /// How long systemd lets the unit stop, up to a day for each step.
+    ///
+    /// `TimeoutStopSec=` applies to each stop command, and once more after the stop signal.
+    package var longestStop: Duration {
+        let timeout = min(Duration.microseconds(self["TimeoutStopUSec"].number), .seconds(86_400))
+        return timeout * (self["ExecStop"].list.count + 1 + self["ExecStopPost"].list.count)
+    }
+
     /// The units of this type that systemd starts together with this one.
     func dependencies(ofType type: String = "service") -> [String] {
         units("Wants", "Requires", "BindsTo", of: type)

@@ -142,6 +142,13 @@ extension LogLine {
             "received \(signal.rawValue), \(consequence)")
     }
 
+    static var shutdownDelayed: LogLine {
+        LogLine(
+            .info, "shutdownDelayed", [],
+            "the leader is stopping the service and needs a majority for that, so this peer "
+                + "exits afterwards")
+    }
+
     static func hookFailed(_ reason: String) -> LogLine {
         LogLine(
             .error, "hookFailed", [.detail(reason)],

@@ -19,6 +19,9 @@ package struct ServiceInspection: Hashable, Sendable {
     /// If a gate has to run as root: a path through which another user can steer it.
     package var pathThatExposesRoot: String?
 
+    /// How long systemd lets the units stop, one after the other; `nil` if that is unknown.
+    package var longestStop: Duration?
+
     package init(obstacle: String? = nil) { self.obstacle = obstacle }
 }
 

@@ -52,6 +52,9 @@ package enum ServiceInput: Hashable, Sendable {
     /// The files of the service, or its units and their gates, have changed.
     case inspected(ServiceInspection)
 
+    /// The machine boots, has booted, or shuts down; a shutdown is reported before its signal.
+    case systemStateChanged(SystemState)
+
     /// The command for changes of leader has ended, successfully or not.
     case hookEnded
 

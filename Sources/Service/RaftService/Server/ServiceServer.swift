@@ -18,6 +18,10 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     /// `nil` if no command runs on a change of leader.
     var notifier: ChangeNotifier?
     var shutdown: Shutdown?
+    var systemState = SystemState.running
+
+    /// When this peer may preempt even if its machine is still booting.
+    private let bootLimit: Instant
 
     /// Starts a peer with the state that it saved before; the arguments are those of `RaftServer`.
     package init(
@@ -26,6 +30,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         machine: Machine? = nil, reaching family: SocketAddress.Family = .ipv4, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) {
+        bootLimit = now + SystemState.longestBoot
         var settings = settings
         settings.timing.leaseNotice = command?.plan.noticeBeforeEnd ?? .zero
         settings.hasCommand = command != nil
@@ -43,6 +48,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     package var deadline: Instant {
         peer.deadline.orEarlier(command?.deadline(of: peer.node)).orEarlier(front.deadline)
             .orEarlier(notifier?.deadline).orEarlier(command?.networkDoubt?.until)
+            .orEarlier(shutdown?.wait?.deadline)
     }
 
     /// When the command has certainly ended, even if this process dies.
@@ -79,6 +85,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             accept(command?.resignWithoutSocket(&turn), &turn)
         }
         peer.plan(&turn.peer)
+        shutdown?.wait?.askLeader(of: &peer, &turn)
         align(&turn)
         command?.checkMachine(of: peer, &turn)
         command?.announceIfPeerReturned(to: peer, &turn)
@@ -139,6 +146,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         case .networkChanged(let problem): command?.noteNetwork(problem: problem, &turn)
         case .addressChanged(let isPresent): command?.addressSeen = isPresent ? turn.now : nil
         case .inspected(let inspection): command?.update(inspection, &turn)
+        case .systemStateChanged(let state): systemState = state
         case .hookEnded: notifier?.end()
         case .hookFailed(let reason):
             notifier?.end()
@@ -163,7 +171,13 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     }
 
     private func fitness(at now: Instant) -> Fitness {
-        command?.fitness(on: peer, at: now) ?? (peer.lacksCommand ? .unable(.noService) : Fitness())
+        var fitness =
+            command?.fitness(on: peer, at: now)
+            ?? (peer.lacksCommand ? .unable(.noService) : Fitness())
+        // The service may need a unit that is still starting. This flag only prevents preemption,
+        // and leaders of earlier releases obey it too.
+        if systemState == .starting, now < bootLimit { fitness.hasFailedLately = true }
+        return fitness
     }
 
     private mutating func accept(_ next: CommandAttempts.Consequence?, _ turn: inout ServiceTurn) {

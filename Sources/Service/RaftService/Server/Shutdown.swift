@@ -7,6 +7,9 @@ struct Shutdown: Hashable, Sendable {
     let status: Int32
     var stage = Stage.peer
 
+    /// The wait for the leader's service, which runs during ``Stage/hook``; `nil` if there is none.
+    var wait: ShutdownWait?
+
     /// What `raftd` waits for.
     enum Stage: Hashable {
         /// The command ends, and the peer hands over.
@@ -28,7 +31,7 @@ extension ServiceServer {
         }
     }
 
-    /// Begins an orderly end; a second signal kills the command, and one more ends the hook.
+    /// Begins an orderly end; a second signal kills the command, and one more ends all waits.
     private mutating func hasten(_ turn: inout ServiceTurn) {
         if shutdown != nil, command?.run?.isStandby == true { command?.stop(by: turn.now, &turn) }
         switch shutdown?.stage {
@@ -37,6 +40,7 @@ extension ServiceServer {
         case .hook:
             notifier?.giveUp(at: turn.now)
             command?.departure = .hurried
+            shutdown?.wait = nil
         case .nothing: break
         }
     }
@@ -61,10 +65,18 @@ extension ServiceServer {
             if peer.node.isLeader {
                 notifier?.add(
                     ChangeNotice(term: term, leader: nil, address: nil, reason: "stopped"))
+            } else if systemState == .stopping {
+                shutdown?.wait = ShutdownWait(
+                    in: term, longestStop: command?.longestStop, at: turn.now)
             }
         }
         if shutdown?.stage == .hook {
             if let action = notifier?.advance(at: turn.now) { turn.actions.hook.append(action) }
+            if var wait = shutdown?.wait {
+                let goesOn = wait.advance(on: &peer, &turn)
+                shutdown?.wait = goesOn ? wait : nil
+                if goesOn { return }
+            }
             guard notifier?.isDone ?? true, command?.delaysExit != true else { return }
             turn.note(.stopped)
             shutdown?.stage = .nothing

@@ -1,0 +1,118 @@
+import Raft
+import RaftAuthentication
+import RaftGuard
+import RaftWire
+import Testing
+
+@testable import RaftServer
+@testable import RaftService
+
+/// A follower whose machine boots or shuts down.
+@Suite struct SystemStateTests {
+    /// Shuts down the machine of a follower of peer 2, and returns the seconds until its exit.
+    ///
+    /// `leader` gives the leader's state for each second; if it gives `nil`, no answer arrives.
+    private func secondsUntilExit(
+        of rig: inout Rig, leader: (Int) -> StateReport?
+    ) -> Int {
+        let start = rig.now
+        var seconds: Int { Int((rig.now - start).components.seconds) }
+        rig.heartbeat(from: 2)
+        rig.take([.systemStateChanged(.stopping), .signal(.terminate)])
+        while rig.actions.exitStatus == nil, seconds < 200 {
+            for datagram in rig.actions.datagrams {
+                guard case .query(.state, let sequence)? = try? Rig.codec.decode(datagram.bytes),
+                    let report = leader(seconds)
+                else { continue }
+                let reply = Datagram.reply(.state(report), from: NodeID(2), sequence: sequence)
+                let bytes = (try? Rig.codec.encode(reply)) ?? []
+                rig.take(.datagram(ArrivedDatagram(bytes, from: datagram.destination)))
+            }
+            guard rig.actions.exitStatus == nil else { break }
+            rig.now = rig.now + .milliseconds(250)
+            rig.heartbeat(from: 2)
+        }
+        return seconds
+    }
+
+    @Test func aFollowerStaysOnlyWhileTheLeaderStopsTheService() {
+        var leader = Rig.running()
+        let running = leader.state()
+        leader.take(.signal(.terminate))
+        let stopping = leader.state()
+        var stuck = stopping
+        stuck?.command?.failing = .stuck
+        var withoutService = running
+        withoutService?.command = nil
+        let cases: [(String, hasCommand: Bool, exit: Int, (Int) -> StateReport?)] = [
+            ("the leader runs on", true, 4, { _ in running }),
+            ("the leader does not answer", true, 4, { _ in nil }),
+            ("the cluster has no service", false, 0, { _ in withoutService }),
+            ("the stop begins late", true, 9, { (3..<9).contains($0) ? stopping : running }),
+            ("a witness stays for a long stop", false, 90, { $0 < 90 ? stopping : running }),
+            ("the leader dies during its stop", true, 12, { $0 < 10 ? stopping : nil }),
+            ("the service survives its kill", true, 6, { $0 < 6 ? stopping : stuck }),
+            ("the stop outlasts the grace and the margin", true, 33, { _ in stopping }),
+        ]
+        for (name, hasCommand, exit, state) in cases {
+            var rig = hasCommand ? Rig.commanding() : Rig()
+            #expect(secondsUntilExit(of: &rig, leader: state) == exit, "\(name)")
+        }
+
+        var inspection = ServiceInspection()
+        inspection.longestStop = .seconds(5)
+        var rig = Rig.commanding(grace: .seconds(86_400))
+        rig.take(.inspected(inspection))
+        #expect(secondsUntilExit(of: &rig) { _ in stopping } == 36, "the unit's limit counts")
+        #expect(rig.messages(of: "shutdownDelayed").count == 1)
+    }
+
+    @Test func aNewLeaderRenewsTheWaitAndASecondSignalEndsIt() {
+        var rig = Rig.commanding()
+        rig.heartbeat(from: 2)
+        rig.take([.systemStateChanged(.stopping), .signal(.terminate)])
+        for _ in 1...2 {
+            rig.now = rig.now + .seconds(3)
+            #expect(rig.heartbeat(from: 3, term: 6).exitStatus == nil)
+        }
+        #expect(rig.take(.signal(.terminate)).exitStatus == 0)
+    }
+
+    @Test func withKeysTheQueryIsSignedAndAnUnsignedAnswerIsIgnored() throws {
+        var keyed = KeyedRig()
+        keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
+        keyed.rig.take([.systemStateChanged(.stopping), .signal(.terminate)])
+        let datagrams = keyed.rig.take(.tick).datagrams
+        let query = try #require(datagrams.first { Rig.codec.isQuery($0.bytes) })
+        #expect(ClaimedSignature(endOf: query.bytes) != nil)
+        guard case .query(_, let sequence) = try Rig.codec.decode(query.bytes) else {
+            Issue.record("the datagram is no query")
+            return
+        }
+        var withoutService = Rig()
+        let state = withoutService.state()
+        let reply = Datagram.reply(.state(try #require(state)), from: NodeID(2), sequence: sequence)
+        keyed.deliver(try Rig.codec.encode(reply), from: 2)
+        #expect(keyed.rig.actions.exitStatus == nil)
+    }
+
+    @Test func aBootPreventsPreemptionForALimitedTimeAndNothingElse() {
+        let cases: [(SystemState, after: Int, isHeldBack: Bool)] = [
+            (.starting, 149, true), (.starting, 150, false), (.running, 1, false),
+        ]
+        for (state, seconds, isHeldBack) in cases {
+            var rig = Rig.commanding()
+            rig.take(.systemStateChanged(.starting))
+            rig.now = rig.now + .seconds(seconds)
+            rig.take(.systemStateChanged(state))
+            rig.heartbeat(from: 2)
+            var expected = Fitness()
+            expected.hasFailedLately = isHeldBack
+            let replies = rig.sent.compactMap { sent -> AppendEntries.Reply? in
+                if case .appendEntriesReply(let reply) = sent.message { reply } else { nil }
+            }
+            #expect(replies.map(\.fitness) == [expected])
+            #expect(replies.map(\.isWilling) == [true])
+        }
+    }
+}
