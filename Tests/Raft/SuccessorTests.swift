@@ -83,6 +83,38 @@ struct SuccessorTests {
         #expect(named.leader.node.transferRefusal(to: nil, at: leader.now) == .underWay(to: 1))
     }
 
+    @Test("a drained leader waits for a follower that has the log or has just saved entries")
+    mutating func drained() {
+        run(rounds: 2, saving: [1, 2])
+        run(rounds: 1, saving: [])
+        leader.step(.willingness(false))
+        #expect(preferred == nil, "both disks may have filled up 50 ms ago")
+        run(rounds: 8, saving: [])
+        #expect(preferred == nil)
+        run(rounds: 1, saving: [2])
+        #expect(preferred == 2)
+        leader.step(.proposed(command: [7]))
+        #expect(preferred == 2, "under load, some entries are always under way")
+    }
+
+    @Test("a new leader does not take a follower's first reply for progress")
+    mutating func drainedAfterElection() {
+        leader = Scenario.leading(log: Log(terms: [1, 1, 1, 1]))
+        leader.step(.willingness(false))
+        disks = [1: 2, 2: 2]
+        answer()
+        #expect(leader.node.successors(at: leader.now) == [1, 2])
+        #expect(preferred == nil)
+    }
+
+    @Test("a leader without network does not wait for a follower that lags")
+    mutating func cannotWait() {
+        run(rounds: 2, saving: [1, 2])
+        run(rounds: 8, saving: [])
+        leader.fail(Fitness.Failure(.network))
+        #expect(preferred == 1)
+    }
+
     @Test("a higher priority takes over only after its disk has kept up for 30 s")
     mutating func preemption() {
         run(rounds: 2, saving: [1, 2])

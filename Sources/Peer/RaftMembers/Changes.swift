@@ -115,6 +115,11 @@ extension Outlook {
             return ChangeStep(decision: .write(record.settled(keepingNew: stays)), now: now)
         }
         let hasSuccessor = !node.successors(at: now).isEmpty
+        // A leader that gave up its priority too early could not serve after another election.
+        if hasSuccessor, !node.mustHandOver, node.upToDateSuccessor(at: now) == nil {
+            let wait = "peer \(node.id) leaves, but the peers that stay lag behind its log"
+            return ChangeStep(wait: wait, keepsLeading: true, now: now)
+        }
         let wait = "peer \(node.id) leaves, and no peer that stays has taken over yet"
         return ChangeStep(
             wait: hasSuccessor ? wait : noSuccessorReason, keepsLeading: !hasSuccessor, now: now)

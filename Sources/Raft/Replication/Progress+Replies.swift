@@ -27,6 +27,7 @@ extension Progress {
         let (before, awaited) = (match, inFlight)
         defer {
             if match != before { resendAt = nil }
+            if match > before { lastProgress = now }
             if case .replicate(let ends, _) = flow, !ends.isEmpty { scheduleResending(at: now) }
         }
         if let received = reply.received {

@@ -31,6 +31,9 @@ struct Progress: Hashable, Sendable {
     /// How far the follower's disk is behind; `nil` while it has the whole log.
     var backlog: Backlog?
 
+    /// When a reply last raised ``match``.
+    var lastProgress: Instant?
+
     /// The slowest recent round trip; it fades by a thirty-second part in 100 ms.
     var roundTrip: Duration?
 
@@ -191,6 +194,7 @@ extension Progress {
     /// Replaces each instant by another date, and forgets how long anything takes.
     mutating func date(_ dating: Dating) {
         (roundTrip, steadySince) = (nil, nil)
+        lastProgress = nil
         window.reset()
         (resendAt, resentAfter, lastSent, backlog) = (nil, nil, nil, nil)
         answered = answered.map { dating(.contact, $0) }

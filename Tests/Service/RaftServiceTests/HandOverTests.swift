@@ -53,6 +53,16 @@ struct HandOverTests {
         #expect(rig.sent.allSatisfy { isTimeoutNow($0.message) })
     }
 
+    @Test("a drained leader hands over although its command's last write makes the followers lag")
+    func lastWrite() {
+        var rig = leader()
+        _ = rig.steer()
+        rig.take(.event(.proposed(command: [0])))
+        rig.run(for: .milliseconds(20))
+        rig.take(.guardReport(.ended(Term(5), CommandEnd(.status(0), because: .ordered))))
+        #expect(rig.server.node.transferRefusal(to: nil, at: rig.now) == .underWay(to: NodeID(2)))
+    }
+
     @Test("a leader that is handing over accepts a Transfer only to the same peer")
     func directedWhileGivingWay() {
         var rig = leader()

@@ -110,8 +110,11 @@ extension RaftServer {
             step(.transferRequested(to: target), &turn)
         case .givingWay:
             lifecycle = .running
-            guard let successor = preferredSuccession(at: turn.now)?.successor else { return }
-            step(.transferRequested(to: successor), &turn)
+            // The work's last writes may make every follower lag. If the work started again for
+            // that reason, the followers would catch up, and it would be stopped over and over.
+            let fallback = node.mustHandOver ? node.successors(at: turn.now).first : nil
+            let successor = preferredSuccession(at: turn.now)?.successor ?? fallback
+            if let successor { step(.transferRequested(to: successor), &turn) }
         case .resigning: resign(&turn)
         case .stopping(.work):
             lifecycle = .stopping(beginTransfer(&turn) ? .successor : .nothing)

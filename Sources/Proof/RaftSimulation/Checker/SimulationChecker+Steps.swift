@@ -66,6 +66,7 @@ extension SimulationChecker {
         broken += hooks[index].note(inputs, output.actions)
         if settings.changesMachines { priorities.membership = node.membership }
         broken += output.log.flatMap { priorities.note($0, of: node.id, index, at: instant) }
+        broken += drains.check(node, output.log, of: index, at: instant)
         for record in output.log where record.level == .warning && record.event == "recovered" {
             if record.message.contains("nothing is lost") {
                 lineages[lineage(of: index)].claimsNoLoss = true

@@ -26,6 +26,7 @@ struct SimulationChecker: Sendable {
     var commands: CommandChecker
     var beliefs: BeliefChecker
     var priorities: PriorityChecker
+    var drains = DrainChecker()
     var health: [HealthChecker] = []
     var hooks: [HookChecker] = []
 

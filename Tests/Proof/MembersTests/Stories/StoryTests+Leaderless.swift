@@ -19,6 +19,25 @@ extension StoryTests {
         #expect(world.run { world.working.map(\.id) == [2] }, "\(world.story)")
     }
 
+    @Test("a leader that leaves keeps serving while the peers that stay cannot save its log")
+    func leavingBesideStalledDisks() throws {
+        try begin(three)
+        try lead(by: 1)
+        world.run(for: .seconds(1))
+        change(to: file(2...3))
+        try #require(world.run { world[1].record?.phase == .joint }, "\(world.story)")
+        // The followers become willing only after their disks have stalled.
+        let cooldown = ServerInput.event(.electionCooldown(for: .seconds(2)))
+        for id in 2...3 { world.cluster.take(cooldown, at: world[id].index) }
+        world.run(for: .seconds(1))
+        let term = world[1].node?.durable.term
+        for id in 2...3 { world[id].stalledUntil = world.now + .seconds(3) }
+        world.run(for: .seconds(2))
+        #expect(world.working.map(\.id) == [1], "\(world.story)")
+        #expect(world[1].node?.durable.term == term)
+        try settle(on: file(2...3))
+    }
+
     @Test("a change to a drained peer does not begin, so the previous file undoes it")
     func noWayBack() throws {
         try begin(three)
