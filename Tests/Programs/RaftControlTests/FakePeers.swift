@@ -29,6 +29,8 @@ final class FakePeers: Sendable {
         /// Why peers refuse to change anything; `nil` if they obey.
         var refusal: String?
         var command: CommandReport?
+        /// What single peers report instead of ``command`` while they lead.
+        var commandOn: [UInt64: CommandReport] = [:]
         /// What the followers report of their commands.
         var standby: CommandReport?
         /// How far the followers are behind.
@@ -184,7 +186,7 @@ extension FakePeers.World {
         report.command = standby
         report.catchUp = leader == peer ? nil : catchUp
         guard leader == peer else { return report }
-        report.command = command
+        report.command = commandOn[peer] ?? command
         report.holdsLease = !tellsLease
         report.lease = tellsLease ? .seconds(2) : nil
         return report

@@ -46,27 +46,12 @@ struct ReadinessCommandTests {
             }
             let context = try peers.context("drain 1 --timeout 2s", on: Paper())
             let error = #expect(throws: CommandError.self) {
-                try context.drain([NodeID(1)], context.connect())
+                try Drain([NodeID(1)], context, context.connect()).vacateMachine()
             }
             #expect(
                 error.map { "\($0)" }
                     == "nothing was drained, because no standby is ready to take over: wait")
             #expect(!peers.asked(of: 1).contains(.drain))
-        }
-    }
-
-    @Test("drain --all fails, and says how to get the service back, if it fails elsewhere")
-    func drainToBroken() throws {
-        try with { peers in
-            let failed = CommandReport(state: .backingOff, since: .zero, exits: 1, lastStatus: 1)
-            peers.change { ($0.command, $0.drained) = (failed, [3]) }
-            let context = try peers.context("drain 1 --timeout 20s", on: Paper())
-            let error = #expect(throws: CommandError.self) {
-                try context.drain([NodeID(1)], context.connect())
-            }
-            let text = error.map { "\($0)" } ?? ""
-            #expect(text.hasPrefix("peer 1 is drained, but the service on peer 2 exited with"))
-            #expect(text.hasSuffix(" transfer --to 1"))
         }
     }
 

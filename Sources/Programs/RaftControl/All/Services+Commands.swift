@@ -13,7 +13,7 @@ extension Services {
         switch context.arguments.command {
         case "state": try state(context)
         case "check": try check(context)
-        case "drain": try steer(context) { try $0.drain($1, $2) }
+        case "drain": try steer(context) { try Drain($1, $0, $2).vacateMachine() }
         case "undrain": try steer(context) { try $0.undrain($1, $2) }
         case "metrics": try metrics(context)
         case "serve": try Command.serveAll(self, context)
@@ -108,73 +108,6 @@ extension CommandContext {
             throw CommandError("cannot tell whether a peer is here: \(problem)")
         }
         return here.map { peers[$0].id }
-    }
-
-    /// Drains these peers, and waits until the cluster can do without them.
-    func drain(_ ids: [NodeID], _ client: ClusterClient) throws -> String {
-        guard ids.count < client.configuration.peers.count else {
-            throw CommandError("all its peers are on this machine, so nothing was drained")
-        }
-        try awaitSuccessor(of: ids, client)
-        let context = restarted
-        for id in ids where try context.demand(.drain, of: id, client).leader == id {
-            _ = try context.successor(client) { !ids.contains($0.leader) }
-        }
-        let (found, view) = try client.leader(until: .now + timeout) {
-            $1.obstacle(toLosing: ids) == nil
-        }
-        let drained = "\(view.machines.names(ids)) \(ids.count == 1 ? "is" : "are") drained"
-        guard let found else {
-            throw CommandError(
-                "\(drained), but \(view.obstacle(toLosing: ids) ?? view.verdict.summaryWithCause)")
-        }
-        let served = try awaitService(without: ids, client)
-        if let reason = served.obstacleToService(without: ids) {
-            let raftctl = "raftctl --config \(configurationPath.inShell)"
-            throw CommandError(
-                "\(drained), but \(reason); to run the service here, type: "
-                    + "\(raftctl) undrain \(ids[0]) && sleep 1 && \(raftctl) transfer --to \(ids[0])"
-            )
-        }
-        return "\(drained); \(view.machines.describe(served.agreement.leadership ?? found))"
-    }
-
-    /// Waits until the service works on another machine, or has failed on all of them.
-    private func awaitService(without ids: [NodeID], _ client: ClusterClient) throws -> ClusterView
-    {
-        var patience = Patience(waitingByDefault(.seconds(30)).restarted)
-        var firstExits: [NodeID: UInt64] = [:]
-        while true {
-            let view = try client.view(until: .now + .milliseconds(500)) { $0.isComplete }
-            patience.note(view)
-            let limit = patience.deadline + CommandReport.trial
-            // After two failures on one peer, all have had their turn, or the service does not move.
-            for peer in view.reports {
-                guard let exits = peer.command?.exits else { continue }
-                let first = firstExits[peer.id] ?? exits
-                firstExits[peer.id] = first
-                if exits >= first + 2, peer.isLeader { return view }
-            }
-            guard view.obstacleToService(without: ids) != nil, !view.failsEverywhere, .now < limit
-            else { return view }
-            Poll.pause(for: .milliseconds(100))
-        }
-    }
-
-    /// Waits until the other peers hear each other, and one could take the service over at once.
-    private func awaitSuccessor(of ids: [NodeID], _ client: ClusterClient) throws {
-        let patience = waitingByDefault(.seconds(30))
-        while true {
-            let view = try client.examine(until: .now + timeout / 4) { $0.pathFindings.isEmpty }
-                .view
-            guard let found = view.obstacle(toDraining: ids) else { return }
-            guard [.standbysWarming, .stateMachineWarming].contains(found.code),
-                .now < patience.deadline
-            else {
-                throw CommandError("nothing was drained, because \(view.verdict.text(of: found))")
-            }
-            Poll.pause(for: .milliseconds(100))
-        }
     }
 
     fileprivate func undrain(_ ids: [NodeID], _ client: ClusterClient) throws -> String {

@@ -15,14 +15,18 @@ extension Command {
                 restart. If it leads, it hands over first. If no other peer wants to lead, it
                 continues to lead. A drained peer still votes.
 
-                Without --timeout, this waits as long as the peer's command takes to end. Exits with
-                1 if the peer refuses, or still leads. This needs the key file. If the cluster has no
-                keys, run it on the peer's own machine.
+                On the leader, it drains nothing while no other peer can run the service, and waits
+                for a standby that is warming. After the hand-over, it waits until the service has run
+                elsewhere for 2 s, and has passed its check. If the service fails on all other
+                machines, it undoes the drain and brings the service back.
 
-                With --all, it exits with 0 only if this machine then leads nothing, and each cluster
-                keeps its majority without it. Before it stops a service, it waits for a standby that
-                is ready (default --timeout 30s), and drains nothing in that cluster if there is none.
-                Then it waits until the service has run elsewhere for 2 s, and has passed its check.
+                Without --timeout, it waits as long as the service takes to stop and start, and 30 s for
+                a standby or a check. Exits with 1 if the peer refuses or still leads, or if the service
+                fails. If the time runs out while the service is starting elsewhere, it exits with 0.
+                This needs the key file. If the cluster has no keys, run it on the peer's own machine.
+
+                With --all, it exits with 0 only if this machine then leads nothing, each service works
+                elsewhere, and each cluster keeps its majority without this machine.
                 """,
             flags: [.all], operands: [.init("ID", isOptional: true)],
             examples: [
@@ -33,16 +37,15 @@ extension Command {
         let client = try context.connect()
         let context = context.allowing(electionTimeouts: 1, of: client.configuration.timing)
         let id = try context.peer(client)
-        let report = try context.demand(.drain, of: id, client)
-        let machines = Machines(client.configuration)
-        let drained = "\(machines.names([id])) is drained"
-        guard report.leader == id else { return try context.say(drained, report, machines) }
-        guard let found = try context.successor(client, where: { $0.leader != id }) else {
-            throw CommandError(
-                "\(drained), and leads on until it can hand over: no other peer took "
-                    + "over within \(context.elapsed.inWords); see raftctl state")
+        if try !context.state(of: id, client).isLeader {
+            let report = try context.restarted.demand(.drain, of: id, client)
+            // The peer may have been elected in the meantime.
+            if report.leader != id {
+                let machines = Machines(client.configuration)
+                return try context.say("\(machines.names([id])) is drained", report, machines)
+            }
         }
-        try context.console.write("\(drained); \(machines.describe(found))\n")
+        try context.console.write(Drain([id], context, client).handOver() + "\n")
         return .done
     }
 

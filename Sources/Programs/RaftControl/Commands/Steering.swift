@@ -19,11 +19,24 @@ extension CommandContext {
 
     /// Sends a peer a request for a change, once, and returns the reply.
     func ask(_ query: Query, of id: NodeID, _ client: ClusterClient) throws -> TransferReport {
+        try ask(query, of: id, client) { $0.transferReport }
+    }
+
+    /// The state of a peer, which must answer.
+    func state(of id: NodeID, _ client: ClusterClient) throws -> StateReport {
+        try ask(.state, of: id, client) { reply in
+            if case .state(let report) = reply { report } else { nil }
+        }
+    }
+
+    private func ask<Answer>(
+        _ query: Query, of id: NodeID, _ client: ClusterClient, expecting answer: (Reply) -> Answer?
+    ) throws -> Answer {
         guard let index = client.index(of: id) else {
             preconditionFailure("peer \(id) is in the file")
         }
         let replies = try client.replies(to: query, ofPeersAt: [index], until: deadline)
-        if let report = replies[index].replies.last?.reply.transferReport { return report }
+        if let last = replies[index].replies.last, let report = answer(last.reply) { return report }
         if let reason = replies[index].unreachable {
             throw CommandError("peer \(id) cannot be asked: \(reason)")
         }

@@ -33,12 +33,6 @@ extension ClusterView {
         else { return nil }
         return "the service has only just started on \(machines.names([leader.id]))"
     }
-
-    /// Whether the service has ended on the leader, and no other peer is left to try.
-    package var failsEverywhere: Bool {
-        [.backingOff, .cannotStart].contains(leaderReport?.command?.state) && isComplete
-            && (successors.isEmpty || verdict.first(of: [.noSuccessor]) != nil)
-    }
 }
 
 extension CommandReport {

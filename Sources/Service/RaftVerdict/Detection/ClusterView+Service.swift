@@ -143,7 +143,11 @@ extension ClusterView {
 
     /// Why the others could not elect a leader, or take the service over at once, after a drain.
     package func obstacle(toDraining ids: [NodeID]) -> Finding? {
-        if let cut = cutPath(afterLossOf: ids) { return cut }
+        cutPath(afterLossOf: ids) ?? obstacle(toHandingOverFrom: ids)
+    }
+
+    /// Why no other peer could take the service over at once, if one of these peers leads.
+    package func obstacle(toHandingOverFrom ids: [NodeID]) -> Finding? {
         guard let leader = leaderReport, ids.contains(leader.id) else { return nil }
         let drained = changingReports { if ids.contains($0.id) { $0.isDrained = true } }
         let spares = drained.successors
@@ -153,7 +157,12 @@ extension ClusterView {
         if !spares.isEmpty, spares.allSatisfy(\.isSlow) {
             return Finding(.stateMachineWarming, spares.map(\.id))
         }
-        // The leader hands over even to a follower that is catching up, if there is no other.
+        let stuck = spares.filter { $0.command?.failing == .stuck }
+        if !stuck.isEmpty, spares.allSatisfy({ stuck.contains($0) || $0.command?.isUnable == true })
+        {
+            return Finding(.stillStopping, stuck.map(\.id))
+        }
+        // A drained leader hands over to a follower that lags as soon as it has caught up.
         return drained.withoutSuccessor.first
             ?? drained.changingReports { $0.catchUp = nil }.withoutSuccessor.first
     }
@@ -161,7 +170,7 @@ extension ClusterView {
 
 extension StateReport {
     /// Version 0.3.0 marks no reply as shortened, but sheds its version before its command.
-    fileprivate var lacksCommand: Bool { !isShortened && command == nil && version != nil }
+    var lacksCommand: Bool { !isShortened && command == nil && version != nil }
 
     fileprivate var failsCheck: Bool { command?.failing == .check }
 
@@ -182,7 +191,7 @@ extension CommandReport {
         state == .cannotStart ? reason ?? "unknown reason" : state == .idle ? reason : nil
     }
 
-    fileprivate var hasFailed: Bool {
+    var hasFailed: Bool {
         state == .backingOff && (failedCheck || exits > 0 && lastStatus != 0)
     }
 

@@ -1,0 +1,127 @@
+import Raft
+import RaftClient
+import RaftCommandLine
+import RaftPOSIX
+import RaftWire
+import Testing
+
+@testable import RaftControl
+@testable import RaftVerdict
+
+@Suite("A drain keeps the service running, or brings it back")
+struct DrainTests {
+    private static let idle = CommandReport(state: .idle, since: .seconds(60))
+    private static let running = CommandReport(state: .running, since: .seconds(60))
+    private static let starting = CommandReport(state: .starting, since: .zero)
+    private static let broken = CommandReport(state: .cannotStart, since: .zero, reason: "no file")
+
+    private static func exited(_ count: UInt64, ago: Duration = .zero) -> CommandReport {
+        CommandReport(state: .backingOff, since: ago, exits: count, lastStatus: 1)
+    }
+
+    /// Peer 1 runs the service, and peer 2 is its only successor, where the service does this.
+    private func with(successor command: CommandReport, _ body: (FakePeers) throws -> Void) throws {
+        var world = FakePeers.World()
+        world.drained = [3]
+        world.command = Self.running
+        world.commandOn[2] = command
+        world.standby = Self.idle
+        let peers = try FakePeers(world)
+        defer { peers.end() }
+        try body(peers)
+    }
+
+    private func drain(_ peers: FakePeers, all: Bool, timeout: String = "20s") -> String {
+        do {
+            let context = try peers.context("drain 1 --timeout \(timeout)", on: Paper())
+            let drain = Drain([NodeID(1)], context, try context.connect())
+            return try all ? drain.vacateMachine() : drain.handOver()
+        } catch {
+            return "error: \(error)"
+        }
+    }
+
+    @Test("a service that fails on all other machines comes back", arguments: [false, true])
+    func undo(all: Bool) throws {
+        try with(successor: Self.exited(1)) { peers in
+            let text = drain(peers, all: all)
+            #expect(text.hasPrefix("error: the service does not work on another machine: "))
+            #expect(text.hasSuffix("peer 1 was undone, and the service runs on peer 1"))
+            #expect(peers.change { $0.drained } == [3])
+            #expect(peers.change { $0.leader } == 1)
+        }
+    }
+
+    @Test("an earlier drain is not lifted, and the error says how to get the service back")
+    func earlierDrain() throws {
+        try with(successor: Self.exited(1)) { peers in
+            peers.change { $0.drained = [1, 3] }
+            let outcome = peers.run("drain 1 --timeout 20s")
+            #expect(outcome.status == .no)
+            #expect(outcome.error.hasPrefix("peer 1 is drained, but the service on peer 2 exited"))
+            #expect(outcome.error.hasSuffix(" transfer --to 1"))
+            #expect(peers.change { $0.drained } == [1, 3])
+        }
+    }
+
+    @Test("only the leader refuses a drain while no successor can start the service")
+    func noSuccessor() throws {
+        try with(successor: Self.broken) { peers in
+            peers.change { $0.standby = Self.broken }
+            let outcome = peers.run("drain 1 --timeout 20s")
+            #expect(outcome.status == .no)
+            #expect(outcome.error.hasPrefix("nothing was drained, because no other peer can start"))
+            #expect(peers.run("drain 2 --timeout 20s").status == .done)
+            #expect(peers.change { $0.drained } == [2, 3])
+        }
+    }
+
+    @Test("a slow start is never undone, and only --all fails for it", arguments: [false, true])
+    func slowStart(all: Bool) throws {
+        try with(successor: Self.starting) { peers in
+            let text = drain(peers, all: all, timeout: "1s")
+            let expected = all ? "error: peer 1 is drained, but" : "the service is still starting"
+            #expect(text.contains(expected))
+            #expect(peers.change { $0.drained } == [1, 3])
+        }
+    }
+
+    @Test("the service has failed only when every machine that could run it has had its turn")
+    func status() throws {
+        var failsCheck = Self.idle
+        failsCheck.failing = .check
+        let oldFailure = Self.exited(1, ago: .seconds(60))
+        let justStarted = CommandReport(state: .running, since: .zero, exits: 1)
+        // Peer 3 is drained. Each case has the reports of the leader, peer 1, and of peer 2.
+        let cases: [(CommandReport, CommandReport, ServiceMove.Status)] = [
+            (Self.running, Self.exited(1), .works),
+            (Self.starting, Self.exited(1), .starting),
+            (justStarted, Self.exited(1), .starting),
+            (Self.exited(1), Self.idle, .undecided),
+            (Self.exited(1), oldFailure, .undecided),
+            (Self.exited(1), Self.exited(1), .failed),
+            (Self.broken, Self.broken, .failed),
+            (Self.broken, failsCheck, .failed),
+            (Self.exited(3), Self.idle, .failed),
+        ]
+        for (leader, follower, expected) in cases {
+            var move = ServiceMove(awayFrom: [NodeID(3)], before: try servingView(), at: .zero)
+            let view = try servingView { reports in
+                reports[0].command = leader
+                reports[1].command = follower
+                reports[2].isDrained = true
+            }
+            let status = move.update(with: view, at: .zero + .seconds(1))
+            #expect(status == expected, "\(leader.state) and \(follower.state)")
+        }
+    }
+
+    @Test("a machine that is down does not hold up the undo, but one lost reply does")
+    func silentPeer() throws {
+        var move = ServiceMove(awayFrom: [NodeID(3)], before: try servingView(), at: .zero)
+        var view = try servingView { $0[0].command = Self.broken }
+        view.peers[1].status = .unreachable(.noAnswer)
+        let statuses = (1...2).map { move.update(with: view, at: .zero + .seconds($0)) }
+        #expect(statuses == [.undecided, .failed])
+    }
+}
