@@ -37,6 +37,9 @@ extension Flag {
         "--before-setup", .none,
         "for raftctl init and join: check drafts of the files, before there are drop-ins",
         isHidden: true)
+    static let json = Flag(
+        "--json", .none, "for raftctl: print the problems and warnings of --check as JSON",
+        isHidden: true)
 }
 
 let syntax = ProgramSyntax(
@@ -48,7 +51,7 @@ let syntax = ProgramSyntax(
     flags: [
         .configuration, .watchConfiguration, .id, .directory, .listen, .keyFile, .logLevel,
         .logFormat,
-    ] + ServiceOptions.flags + [.check, .beforeSetup],
+    ] + ServiceOptions.flags + [.check, .beforeSetup, .json],
     rest: .init(
         "COMMAND ARG...",
         "run while this peer leads and holds the lease, and on no other peer; its environment has "

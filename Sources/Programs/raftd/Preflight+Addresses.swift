@@ -62,10 +62,14 @@ extension Preflight {
             _ = try UDPSocket(boundTo: address)
             checklist.add(.good, "\(address): free")
         } catch {
-            let isOwn = isRunning && error.number == .addressInUse
-            checklist.add(
-                isOwn ? .doubtful : .bad,
-                "\(address): \(error.number)" + (isOwn ? "; this peer seems to be running" : ""))
+            let problem = "\(address): \(error.number)"
+            if error.number == .addressInUse, isRunning {
+                checklist.addSignOfRunningPeer("\(problem); this peer seems to be running")
+            } else if error.number == .addressInUse, run.isBeforeSetup {
+                checklist.add(.bad, "\(problem); give raftctl init or update another --port")
+            } else {
+                checklist.add(.bad, problem)
+            }
         }
     }
 }

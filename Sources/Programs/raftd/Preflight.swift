@@ -11,7 +11,7 @@ import RaftStorage
 /// `raftd --check`: finds out whether a peer could be started with the same arguments.
 struct Preflight {
     let run: RunOptions
-    var checklist = Checklist()
+    var checklist = PreflightReport()
 
     /// The text that follows the list: the drop-ins that are missing.
     var appendix = ""
@@ -108,13 +108,12 @@ struct Preflight {
     private mutating func examineDirectory(_ path: String) -> Bool {
         do throws(StorageError) {
             let occupancy = try Storage.examine(path, of: owner, in: LocalFiles())
-            let (mark, state): (Checklist.Mark, String) =
-                switch occupancy {
-                case .blank: (.good, "empty, a new peer")
-                case .idle: (.good, "that of \(owner)")
-                case .inUse: (.doubtful, "in use, \(owner) is running")
-                }
-            checklist.add(mark, "data directory \(path.printable): \(state)")
+            let name = "data directory \(path.printable)"
+            switch occupancy {
+            case .blank: checklist.add(.good, "\(name): empty, a new peer")
+            case .idle: checklist.add(.good, "\(name): that of \(owner)")
+            case .inUse: checklist.addSignOfRunningPeer("\(name): in use, \(owner) is running")
+            }
             checkMembers(Storage.examineMemory(path, of: owner, in: LocalFiles()))
             return occupancy == .inUse
         } catch {

@@ -39,6 +39,16 @@ func finish(_ status: ExitStatus, printing text: String) throws -> Never {
     ThisProcess.exit(status.rawValue)
 }
 
+/// Prints the results of `--check`, and ends the process.
+func finishCheck(
+    with report: PreflightReport, appending appendix: String = "", _ arguments: ParsedArguments
+) throws -> Never {
+    let list = report.lines.map { $0 + "\n" }.joined() + appendix
+    try finish(
+        report.isGood ? .done : .badConfiguration,
+        printing: arguments.has(.json) ? report.json : list)
+}
+
 let arguments = ThisProcess.arguments
 if let status = GuardProcess.run(arguments) { ThisProcess.exit(status.rawValue) }
 
@@ -60,9 +70,11 @@ func start(_ arguments: ParsedArguments) throws -> Never {
     do {
         let options = try RunOptions(arguments)
         known = options
-        try run(options, checkOnly: arguments.has(.check), format)
+        try run(options, arguments, format)
     } catch let error as UnclearPeer where arguments.has(.check) {
-        try finish(.badConfiguration, printing: "\(Checklist.Mark.bad.rawValue) \(error)\n")
+        var report = PreflightReport()
+        report.add(.bad, "\(error)")
+        try finishCheck(with: report, arguments)
     } catch let error where !(error is UsageError) {
         let dropIns = (error as? MissingGates)?.dropIns ?? ""
         leave(status(after: error), "\(error)", as: format, of: known, appending: dropIns)
@@ -70,7 +82,7 @@ func start(_ arguments: ParsedArguments) throws -> Never {
 }
 
 /// Runs a peer until it is stopped, or only checks whether it could run.
-func run(_ run: RunOptions, checkOnly: Bool, _ format: LogFormat) throws -> Never {
+func run(_ run: RunOptions, _ arguments: ParsedArguments, _ format: LogFormat) throws -> Never {
     guard run.configuration.peer(run.id) != nil else {
         let ids = run.configuration.membership.members.map(\.description)
             .joined(separator: ", ")
@@ -78,10 +90,9 @@ func run(_ run: RunOptions, checkOnly: Bool, _ format: LogFormat) throws -> Neve
             .badConfiguration, "\(run.path): there is no peer \(run.id); its peers are \(ids)",
             as: format, of: run)
     }
-    if checkOnly {
+    if arguments.has(.check) {
         let preflight = Preflight(run)
-        let text = preflight.checklist.lines.map { $0 + "\n" }.joined() + preflight.appendix
-        try finish(preflight.checklist.isGood ? .done : .badConfiguration, printing: text)
+        try finishCheck(with: preflight.checklist, appending: preflight.appendix, arguments)
     }
     let (options, resources) = try run.prepareResources()
     ThisProcess.exit(try Daemon.run(run.id, of: run.configuration, options, holding: resources))

@@ -59,6 +59,11 @@ def refuses(host, line, words, status=1, given=""):
     check(files(host) == before, f"{line} has changed files")
 
 
+def previews(host, line, words, given=""):
+    """Checks that a line with --dry-run succeeds with these words, and changes nothing."""
+    refuses(host, f"{line} --dry-run", words, status=0, given=given)
+
+
 def joins(host, invitation):
     done = host.enter("sh", "-c", "umask 077; raftctl join", given=invitation)
     check(done.returncode == 0, done.stdout)
@@ -133,18 +138,29 @@ def a_failed_init_leaves_the_machine_as_it_was(setup):
     host.write("/var/lib/raft/site/mine", "")
     host.type("systemctl enable server && systemctl start worker && ip address add 10.0.1.97/24 dev eth0")
     before = state(host)
-    said = host.type(f"{SITE} --floating-ip 10.0.1.97 --check-command 'cat /typo' --check-grace 0 --check-failures 1",
-                     status=1)
+    typo = f"{SITE} --floating-ip 10.0.1.97 --check-command 'cat /typo' --check-grace 0 --check-failures 1"
+    process = host.type("systemctl show -p MainPID server")
+    refuses(host, typo, "--untried-check")
+    check(host.type("systemctl show -p MainPID server") == process, "a refused check leaves the service running")
+    said = host.type(f"{typo} --untried-check", status=1)
     check("/typo: No such file" in said and state(host) == before, said + state(host))
     check("worker.service stops with server.service" in said, said)
-    host.write("/root/init", f'exec {SITE} --check-command "kill -HUP $$; false"\n')
+    host.write("/root/init", f'exec {SITE} --untried-check --check-command "kill -HUP $$; false"\n')
     said = host.type("sh init", status=1)
     check("interrupted" in said and state(host) == before, said + state(host))
 
 
 def the_only_member_returns_to_the_plain_service(setup):
     host = setup.second
+    # The trial of a check gets the environment of the peer's unit.
+    own = "/run/systemd/system/raftd@site.service.d/own.conf"
+    host.write(own, '[Service]\nEnvironment="ONE=a b"\nEnvironmentFile=/root/variables\n')
+    host.write("/root/variables", '# A comment.\nTWO="c d"\n')
+    previews(host, f"""{SITE} --check-command 'test "$ONE $TWO" = "a b c d"'""", "Would stop server.service")
+    host.type(f"rm {own} && systemctl daemon-reload")
     host.type(f"{SITE} && ! ls /etc/systemd/system/*.wants/server.service")
+    previews(host, "raftctl leave site --undo", "Would start server.service")
+    previews(host, "raftctl update site --json --check-command true", '"changed":true,"needsRestart":true')
     check('"server.service"' in host.type("raftctl invite site | cat"), "the invitation has the real name")
     host.type("raftctl leave site && raftctl leave site --undo && systemctl is-active server")
     host.type("ls /etc/systemd/system/*.wants/server.service /var/lib/raft/site.undone/*/identity")
@@ -186,6 +202,7 @@ def join_checks_first(setup):
 
 
 def a_witness_runs_nothing_and_passes_the_service_on(setup):
+    previews(setup.witness, "raftctl join", "Would start raftd@jobs", given=setup.invitation())
     joins(setup.witness, setup.invitation())
     check("CAP_" not in setup.witness.type("systemctl cat raftd@jobs"), "a witness needs no rights")
     setup.second.write("/srv/my service", SERVICE, 0o755)
@@ -232,6 +249,24 @@ def a_witness_stops_its_copy_of_a_unit(setup):
     witness.type("systemctl start app; systemctl is-active app", status=3)
 
 
+def the_leader_refuses_a_check_that_fails(setup):
+    first, witness = setup.first, setup.witness
+    said = witness.type("raftctl update app --check-command 'cat /typo'")
+    check("raftctl update app --without check-command" in said, said)
+    invitation = witness.enter("raftctl", "invite", "app").stdout
+    refuses(first, "raftctl join", "/typo: No such file", given=invitation)
+    previews(first, "raftctl join --untried-check", "needs a restart", given=invitation)
+
+
+def a_failed_update_restores_the_files(setup):
+    host, directory = setup.first, "/etc/systemd/system/raftd@app.service.d"
+    before = host.type("tail /etc/raft/app.*; ls -l /etc/raft/app.key | cut -c-24")
+    host.type(f"mount --bind -o ro {directory} {directory}")
+    said = host.type("raftctl update app --election-timeout 400ms", status=71)
+    host.type(f"umount {directory}")
+    check(host.type("tail /etc/raft/app.*; ls -l /etc/raft/app.key | cut -c-24") == before, said)
+
+
 def a_former_unit_ends_with_its_peer(setup):
     first = setup.first
     refuses(first, "raftctl update app --unit all", "write --unit part.service instead", 78)
@@ -248,7 +283,8 @@ STEPS = [init_checks_first, init_refuses_a_job_and_an_umbrella, init_and_join_wa
          a_failed_init_leaves_the_machine_as_it_was, the_only_member_returns_to_the_plain_service,
          init_warns_if_names_depend_on_the_address, a_killed_init_can_be_typed_again, join_checks_first,
          a_witness_runs_nothing_and_passes_the_service_on, join_updates, leave_keeps_the_data,
-         a_witness_stops_its_copy_of_a_unit, a_former_unit_ends_with_its_peer]
+         a_witness_stops_its_copy_of_a_unit, the_leader_refuses_a_check_that_fails,
+         a_failed_update_restores_the_files, a_former_unit_ends_with_its_peer]
 
 if __name__ == "__main__":
     sys.exit(run_steps(Setup, STEPS))

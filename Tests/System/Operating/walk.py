@@ -214,7 +214,7 @@ def the_plain_service(walk):
         walk.type_line(walk.first, line)
     # The recovery could not know whether db4 and db5 had become members again.
     said = walk.first.type(last, status=1)
-    check("recovered without peers 4 and 5" in said, said)
+    check("Check db4 and db5" in said, said)
     said = walk.first.type(f"{last} --force")
     for host in walk.hosts:
         is_plain(host, runs=host is walk.first)

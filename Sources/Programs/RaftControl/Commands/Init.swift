@@ -47,10 +47,12 @@ extension Command {
                 If it fails or is interrupted, it leaves the machine as it was. After a power cut, type
                 it again. raftctl leave NAME --undo is the way back from an init that has succeeded.
 
-                It changes nothing and exits with 1 if this machine has the cluster already, or if
-                another machine has the floating address or does not refuse the port.
+                It changes nothing and exits with 1 if this machine has the cluster already, if
+                another machine has the floating address or does not refuse the port, or if the service
+                runs here and fails the health check. It does not try a check that names a new floating
+                address, a RAFT_ variable or raftctl.
                 """,
-            flags: Layout.flags + [.force] + ServiceOptions.flags,
+            flags: Layout.flags + [.force, .untriedCheck, .dryRun] + ServiceOptions.flags,
             operands: [.init("NAME"), .init("MACHINE", isRepeated: true)],
             rest: .init("COMMAND ARG...", "run on the leader, as the user raft"),
             excluding: Flag.foreignToSetup,
@@ -60,32 +62,44 @@ extension Command {
             ])
     ) { context in
         let founding = try Founding(context.arguments)
-        let machine = try Installation(founding.name, for: "init")
-        let signals = try SignalPipe([.interrupt, .terminate, .hangUp])
-        if machine.traces.isFounding { context.console.note("undoing an unfinished init") }
-        try machine.undoInit { try machine.setDataAside(context.console) }
+        let machine = try Installation(founding.name, for: "init", isDryRun: context.isDryRun)
+        let interruptions = try Interruptions()
+        var executor = SetupExecutor(
+            machine: machine, context: context, interruptions: interruptions)
+        if machine.traces.isFounding {
+            let facts = try machine.facts(cluster: founding.name)
+            let undo = SetupPlan.undoingInit(on: facts, data: .setAside)
+            if !context.isDryRun { context.console.note("undoing an unfinished init") }
+            try executor.run(undo)
+            if context.isDryRun {
+                context.console.note("init would undo an unfinished init, and make its checks then")
+                return try context.reportDryRun(undo, machine.paths)
+            }
+        }
         if let objection = machine.traces.objectionToInit { throw CommandError(objection) }
-        let (plan, id) = try founding.plan(on: machine)
-        try plan.expectSuitableUnits()
-        if let taken = plan.service.options.addresses.first(where: \.isLeasedHere) {
+        let setup = try founding.check(on: machine)
+        let id = setup.id
+        try setup.expectSuitableUnits()
+        if let taken = setup.service.options.addresses.first(where: \.isLeasedHere) {
             throw CommandError(
                 "this machine has \(taken.host) already, from another cluster or DHCP")
         }
-        let reservation = try plan.askOthers(besides: id, isForced: context.arguments.has(.force))
-        for warning in plan.doubts { context.console.note("warning: \(warning)") }
-        try machine.attempt(plan, context.console) {
-            try machine.write(
-                keys: plan.files.keys ?? "", to: machine.paths.newKey,
-                isForRoot: plan.service.needsRoot)
-            try machine.found(
-                with: founding.configuration(ofFounder: id), as: id, by: plan.line.program)
-            try machine.install(plan)
-            reservation.release()
-            try signals.expectNone()
-            try machine.restart(plan, context.console)
-            try context.awaitService(plan, of: id, machine, signals)
+        executor.reservation = try setup.askOthers(isForced: context.arguments.has(.force))
+        for warning in setup.warnings { context.console.note("warning: \(warning)") }
+        var trial = try machine.trial(of: setup.service, nil, context.arguments)
+        // A drop-in that was left behind does not show that its check works.
+        trial.knownChecks = []
+        if trial.decision == .run {
+            let failure = try machine.failureOfCheck(
+                of: setup.service, id: id, in: setup.configuration, nil)
+            try interruptions.expectNone()
+            if let failure { throw CheckTrial.refusal(failure, remedy: "Correct --check-command") }
         }
-        for gate in machine.formerGates(after: plan) {
+        let facts = try machine.facts(for: setup)
+        let plan = SetupPlan.initializing(founding, setup, on: facts)
+        try executor.run(plan)
+        if context.isDryRun { return try context.reportDryRun(plan, machine.paths) }
+        for gate in facts.formerGates(after: setup) {
             context.console.note(
                 "\(gate) blocks a unit that is not part of the service; remove the file")
         }
@@ -102,47 +116,35 @@ extension Command {
 
 extension Founding {
     /// Checks this machine, and draws a key.
-    fileprivate func plan(on machine: Installation) throws -> (Installation.Plan, NodeID) {
+    fileprivate func check(on machine: Installation) throws -> CheckedSetup {
         let id = try machine.ownID(in: file, owner: nil)
         guard file.peer(id)?.priority != 0 else {
             throw CommandError("this machine is a witness; type init on one that runs the service")
         }
         let files = SharedFiles(
             configuration: configuration, keys: KeyFile.randomLine(), service: service)
-        return (try machine.plan(files, file, running: service), id)
+        return try machine.check(files, file, as: id, running: service)
     }
 }
 
-/// Keeps the port silent until the peer starts, so that an `init` on another machine gets no refusal.
-private final class PortReservation {
-    private var socket: UDPSocket?
-
-    init(_ port: UInt16) {
-        socket = try? UDPSocket(boundTo: .wildcard(.ipv6, port: port))
-        if socket == nil { socket = try? UDPSocket(boundTo: .wildcard(.ipv4, port: port)) }
-    }
-
-    func release() { socket = nil }
-}
-
-extension Installation.Plan {
+extension CheckedSetup {
     /// Makes sure that no other machine has this cluster or its addresses.
     ///
     /// It asks twice, because another `init` leaves its port for a moment before its peer takes it.
-    fileprivate func askOthers(besides id: NodeID, isForced: Bool) throws -> PortReservation {
+    fileprivate func askOthers(isForced: Bool) throws -> PortReservation {
         let reservation = PortReservation(configuration.peers[0].address.port)
         let second = Instant.now + .milliseconds(600)
-        try expectRefusals(besides: id, isForced: isForced)
+        try expectRefusals(isForced: isForced)
         for address in service.options.addresses {
             guard let holder = try address.otherHolder() else { continue }
             throw CommandError("another machine has \(address.address.hostText) already: \(holder)")
         }
         _ = try Poll.wait(for: [], until: second)
-        if !isForced { try expectRefusals(besides: id, isForced: false) }
+        if !isForced { try expectRefusals(isForced: false) }
         return reservation
     }
 
-    private func expectRefusals(besides id: NodeID, isForced: Bool) throws {
+    private func expectRefusals(isForced: Bool) throws {
         guard configuration.peers.count > 1 else { return }
         let client = try ClusterClient(configuration)
         // Linux sends this machine one refusal a second, and a peer here that misses a member would get
@@ -154,78 +156,5 @@ extension Installation.Plan {
         if let objection = Founding.objection(after: others, isForced: isForced) {
             throw CommandError(objection)
         }
-    }
-}
-
-extension Installation {
-    /// Runs the steps that change this machine, and undoes them if one fails.
-    fileprivate func attempt(_ plan: Plan, _ console: Console, _ steps: () throws -> Void) throws {
-        let (data, words) = ([paths.data, "\(paths.data)/*"], plan.service.words)
-        let found = data.flatMap(WholeFile.paths)
-        try write(SetupNote(unfinished: .founding, service: words, undo: restoration(before: plan)))
-        do {
-            try steps()
-            try write(SetupNote(histories: traces.histories, service: words))
-        } catch {
-            console.note("\(error)")
-            console.note("undoing init, which waits for the service")
-            try undoInit {
-                for path in data.flatMap(WholeFile.paths) where !found.contains(path) {
-                    try shell("rm -rf \(path.inShell)")
-                }
-            }
-            throw CommandError(
-                "this machine is as it was; you can type init again", status: ExitStatus(error))
-        }
-    }
-}
-
-extension SignalPipe {
-    fileprivate borrowing func expectNone() throws {
-        if next() != nil { throw CommandError("init was interrupted") }
-    }
-}
-
-extension CommandContext {
-    /// Waits until the service runs on this machine, and has passed its check.
-    fileprivate func awaitService(
-        _ plan: Installation.Plan, of id: NodeID, _ machine: Installation,
-        _ signals: borrowing SignalPipe
-    ) throws {
-        let (options, began) = (plan.service.options, WallClock.millisecondsSince1970 / 1_000)
-        let check = options.checkPlan
-        var context = waitingByDefault(
-            .seconds(60) + check.grace + (check.interval + check.timeout) * check.failures
-        ).restarted
-        context.configurationPath = machine.paths.configuration
-        let client = try context.connect()
-        let goal = options.check == nil ? "start" : "start and pass its health check"
-        if !plan.service.words.isEmpty { console.note("waiting for the service to \(goal)") }
-        var (start, report) = (FirstStart.pending, StateReport?.none)
-        while start == .pending, .now < context.deadline {
-            Poll.pause(for: .milliseconds(100))
-            let view = try client.view(until: .now + .seconds(1)) { $0.report(of: id) != nil }
-            report = view.report(of: id)
-            start = report.map(FirstStart.init) ?? .pending
-            try signals.expectNone()
-            // systemd limits a stop and a start by the unit's own times.
-            for unit in plan.units where !arguments.has(.timeout) && context.elapsed > .seconds(10)
-            {
-                if try systemctl("show", "--value", "--property=Job", "\(unit)") != "\n" {
-                    context = context.restarted
-                }
-            }
-        }
-        if case .failed(let reason) = start {
-            // Once the service has ended, only the log has the check's output.
-            let log = "journalctl --sync; journalctl -o cat -u \(machine.paths.unit) -S @\(began)"
-            let line = try? shell("\(log) | tac | grep -om 1 'the check of .* in a row.*'")
-            throw CommandError(line ?? "the service \(reason); see journalctl -e")
-        }
-        guard start == .pending else { return }
-        console.note("the time is up after \(context.timeout.inWords)")
-        // During the grace, the peer logs no failure.
-        _ = try machine.tryCheck(of: plan.service, after: Service([]), report)
-        throw CommandError("the service did not \(goal); see journalctl -e")
     }
 }

@@ -5,6 +5,7 @@ internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftJSON
 internal import RaftPOSIX
+internal import RaftResources
 internal import RaftVerdict
 internal import RaftWire
 
@@ -20,12 +21,14 @@ extension Command {
                 If this machine has the cluster already, it updates the files, reloads the peer, and says
                 what it adds and removes, and if that needs a restart. With --json, it prints changed
                 and needsRestart. It changes nothing if the invitation is cut, older than the last one,
-                or from another history of the cluster.
+                or from another history of the cluster. It also refuses a new health check that fails while
+                the service runs here, unless it names a new floating address, a RAFT_ variable or raftctl.
 
                 At the end it says which machines are still to be invited, or why the cluster is
                 stuck (default --timeout 10s).
                 """,
-            excluding: Flag.foreignToChange, examples: ["raftctl invite web | ssh db2 raftctl join"]
+            flags: [.untriedCheck, .dryRun], excluding: Flag.foreignToChange,
+            examples: ["raftctl invite web | ssh db2 raftctl join"]
         )
     ) { given in
         guard !StandardStream.isInputTerminal else {
@@ -37,8 +40,11 @@ extension Command {
         var context = given.waitingByDefault(.seconds(10))
         context.configurationPath = SetupPaths(name: invitation.name).configuration
         let view = try? context.connect().view(until: .now + .milliseconds(300))
-        let outcome = try Installation(invitation.name, for: "join")
-            .take(invitation, view, context.console)
+        let (outcome, plan) = try context.take(invitation, view)
+        if context.isDryRun {
+            let lines = plan.preview(outcome.paths) + outcome.forecast.map(\.printable)
+            return try context.report(outcome, lines + [CommandContext.endOfDryRun])
+        }
         let done = outcome.sentences.map(\.printable)
         if !context.isJSON { try context.console.write(lines: done) }
         let rest = try context.restarted.awaitCluster(after: outcome).map(\.printable)
@@ -47,27 +53,48 @@ extension Command {
     }
 }
 
-extension Installation {
-    /// Installs an invitation, and starts or reloads the peer.
-    fileprivate func take(_ invitation: Invitation, _ view: ClusterView?, _ console: Console) throws
-        -> JoinOutcome
-    {
-        if let objection = traces.objection(to: invitation) { throw CommandError(objection) }
-        let plan = try plan(invitation.files)
-        var note = SetupNote(taking: invitation)
-        (note.digest, note.service) = (plan.files.digest, plan.files.service.words)
-        var outcome = try apply(plan, note, view)
-        if !outcome.hasReloaded {
-            try restart(plan, console)
-            outcome.isChanged = true
-        }
-        note.unfinished = nil
-        try write(note)
-        return outcome
-    }
-}
-
 extension CommandContext {
+    /// Installs an invitation, and starts or reloads the peer.
+    fileprivate func take(_ invitation: Invitation, _ view: ClusterView?) throws
+        -> (JoinOutcome, SetupPlan)
+    {
+        let machine = try Installation(invitation.name, for: "join", isDryRun: isDryRun)
+        if let objection = machine.traces.objection(to: invitation) {
+            throw CommandError(objection)
+        }
+        let setup = try machine.check(invitation.files)
+        try expectWorkingCheck(of: setup, on: machine, view)
+        let facts = try machine.facts(for: setup)
+        var outcome = JoinOutcome(
+            installing: setup, over: try? machine.sharedFiles(), on: facts, view)
+        if facts.peer == nil { outcome.isChanged = true }
+        let plan = SetupPlan.joining(invitation, setup, on: facts)
+        try SetupExecutor(machine: machine, context: self).run(plan)
+        return (outcome, plan)
+    }
+
+    private func expectWorkingCheck(
+        of setup: CheckedSetup, on machine: Installation, _ view: ClusterView?
+    ) throws {
+        guard setup.service.options.check != nil else { return }
+        var report = view?.report(of: setup.id)
+        // A busy leader that has missed the first, short query must not skip the trial.
+        if report == nil, try machine.process() != nil {
+            let second = try? connect().view(until: .now + .seconds(2)) {
+                $0.report(of: setup.id) != nil
+            }
+            report = second?.report(of: setup.id)
+        }
+        guard try machine.trial(of: setup.service, report, arguments).decision == .run,
+            let failure = try machine.failureOfCheck(
+                of: setup.service, id: setup.id, in: setup.configuration, report)
+        else { return }
+        throw CheckTrial.refusal(
+            failure,
+            remedy: "Correct it on the inviting machine with raftctl update \(machine.paths.name) "
+                + "--check-command COMMAND, and invite again")
+    }
+
     /// Prints the result of `join` or `update`.
     func report(_ outcome: JoinOutcome, _ lines: [String]) throws -> ExitStatus {
         let json = JSONWriter.line { json in

@@ -27,7 +27,7 @@ extension Command {
                 With --undo, the only member enables and starts the units again, and a removed peer leaves
                 them stopped. One of several members changes nothing, and exits with 1.
                 """,
-            flags: [.undo, .force], operands: [.init("NAME")],
+            flags: [.undo, .force, .dryRun], operands: [.init("NAME")],
             excluding: Flag.foreignToSetup + [.timeout],
             examples: ["raftctl leave web", "raftctl leave web --undo"])
     ) { given in
@@ -35,78 +35,82 @@ extension Command {
         if given.arguments.has(.force), !isUndo {
             throw given.arguments.mistake("--force needs --undo")
         }
-        let machine = try Installation(given.arguments.instanceName(), for: "leave")
-        let (paths, before) = (machine.paths, machine.traces)
+        let name = try given.arguments.instanceName()
+        let machine = try Installation(name, for: "leave", isDryRun: given.isDryRun)
+        let traces = machine.traces
         var context = given
-        context.configurationPath = paths.configuration
-        let cluster = (try? context.configuration())?.cluster ?? paths.name
-        let units = machine.gatedUnits(of: cluster)
-        guard before.hasConfiguration || before.hasDropIn || before.note != nil || !units.isEmpty
-        else { throw CommandError("this machine has no cluster \(paths.name)") }
+        context.configurationPath = machine.paths.configuration
+        let cluster = (try? context.configuration())?.cluster ?? name
+        guard
+            traces.hasConfiguration || traces.hasDropIn || traces.note != nil
+                || !machine.gatedUnits(of: cluster).isEmpty
+        else { throw CommandError("this machine has no cluster \(name)") }
         let view = try? context.connect().view(until: .now + .seconds(1))
-        if isUndo { try context.expectUndoable(before, view) }
-        // Without the drop-ins, only the note knows the service.
-        var note = before.note ?? SetupNote()
-        if let service = try? Service(machine.startLine()), !service.words.isEmpty {
-            note.service = service.withRealNames.words
-            try? machine.write(note)
+        let executor = SetupExecutor(machine: machine, context: context, view: view)
+        guard isUndo else { return try executor.leave(cluster) }
+        try context.expectUndoable(traces, view)
+        if traces.isFounding, traces.note?.undo != nil || traces.record == nil {
+            let plan = SetupPlan.undoingInit(on: try machine.facts(cluster: name), data: .setAside)
+            return try executor.run(plan, thenSay: ["This machine is as it was before init."])
         }
-        if isUndo, before.isFounding, note.undo != nil || before.record == nil {
-            try machine.undoInit { try machine.setDataAside(given.console) }
-            try context.console.write(lines: ["This machine is as it was before init."])
-        } else if isUndo {
-            try context.undo(
-                Service(note.service).withRealNames.options, of: cluster, machine, view)
-        } else {
-            if !units.isEmpty { context.console.note("waiting for the service to stop") }
-            try machine.uninstall(cluster) { _ in false }
-            let stopped = ([paths.unit] + units.map(\.description)).listed(with: "and")
-            try context.console.write(lines: [
-                "Stopped and disabled \(stopped). The files in /etc/raft and \(paths.data) stay.",
-                machine.traces.adviceAfterLeaving(view),
-            ])
-        }
-        return .done
+        return try executor.leaveForPlainService(cluster)
     }
 }
 
 extension CommandContext {
-    fileprivate func expectUndoable(_ traces: Traces, _ view: ClusterView?) throws {
+    func expectUndoable(_ traces: Traces, _ view: ClusterView?) throws {
         if let objection = traces.objectionToUndo(view, isForced: arguments.has(.force)) {
             throw CommandError(objection)
         }
     }
+}
 
-    fileprivate func undo(
-        _ service: ServiceOptions, of cluster: String, _ machine: Installation, _ view: ClusterView?
-    ) throws {
-        let (paths, isLast) = (
-            machine.paths, machine.traces.members(view) == [machine.traces.owner]
-        )
-        let units = isLast ? service.units.map(\.description) : []
-        let commands =
-            try units.map { "systemctl enable \($0.inShell)" }
-            + machine.starting(units + machine.running(with: units))
-        if !units.isEmpty { console.note("waiting for the service to stop and to start") }
-        try systemctl("stop", paths.unit)
-        // Another machine can have joined during the stop.
-        try expectUndoable(machine.traces, view)
-        try machine.uninstall(cluster) { units.contains("\($0)") }
-        let isKeyShared = WholeFile.paths(matching: "\(paths.configuration.directory)/*.json")
-            .contains {
-                $0 != paths.configuration
-                    && (try? ClusterConfiguration.load($0))?.keyFile == paths.newKey
+extension SetupExecutor {
+    fileprivate func run(_ plan: SetupPlan, thenSay lines: @autoclosure () -> [String]) throws
+        -> ExitStatus
+    {
+        try run(plan)
+        if context.isDryRun { return try context.reportDryRun(plan, machine.paths) }
+        try context.console.write(lines: lines())
+        return .done
+    }
+
+    fileprivate func leave(_ cluster: String) throws -> ExitStatus {
+        let facts = try machine.facts(cluster: cluster)
+        let generated = facts.gatedUnits.filter { facts.unitFiles[$0] == .generated }
+        let disabled = facts.gatedUnits.filter { !generated.contains($0) }.map(\.description)
+        let names = ([facts.paths.unit] + disabled).listed(with: "and")
+        let lines =
+            ["Stopped and disabled \(names). The files in /etc/raft and \(facts.paths.data) stay."]
+            + generated.map(\.warningAboutGenerator)
+        return try run(
+            .leaving(on: facts), thenSay: lines + [machine.traces.adviceAfterLeaving(view)])
+    }
+
+    fileprivate func leaveForPlainService(_ cluster: String) throws -> ExitStatus {
+        let traces = machine.traces
+        let configured = machine.configuredService.flatMap { $0.words.isEmpty ? nil : $0 }
+        let service = try (configured ?? Service(traces.note?.service ?? []).withRealNames).options
+        let isLast = traces.members(view) == [traces.owner]
+        let facts = try machine.facts(cluster: cluster, units: service.units)
+        var lines = ["This machine no longer has the cluster \(facts.paths.name)."]
+        for unit in service.units {
+            switch (isLast, facts.unitFiles[unit] == .generated) {
+            case (true, false): lines.append("\(unit) is enabled and started.")
+            case (true, true): lines.append("\(unit) is started; its generator enables it.")
+            case (false, false): lines.append("\(unit) stays stopped and disabled.")
+            case (false, true): lines.append(unit.warningAboutGenerator)
             }
-        try machine.finishUndo(commands, removing: isKeyShared ? [] : [paths.newKey]) {
-            try machine.setDataAside(console)
         }
-        try console.write(
-            lines: ["This machine no longer has the cluster \(paths.name)."]
-                + service.units.map {
-                    "\($0) \(isLast ? "is enabled and started" : "stays stopped and disabled")."
-                }
-                + (isLast ? service.addresses : []).map {
-                    "The floating address \($0.host) is gone."
-                })
+        if isLast { lines += service.addresses.map { "The floating address \($0.host) is gone." } }
+        return try run(
+            .leavingForPlainService(isLast ? service.units : [], on: facts), thenSay: lines)
+    }
+}
+
+extension UnitName {
+    fileprivate var warningAboutGenerator: String {
+        "\(self) is stopped, but systemctl cannot disable a generated unit. To keep it from "
+            + "starting at the next boot, type: systemctl mask \(description.inShell)"
     }
 }

@@ -32,7 +32,8 @@ extension Command {
                 It writes this machine's files, reloads the peer, and prints whom to invite and what to
                 restart. It restarts nothing. With --json, it prints changed and needsRestart.
                 """,
-            flags: Layout.flags + [.without, .forceOfInit] + ServiceOptions.flags,
+            flags: Layout.flags + [.without, .untriedCheck, .dryRun, .forceOfInit]
+                + ServiceOptions.flags,
             operands: [.init("NAME"), .init("MACHINE", isOptional: true, isRepeated: true)],
             rest: .init("COMMAND ARG...", "run on the leader, as the user raft"),
             excluding: Flag.foreignToChange,
@@ -43,7 +44,8 @@ extension Command {
     ) { given in
         let arguments = given.arguments
         try arguments.checkRemovals()
-        let machine = try Installation(arguments.instanceName(), for: "update")
+        let machine = try Installation(
+            arguments.instanceName(), for: "update", isDryRun: given.isDryRun)
         let old = try machine.sharedFiles()
         var context = given
         context.configurationPath = machine.paths.configuration
@@ -57,24 +59,69 @@ extension Command {
             return try context.update(old, on: machine, view)
         }
         let words = ["raftctl update", machine.paths.name] + old.phrases
-        var outcome = try machine.outcome(of: context.configuration(), view)
-        outcome.isChanged = try context.renewOutdatedGates(on: machine)
-        return try context.report(outcome, [words.joined(separator: " ")])
+        return try context.renewOutdatedGates(on: machine, view, words.joined(separator: " "))
     }
 }
 
 extension CommandContext {
-    /// Returns whether any gate was out of date.
-    fileprivate func renewOutdatedGates(on machine: Installation) throws -> Bool {
-        let cluster = try configuration().cluster
-        let units = try machine.gatedUnits(of: cluster).map { try GatedUnit($0, cluster: cluster) }
-        let outdated = units.filter(\.hasOutdatedGate)
-        try machine.renewGates(of: outdated)
+    /// An `update` without options, which also prints the present `command`.
+    fileprivate func renewOutdatedGates(
+        on machine: Installation, _ view: ClusterView, _ command: String
+    ) throws -> ExitStatus {
+        let file = try configuration()
+        let facts = try machine.facts(cluster: file.cluster)
+        let id = try machine.ownID(in: file, owner: facts.traces.owner)
+        let units = try facts.gatedUnits.map { try GatedUnit($0, cluster: file.cluster) }
+        let outdated = units.filter(\.hasOutdatedGate).map {
+            CheckedSetup.Gate(unit: $0.gate.unit, text: $0.dropIn)
+        }
+        let plan = SetupPlan.renewing(outdated, on: facts)
+        try SetupExecutor(machine: machine, context: self).run(plan)
         if !isJSON {
-            for unit in outdated { console.note("renewed the gate of \(unit.gate.unit)") }
+            for gate in outdated where !isDryRun {
+                console.note("renewed the gate of \(gate.unit)")
+            }
             for warning in units.compactMap(\.rootWarning) { console.note(warning.printable) }
         }
-        return !outdated.isEmpty
+        var outcome = JoinOutcome(of: id, in: file, on: facts, view)
+        outcome.isChanged = !outdated.isEmpty
+        let preview = isDryRun ? plan.preview(facts.paths) + [Self.endOfDryRun] : []
+        return try report(outcome, [command] + preview)
+    }
+
+    /// Tries a new health check if that is possible here, and returns what to say about it.
+    private func tryCheck(
+        of setup: CheckedSetup, after old: Service, on machine: Installation, _ view: ClusterView
+    ) throws -> [String] {
+        let service = setup.files.service
+        let report = view.report(of: setup.id)
+        var trial = try machine.trial(of: service, report, arguments)
+        trial.knownChecks = [old.options.check].compactMap(\.self)
+        let hasPeer =
+            try report?.command != nil && machine.peerProcess(running: service.options) != nil
+        trial.hasPeerEnvironment = hasPeer
+        // With `--check-on all`, a follower can try the check too.
+        trial.isServiceRunning =
+            hasPeer && (trial.isServiceRunning || service.options.checkScope == .all)
+        var lines: [String]
+        switch trial.decision {
+        case .notNew: return []
+        case .skip(let reason):
+            lines = ["The new health check is untried, because \(reason)."]
+            if !trial.isWaived, !trial.isServiceRunning {
+                lines.append(
+                    CheckTrial.adviceForRefusal(
+                        cluster: machine.paths.name, oldCheck: old.options.check))
+            }
+        case .run:
+            if let failure = try machine.failureOfCheck(
+                of: service, id: setup.id, in: configuration(), report)
+            {
+                throw CheckTrial.refusal(failure, remedy: "Correct --check-command")
+            }
+            lines = ["The new health check has passed."]
+        }
+        return lines + [service.checkInWords].compactMap(\.self)
     }
 
     fileprivate func update(_ old: SharedFiles, on machine: Installation, _ view: ClusterView)
@@ -85,14 +132,17 @@ extension CommandContext {
         layout.areOneMachine = { !$0.places.isDisjoint(with: $1.places) }
         files.configuration = try layout.text(after: arguments, traces.record) ?? old.configuration
         files.service = try old.service.changed(by: arguments)
-        let plan = try machine.plan(files)
-        let (file, service) = (plan.configuration, plan.files.service)
-        let pending = try machine.outcome(of: before, view)
+        let setup = try machine.check(files)
+        let file = setup.configuration
+        let service = setup.files.service
+        let facts = try machine.facts(for: setup)
+        let formerID = try machine.ownID(in: before, owner: traces.owner)
+        let pending = JoinOutcome(of: formerID, in: before, on: facts, view)
         if file.peers != before.peers, let mistake = file.file.mistake(after: traces.record) {
             throw CommandError(mistake)
         }
-        if let path = try machine.overridingDropIn(),
-            try Service(plan.line).withRealNames != plan.service
+        if let path = facts.overridingDropIn,
+            try Service(setup.line).withRealNames != setup.service
         {
             throw CommandError(
                 "\(path) overrides the service; rename it to 10-local.conf, and type this again")
@@ -104,13 +154,12 @@ extension CommandContext {
         {
             try machine.expectUsable(port)
         }
-        try plan.expectSuitableUnits(besides: old.service.withRealNames.options.units)
-        try plan.expectFreeAddresses(besides: old.service, view)
-        let trial = try machine.tryCheck(
-            of: service, after: old.service, view.report(of: pending.id))
-        var note = traces.note ?? SetupNote()
-        note.service = service.words
-        let outcome = try machine.apply(plan, note, view)
+        try setup.expectSuitableUnits(besides: old.service.withRealNames.options.units)
+        try setup.expectFreeAddresses(besides: old.service, view)
+        let trial = try tryCheck(of: setup, after: old.service, on: machine, view)
+        let outcome = JoinOutcome(installing: setup, over: old, on: facts, view)
+        let plan = SetupPlan.updating(to: setup, on: facts)
+        try SetupExecutor(machine: machine, context: self).run(plan)
         let isServiceNew = service != old.service.withRealNames || pending.isServiceOutdated
         let outdated = file.peers.filter { peer in
             let (report, runs) = (view.report(of: peer.id), peer.priority != 0)
@@ -121,10 +170,11 @@ extension CommandContext {
         }
         let rollout = Rollout(
             name: machine.paths.name, own: outcome.id, view: view, file: file,
-            outdated: outdated.map(\.id))
+            outdated: outdated.map(\.id), isCheckWaived: arguments.has(.untriedCheck))
         var lines =
             ((outcome.isChanged ? outcome.differences : ["Nothing differs."]) + trial
-            + outcome.warnings).map(\.printable)
+            + (isDryRun ? outcome.warningsOfChecks : outcome.warnings)).map(\.printable)
+        if isDryRun { lines += plan.preview(machine.paths) }
         if !outcome.hasReloaded {
             lines.append("The peer is stopped here; type systemctl start raftd@\(rollout.name)")
         }
@@ -137,13 +187,15 @@ extension CommandContext {
             )
         }
         if outcome.isChanged || outcome.needsRestart || view.hasOtherMembers {
-            lines += ["Next, type:", ""] + rollout.commands.map { "  \($0)" }
+            lines += [isDryRun ? "You would then type:" : "Next, type:", ""]
+            lines += rollout.commands.map { "  \($0)" }
         }
+        if isDryRun { lines.append(Self.endOfDryRun) }
         return try report(outcome, lines)
     }
 }
 
-extension Installation.Plan {
+extension CheckedSetup {
     /// Until their restart, the peers can hold an address that the files no longer have.
     fileprivate func expectFreeAddresses(besides old: Service, _ view: ClusterView) throws {
         let own =
@@ -173,67 +225,6 @@ extension Installation {
         guard port < first, !rights.contains("cap_net_bind_service") else { return }
         throw CommandError("the peer may not use a port below \(first)", status: .badConfiguration)
     }
-
-    /// Runs a new health check, which must pass if its service runs here, and returns what to say.
-    func tryCheck(of service: Service, after old: Service, _ report: StateReport?)
-        throws -> [String]
-    {
-        let new = service.options
-        guard let check = new.check, check != old.options.check else { return [] }
-        let scope = [service.checkInWords].compactMap(\.self)
-        guard let report, let state = report.command?.state,
-            new.checkScope == .all || [.running, .failingCheck].contains(state),
-            let process = try process(), let running = Service(process)?.options,
-            (running.command.first, running.units) == (new.command.first, new.units),
-            !new.addresses.contains(where: { $0.isNamed(in: check) && !$0.isHere })
-        else {
-            return ["The new health check is untried, because its service does not run here."]
-                + scope
-        }
-        let file = try ClusterConfiguration.load(paths.configuration)
-        let variables =
-            [
-                "RAFT_CLUSTER=\(file.cluster)", "RAFT_ID=\(report.id)", "RAFT_TERM=\(report.term)",
-                "RAFT_LEADER_ADDRESS=\(file.peer(report.id)?.address.description ?? "")",
-            ]
-            + WholeFile.paths(matching: "/run/raft/\(paths.name)/*/\(report.term)").map {
-                "RAFT_SOCKET=\($0)"
-            }
-        let trial = try SystemProgram(
-            "sh",
-            [
-                "-c", Self.trial, "sh", "\(process)", paths.unit,
-                "\(new.checkPlan.timeout / .seconds(1))", "env",
-            ]
-                + variables + ["/bin/sh", "-c", check])
-        guard trial.hasSucceeded else {
-            throw CommandError("nothing was changed, because the new health check \(trial.summary)")
-        }
-        return ["The new health check has passed."] + scope
-    }
-
-    /// Runs a command with the mounts, the user, the rights and the environment of the peer.
-    ///
-    /// The output goes to a file, because a child of the command could keep a pipe open.
-    private static let trial = #"""
-        peer=$1 unit=$2 limit=$3 output=\#(drafts)/trial
-        shift 3
-        exec 2>/dev/null
-        ids() { sed -n "s/^$1:\s*//p" /proc/$peer/status | xargs | tr ' ' ,; }
-        rights() { systemctl show --value --property=$1 "$unit" | sed 's/ *cap_/,+/g'; }
-        user=$(ids Uid) group=$(ids Gid) groups=$(ids Groups)
-        ambient=-all$(rights AmbientCapabilities),-net_admin,-net_raw
-        { grep -zv '^NOTIFY_SOCKET=' /proc/$peer/environ; printf '%s\0' "$@"; } |
-            timeout --signal=KILL "$limit" nsenter --target $peer --mount --wd setpriv --no-new-privs \
-                --reuid=${user%%,*} --regid=${group%%,*} --groups=${groups:-${group%%,*}} \
-                --bounding-set=-all$(rights CapabilityBoundingSet) --inh-caps=$ambient \
-                --ambient-caps=$ambient xargs -0 env -i >$output 2>&1
-        status=$?
-        [ $status = 137 ] && printf 'takes more than %s s' "$limit" || printf fails
-        [ -s $output ] && printf ': ' && tail -c 500 $output
-        rm $output
-        exit $status
-        """#
 }
 
 extension PeerAddress {

@@ -28,6 +28,22 @@ struct Founding {
         configuration = try Layout(empty).text(after: arguments) ?? empty
         file = try ClusterConfiguration(
             json: Array(configuration.utf8), fileName: SetupPaths(name: name).configuration)
+        try expectSufficientTimeout(arguments)
+    }
+
+    /// Refuses a `--timeout` after which `init` would certainly fail, having stopped the service.
+    ///
+    /// The usual cause is `--timeout 120`, which means milliseconds, unlike `--grace 120`.
+    private func expectSufficientTimeout(_ arguments: ParsedArguments) throws(UsageError) {
+        let range = Duration.milliseconds(1)...Duration.seconds(86_400)
+        guard let timeout = try arguments.duration(.timeout, in: range, unit: .milliseconds)
+        else { return }
+        let probation = service.words.isEmpty ? Duration.zero : FirstStart.probation
+        let least = timing.electionTimeout.lowerBound + probation
+        guard timeout < least else { return }
+        throw arguments.mistake(
+            "--timeout is \(timeout.inWords), but init needs at least \(least.inWords); a number "
+                + "alone means milliseconds here, so write a unit, as in --timeout 120s")
     }
 
     /// The file with which this peer founds a cluster of one; it never reaches `/etc/raft`.
@@ -89,7 +105,7 @@ enum FirstStart: Equatable {
     case failed(String)
 
     /// How long the service must have run, so that a command that exits at once does not pass.
-    private static let probation = Duration.milliseconds(500)
+    static let probation = Duration.milliseconds(500)
 
     init(_ report: StateReport) {
         guard let command = report.command else {

@@ -15,10 +15,13 @@ final class Installation {
     /// For files that are not installed yet; only root may enter it.
     static let drafts = "/run/raftctl"
 
-    private let lock: LocalDirectory
+    /// Whether nothing may be left behind, not even ``drafts``.
+    let isDryRun: Bool
+
+    private let lock: LocalDirectory?
 
     /// Waits for any other command that sets up this machine.
-    init(_ name: String, for command: String) throws {
+    init(_ name: String, for command: String, isDryRun: Bool = false) throws {
         guard ProcessID.isRoot else {
             throw CommandError("\(command) needs root; type it with sudo", status: .forbidden)
         }
@@ -28,10 +31,11 @@ final class Installation {
                 status: .badConfiguration)
         }
         paths = SetupPaths(name: name)
-        try LocalFiles().makeDirectory(Self.drafts)
-        lock = try LocalFiles().openDirectory(Self.drafts)
+        self.isDryRun = isDryRun
+        if !isDryRun { try LocalFiles().makeDirectory(Self.drafts) }
+        lock = WholeFile.exists(Self.drafts) ? try LocalFiles().openDirectory(Self.drafts) : nil
         let deadline = Instant.now + .seconds(90)
-        while try !lock.lock() {
+        while try lock?.lock() == false {
             guard .now < deadline else {
                 throw CommandError("another raftctl still sets up this machine", status: .tryAgain)
             }
@@ -71,9 +75,9 @@ final class Installation {
     /// The process of the peer; `nil` if it does not run.
     func process() throws -> ProcessID? { CInt(try property("MainPID")).flatMap(ProcessID.init) }
 
-    /// A property of the peer's unit.
-    func property(_ name: String) throws -> String {
-        let shown = try systemctl("show", "--value", "--property=\(name)", paths.unit)
+    /// A property of a unit, by default of the peer's.
+    func property(_ name: String, of unit: String? = nil) throws -> String {
+        let shown = try systemctl("show", "--value", "--property=\(name)", "--", unit ?? paths.unit)
         return String(shown.split(separator: "\n").last ?? "")
     }
 
@@ -106,83 +110,6 @@ final class Installation {
 
     func write(_ note: SetupNote) throws {
         try write(note.text, to: paths.note, permissions: 0o600)
-    }
-
-    /// Writes the key file, which the user `raft` can read only if the peer runs as that user.
-    func write(keys: String, to path: String, isForRoot: Bool) throws {
-        try write(
-            keys, to: path, permissions: isForRoot ? 0o600 : 0o640, group: isForRoot ? nil : "raft")
-    }
-
-    /// Writes the file and the drop-ins, and enables the peer instead of the units.
-    func install(_ plan: Plan) throws {
-        try write(plan.files.configuration, to: paths.configuration)
-        let cluster = plan.configuration.cluster
-        for name in plan.units {
-            let unit = try GatedUnit(name, cluster: cluster)
-            try write(unit.dropIn, to: unit.gate.dropInPath)
-        }
-        // Until its restart, the peer may run a unit that the service no longer has.
-        let gates = gatedUnits(of: cluster).map { UnitGate($0, cluster: cluster) }
-        try write(plan.service.dropIn(startedLike: plan.line, gates: gates), to: paths.dropIn)
-        try systemctl("enable", "--no-reload", paths.unit)
-        for link in plan.units.flatMap({ bootLinks(of: "\($0)") }) { try WholeFile.remove(link) }
-        try systemctl("daemon-reload")
-    }
-
-    /// Writes the gates of these units again, and has systemd load them.
-    func renewGates(of units: [GatedUnit]) throws {
-        guard !units.isEmpty else { return }
-        for unit in units { try write(unit.dropIn, to: unit.gate.dropInPath) }
-        try systemctl("daemon-reload")
-    }
-
-    /// The links that start a unit at a boot.
-    ///
-    /// `systemctl disable` removes more: a linked unit itself, the links of its `Also=` units, and its
-    /// aliases, which other units, drop-ins and invitations can name.
-    func bootLinks(of unit: String) -> [String] {
-        ["wants", "requires", "upholds"]
-            .flatMap { WholeFile.paths(matching: "/etc/systemd/system/*.\($0)") }
-            .map { "\($0)/\(unit)" }.filter(WholeFile.exists)
-    }
-
-    /// Starts the peer, or starts it again; it stops the units first.
-    func restart(_ plan: Plan, _ console: Console) throws {
-        let running = try running(with: plan.units.map(\.description))
-        if !running.isEmpty { console.note("waiting for \(running.listed(with: "and")) to stop") }
-        guard try !SystemProgram("systemctl", ["restart", paths.unit]).hasSucceeded else { return }
-        throw CommandError(
-            "the peer does not start; see journalctl -u \(paths.unit), and then type this again")
-    }
-
-    /// Founds a cluster of one in the data directory, with a peer that has no service and no network.
-    ///
-    /// So no file in `/etc/raft` ever allows a founding, however `init` is interrupted.
-    func found(with configuration: String, as id: NodeID, by raftd: String) throws {
-        let file = "\(Self.drafts)/founder"
-        defer { try? WholeFile.remove(file) }
-        try write(configuration, to: file)
-        try WholeFile.makeReadableDirectory(paths.data.directory)
-        let arguments =
-            ["--config", file, "--data-dir", paths.data, "--id", "\(id)"]
-            + ["--listen", "127.0.0.1:0", "--log-level", "error"]
-        var founder = try ChildProcess(SystemProgram.launch(raftd, arguments))
-        let deadline = Instant.now + .seconds(60)
-        while traces.record == nil {
-            guard try founder.reap() == nil, .now < deadline else {
-                throw CommandError("raftd has founded no cluster in \(paths.data)")
-            }
-            Poll.pause(for: .milliseconds(10))
-        }
-        founder.send(.terminate)
-        _ = try founder.wait()
-    }
-
-    /// Removes a drop-in, and its directory if that is empty then.
-    func remove(dropIn path: String) throws {
-        try WholeFile.remove(path)
-        WholeFile.removeIfEmpty(path.directory)
     }
 
     func write(

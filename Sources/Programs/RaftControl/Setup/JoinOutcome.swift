@@ -35,6 +35,9 @@ struct JoinOutcome {
     /// What was removed and added, and the warnings of the check, a sentence each.
     var differences: [String] = [], doubts: [String] = []
 
+    /// Peers with different values for these keys ignore each other, so their order matters.
+    private static let timingKeys: Set = ["heartbeatMilliseconds", "electionTimeoutMilliseconds"]
+
     var needsRestart: Bool { hasReloaded && (isServiceOutdated || !restartKeys.isEmpty) }
 
     /// What `join` says.
@@ -46,6 +49,14 @@ struct JoinOutcome {
         return [done] + differences + [restart, leaving].compactMap(\.self) + warnings
     }
 
+    /// What `join --dry-run` says after the steps.
+    var forecast: [String] { differences + [restart].compactMap(\.self) + warningsOfChecks }
+
+    /// The warnings that hold even if nothing is changed.
+    var warningsOfChecks: [String] {
+        [overriding].compactMap(\.self) + doubts.map { "Warning: \($0)." }
+    }
+
     var readiness: String { "The cluster is ready\(needsRestart ? " for that restart" : "")." }
 
     var warnings: [String] {
@@ -54,7 +65,7 @@ struct JoinOutcome {
                 + "To free it after the peer's restart, disable that unit and remove the file."
         }
         let blocked = blockedUnits.map { "\($0) is stopped, and cannot start on this witness." }
-        return [overriding].compactMap(\.self) + blocked + gates + doubts.map { "Warning: \($0)." }
+        return blocked + gates + warningsOfChecks
     }
 
     private var overriding: String? {
@@ -67,7 +78,7 @@ struct JoinOutcome {
         guard needsRestart else { return nil }
         let changes = restartKeys + (isServiceOutdated ? ["the service"] : [])
         let order =
-            restartKeys.contains { $0.hasSuffix("Milliseconds") }
+            restartKeys.contains(where: Self.timingKeys.contains)
             ? "in the order that raftctl update has printed; raftctl state names the next machine."
             : "on one machine at a time, the leader last: systemctl restart raftd@\(paths.name)"
         return "The change of \(changes.listed(with: "and")) needs a restart, \(order)"

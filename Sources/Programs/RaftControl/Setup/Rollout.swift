@@ -16,7 +16,11 @@ struct Rollout {
     /// The peers that need a restart, for another reason than the timing.
     var outdated: [NodeID] = []
 
+    /// Whether `update` got `--untried-check`, which each `join` then needs too.
+    var isCheckWaived = false
+
     private var raftctl: String { "raftctl --cluster \(name)" }
+    private var join: String { isCheckWaived ? "raftctl join --untried-check" : "raftctl join" }
     private var listed: [NodeID] { file.peers.map(\.id) }
     private var running: [NodeID] { view.reports.map(\.id) }
 
@@ -39,7 +43,7 @@ struct Rollout {
         let others = (listed + leaving).filter { $0 != own }
         // Only the leader can try a new check, and it should refuse one before others install it.
         let invitations = (others.filter(isLeader) + others.filter { !isLeader($0) })
-            .map { "raftctl invite \(name) | \(on($0, "raftctl join"))" }
+            .map { "raftctl invite \(name) | \(on($0, join))" }
         let gone = lost.map(host).joined(separator: ",")
         let members =
             Set(listed) == Set(view.members)

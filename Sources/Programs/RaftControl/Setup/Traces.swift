@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftClient
+internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftWire
 
@@ -15,6 +16,9 @@ struct SetupPaths {
 
     /// The name sorts before `override.conf`, so that `systemctl edit` has the last word.
     var dropIn: String { "/etc/systemd/system/\(unit).d/50-raftctl.conf" }
+
+    /// The drop-in that keeps the running peer's user until its restart.
+    var dropInUntilRestart: String { "/run/systemd/system/\(unit).d/60-until-restart.conf" }
 }
 
 /// What a machine has of a cluster, and what `init`, `invite`, `join` and `leave` conclude from that.
@@ -98,9 +102,12 @@ struct Traces {
         }
         guard !isForced, let lost = record?.members.filter({ $0.part == .lost }), !lost.isEmpty
         else { return nil }
-        return
-            "\(name) was recovered without \(lost.map(\.id).asPeers), which could return and run the "
-            + "service too; if those machines have left or were wiped, add --force"
+        // A recovery also marks the members that were removed before it, because the lost majority
+        // may have added them again. So these are not always the machines of `recover --gone`.
+        let hosts = lost.map { (try? PeerAddress($0.address))?.host ?? "peer \($0.id)" }
+        return "\(name) has been through a recovery, so it cannot rule out that a former member "
+            + "still has the old cluster and runs the service too. Check \(hosts.listed(with: "and")), "
+            + "and add --force if each has left or was wiped"
     }
 
     /// What the other machines need once this machine's peer has stopped for good.

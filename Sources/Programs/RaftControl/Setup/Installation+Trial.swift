@@ -1,0 +1,133 @@
+internal import Raft
+internal import RaftCommandLine
+internal import RaftConfiguration
+internal import RaftGuard
+internal import RaftPOSIX
+internal import RaftResources
+internal import RaftWire
+
+// Runs a health check once in advance, as nearly as possible as the peer would run it.
+extension Installation {
+    /// What decides about the trial of a service's check; the report is that of this machine's peer.
+    func trial(of service: Service, _ report: StateReport?, _ arguments: ParsedArguments) throws
+        -> CheckTrial
+    {
+        let new = service.options
+        var trial = CheckTrial(service: new, isWaived: arguments.has(.untriedCheck))
+        guard new.check != nil else { return trial }
+        let running = try process().flatMap(Service.init)?.options
+        trial.knownChecks = [configuredService?.options.check, running?.check].compactMap(\.self)
+        trial.presentAddresses = (new.addresses + (running?.addresses ?? [])).filter(\.isHere)
+            .map(\.host)
+        if !new.units.isEmpty {
+            trial.isServiceRunning = try new.units.allSatisfy {
+                ["active", "reloading"].contains(try property("ActiveState", of: "\($0)"))
+            }
+        } else if new.command.isEmpty, !new.addresses.isEmpty {
+            trial.isServiceRunning = !trial.presentAddresses.isEmpty
+        } else if let state = report?.command?.state, try peerProcess(running: new) != nil {
+            trial.isServiceRunning = state == .running || state == .failingCheck
+        }
+        return trial
+    }
+
+    /// The peer's process, if it has the same program or units as this service.
+    func peerProcess(running service: ServiceOptions) throws -> ProcessID? {
+        guard let process = try process(), let running = Service(process)?.options,
+            running.command.first == service.command.first, running.units == service.units
+        else { return nil }
+        return process
+    }
+
+    /// Runs the service's check, and returns how it fails; `nil` if it passes.
+    ///
+    /// The peer tolerates single failures, so the check gets up to three attempts.
+    func failureOfCheck(
+        of service: Service, id: NodeID, in file: ClusterConfiguration, _ report: StateReport?
+    ) throws -> String? {
+        let options = service.options
+        guard let check = options.check else { return nil }
+        let term = report.map { "\($0.term)" } ?? "1"
+        let address = file.peer(id)?.address.description ?? ""
+        var variables = [
+            "RAFT_CLUSTER=\(file.cluster)", "RAFT_ID=\(id)", "RAFT_TERM=\(term)",
+            "RAFT_LEADER_ADDRESS=\(address)",
+        ]
+        variables += WholeFile.paths(matching: "/run/raft/\(paths.name)/*/\(term)")
+            .map { "RAFT_SOCKET=\($0)" }
+        let peer = try peerProcess(running: options).map { "\($0)" } ?? ""
+        let limit = "\(options.checkPlan.timeout / .seconds(1))"
+        let user = service.needsRoot ? "root" : "raft"
+        // The peer's drop-in adds these rights for floating addresses.
+        let rights = options.addresses.isEmpty ? "" : ",+net_admin,+net_raw"
+        let arguments = [
+            "-c", Self.trialScript, "sh", peer, paths.unit, limit, user, rights, "env",
+        ]
+        var failure: String?
+        for _ in 0..<min(3, options.checkPlan.failures) {
+            if failure != nil { Poll.pause(for: .milliseconds(200)) }
+            let run = try SystemProgram("sh", arguments + variables + ["/bin/sh", "-c", check])
+            if run.hasSucceeded { return nil }
+            failure = run.summary
+        }
+        return failure
+    }
+
+    /// Runs a command with the mounts, the user, the rights and the environment of the peer.
+    ///
+    /// Without a peer's process, it takes them from the settings of the peer's unit. The output goes
+    /// to a file, because a child of the command could keep a pipe open.
+    private static let trialScript = #"""
+        peer=$1 unit=$2 limit=$3 user=$4 added=$5
+        shift 5
+        exec 2>/dev/null
+        show() { systemctl show --value --property=$1 "$unit"; }
+        rights() { show $1 | sed 's/ *cap_/,+/g'; }
+        commas() { xargs | tr ' ' ,; }
+        if [ -n "$peer" ]; then
+            ids() { sed -n "s/^$1:\s*//p" /proc/$peer/status | commas; }
+            uid=$(ids Uid) gid=$(ids Gid) groups=$(ids Groups)
+            variables() { grep -zv '^NOTIFY_SOCKET=' /proc/$peer/environ; }
+            enter() { timeout --signal=KILL "$limit" nsenter --target $peer --mount --wd "$@"; }
+        else
+            case $(show User) in '' | raft | root) ;; *) user=$(show User) ;; esac
+            uid=$(id -u "$user") gid=$(id -g "$user")
+            groups=$({
+                id -G "$user"
+                for name in $(show SupplementaryGroups); do getent group "$name" | cut -d: -f3; done
+            } | commas)
+            variables() {
+                printf '%s\0' "PATH=$PATH" "USER=$user" "LOGNAME=$user" \
+                    "HOME=$(getent passwd "$user" | cut -d: -f6)"
+                systemctl show-environment | tr '\n' '\0'
+                # systemctl quotes these for a shell.
+                eval "set -- $(show Environment)"
+                for variable; do printf '%s\0' "$variable"; done
+                show EnvironmentFiles | sed 's/ (ignore_errors=.*//' | while read -r file; do
+                    sed -nE 's/^\s*(\w+)\s*=\s*/\1=/; T; s/^(\w+=)(["'\''])(.*)\2\s*$/\1\3/; p' "$file"
+                    echo
+                done | grep . | tr '\n' '\0'
+            }
+            cd "$(show WorkingDirectory | sed 's/^!//; s,^$,/,')"
+            enter() { timeout --signal=KILL "$limit" "$@"; }
+            if [ "$(show PrivateTmp)$(show JoinsNamespaceOf)$(show BindPaths)" = yes ] && unshare -m true; then
+                enter() {
+                    timeout --signal=KILL "$limit" unshare -m sh -c \
+                        'mount -t tmpfs tmpfs /tmp; mount -t tmpfs tmpfs /var/tmp; exec "$@"' sh "$@"
+                }
+            fi
+        fi
+        ambient=-all$(rights AmbientCapabilities),-net_admin,-net_raw
+        bounding=-all$(rights CapabilityBoundingSet)$added
+        output=$(mktemp /run/raftctl.XXXXXX)
+        { variables; printf '%s\0' "$@"; } |
+            enter setpriv --no-new-privs --reuid=${uid%%,*} --regid=${gid%%,*} \
+                --groups=${groups:-${gid%%,*}} --bounding-set=$bounding --inh-caps=$ambient \
+                --ambient-caps=$ambient xargs -0 env -i >$output 2>&1
+        status=$?
+        [ $status = 137 ] && printf 'takes more than %s s' "$limit" || printf fails
+        [ -s $output ] && printf ': ' && tail -c 500 $output
+        rm $output
+        exit $status
+        """#
+}

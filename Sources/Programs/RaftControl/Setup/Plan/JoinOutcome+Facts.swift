@@ -1,0 +1,67 @@
+internal import Raft
+internal import RaftClient
+internal import RaftConfiguration
+internal import RaftPOSIX
+internal import RaftResources
+internal import RaftVerdict
+internal import RaftWire
+
+// The outcome is computed before any change, so `--dry-run` reports exactly what a real run does.
+extension JoinOutcome {
+    /// How the running peer differs from the installed files; only the view shows an edit by hand.
+    init(of id: NodeID, in file: ClusterConfiguration, on facts: MachineFacts, _ view: ClusterView?)
+    {
+        self.init(
+            paths: facts.paths, id: id, machine: Machines(file).names([id]),
+            isListed: file.peer(id) != nil)
+        guard let peer = facts.peer else { return }
+        hasReloaded = true
+        isServiceOutdated = peer.service != facts.configuredService
+        let starting = facts.files[facts.startingConfigurationPath].flatMap {
+            try? ClusterConfiguration(json: $0.text.systemBytes, fileName: paths.configuration)
+        }
+        let reported =
+            view?.report(of: id)?.restartKeys?.split { ", ".contains($0) }.map(String.init) ?? []
+        restartKeys = Set((starting?.keysToRestart(id, for: file) ?? []) + reported)
+            .subtracting([ServiceOptions.restartKey]).sorted()
+    }
+
+    /// The outcome of replacing the `old` files with a setup; the view is from before the change.
+    init(
+        installing setup: CheckedSetup, over old: SharedFiles?, on facts: MachineFacts,
+        _ view: ClusterView?
+    ) {
+        let present = facts.files[facts.paths.configuration]
+        let isFileNew = present?.text != setup.files.configuration
+        var after = facts
+        after.configuredService = facts.service(after: setup)
+        if isFileNew, facts.files[facts.startingConfigurationPath] == nil {
+            after.files[facts.startingConfigurationPath] = present
+        }
+        self.init(of: setup.id, in: setup.configuration, on: after, isFileNew ? nil : view)
+        blockedUnits = facts.unitsToBlock(for: setup)
+        differences = old.map(setup.files.differences) ?? []
+        isChanged = !differences.isEmpty || !facts.hasInstalled(setup)
+        isOverridden = after.configuredService != setup.service
+        if old?.service.options.units != setup.files.service.options.units {
+            formerGates = facts.formerGates(after: setup)
+        }
+        doubts = setup.warnings
+    }
+}
+
+extension MachineFacts {
+    /// Whether the files and the boot links are those of a setup already.
+    fileprivate func hasInstalled(_ setup: CheckedSetup) -> Bool {
+        for case .write(let path, let text, _, _) in SetupPlan.writingFiles(of: setup, on: self)
+        where files[path]?.text != text {
+            return false
+        }
+        if let keys = setup.files.keys, let path = setup.configuration.keyFile,
+            files[path]?.text != keys
+        {
+            return false
+        }
+        return !links(of: [paths.unit]).isEmpty && links(of: setup.units.map(\.description)).isEmpty
+    }
+}

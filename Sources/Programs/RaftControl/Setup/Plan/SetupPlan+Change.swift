@@ -1,0 +1,122 @@
+internal import RaftConfiguration
+internal import RaftResources
+
+// The plans of `join` and `update`.
+extension SetupPlan {
+    /// Installs an invitation, and reloads the peer, or starts it if it does not run.
+    static func joining(_ invitation: Invitation, _ setup: CheckedSetup, on facts: MachineFacts)
+        -> SetupPlan
+    {
+        var note = SetupNote(taking: invitation)
+        note.digest = setup.files.digest
+        note.service = setup.files.service.words
+        var steps = changing(to: setup, note, on: facts)
+        if facts.peer == nil { steps += startingPeer(on: facts) }
+        note.unfinished = nil
+        return restoringFiles(after: steps + [.commit, .writeNote(note)], setup.units, on: facts)
+    }
+
+    /// Installs changed files, and reloads the peer if it runs.
+    static func updating(to setup: CheckedSetup, on facts: MachineFacts) -> SetupPlan {
+        var note = facts.traces.note ?? SetupNote()
+        note.service = setup.files.service.words
+        return restoringFiles(after: changing(to: setup, note, on: facts), setup.units, on: facts)
+    }
+
+    /// Replaces outdated gates, for an `update` without options.
+    static func renewing(_ gates: [CheckedSetup.Gate], on facts: MachineFacts) -> SetupPlan {
+        guard !gates.isEmpty else { return SetupPlan(steps: []) }
+        let writes = gates.map { SetupStep.write(facts.gatePath(of: $0.unit), text: $0.text) }
+        return restoringFiles(after: writes + [.reloadSystemd], gates.map(\.unit), on: facts)
+    }
+
+    private static func changing(to setup: CheckedSetup, _ note: SetupNote, on facts: MachineFacts)
+        -> [SetupStep]
+    {
+        var steps: [SetupStep] = []
+        if facts.peer != nil, facts.files[facts.startingConfigurationPath] == nil,
+            let old = facts.files[facts.paths.configuration], old.text != setup.files.configuration
+        {
+            steps.append(.write(facts.startingConfigurationPath, text: old.text))
+        }
+        steps.append(.writeNote(note))
+        if let keys = setup.files.keys, let path = setup.configuration.keyFile {
+            let isPeerRoot = facts.peer == nil || facts.peer?.service?.needsRoot == true
+            steps.append(
+                writing(keys: keys, to: path, isForRoot: setup.service.needsRoot && isPeerRoot))
+        }
+        if let peer = facts.peer, let running = peer.service,
+            running.needsRoot != setup.service.needsRoot
+        {
+            steps.append(keepingUser(peer.user, facts.paths))
+        }
+        steps += writingFiles(of: setup, on: facts)
+        // A new peer has no earlier files to go back to. Once it is enabled it can start, and
+        // without its drop-in it would lead without running the service.
+        if facts.peer == nil, !facts.traces.hasDropIn { steps.append(.commit) }
+        steps += enablingPeer(of: setup, on: facts)
+        steps += facts.unitsToBlock(for: setup).map(SetupStep.stop)
+        guard facts.peer != nil else { return steps }
+        let mark = facts.restartMarkPath
+        if facts.peer?.service != facts.service(after: setup) {
+            steps.append(.write(mark, text: ""))
+        } else if facts.files[mark] != nil {
+            steps.append(.remove(mark))
+        }
+        return steps + [.reloadPeer]
+    }
+
+    /// Keeps the user of the running peer until it stops, by a drop-in that then removes itself.
+    ///
+    /// Otherwise systemd gives the directories to the new user for `ExecStop=`, and the peer can no
+    /// longer shut a gate or save a vote. The new service never starts as the old user.
+    private static func keepingUser(_ user: String, _ paths: SetupPaths) -> SetupStep {
+        let text = """
+            [Service]
+            User=\(user)
+            ExecStartPre=/bin/false
+            ExecStopPost=+/bin/sh -c 'rm -f \(paths.dropInUntilRestart); systemctl daemon-reload'
+
+            """
+        return .write(paths.dropInUntilRestart, text: text)
+    }
+
+    /// A plan whose undo restores the files that these steps change, in reverse order.
+    ///
+    /// A new gate of the `units` stays, and no boot link returns: the service may run elsewhere.
+    private static func restoringFiles(
+        after steps: [SetupStep], _ units: [UnitName], on facts: MachineFacts
+    )
+        -> SetupPlan
+    {
+        let newGates = units.map(facts.gatePath).filter { facts.files[$0] == nil }
+        var undo: [SetupStep] = []
+        for step in steps.prefix(while: { $0 != .commit }) {
+            switch step {
+            case .writeNote:
+                undo.append(.restore(facts.paths.note, facts.files[facts.paths.note]))
+            case .write(let path, _, _, _) where !newGates.contains(path):
+                undo.append(.restore(path, facts.files[path]))
+            case .remove(let path) where facts.files[path] != nil:
+                undo.append(.restore(path, facts.files[path]))
+            default: break
+            }
+        }
+        return SetupPlan(steps: steps, undo: .restoreFiles(undo.reversed() + [.reloadSystemd]))
+    }
+}
+
+extension MachineFacts {
+    /// The service that the peer's unit starts once a setup is installed.
+    func service(after setup: CheckedSetup) -> Service? {
+        overridingDropIn == nil ? setup.service : configuredService
+    }
+
+    /// The units to stop on a witness.
+    ///
+    /// Its peer has no unit, so it would leave a copy running.
+    func unitsToBlock(for setup: CheckedSetup) -> [String] {
+        guard !setup.service.needsRoot, peer?.service?.needsRoot != true else { return [] }
+        return setup.units.map(\.description)
+    }
+}

@@ -1,0 +1,95 @@
+internal import Raft
+internal import RaftCommandLine
+internal import RaftResources
+
+extension SetupPlan {
+    /// What the undo of `init` does with the data directory.
+    enum DataDisposal {
+        /// For the data of an earlier command, which may have been in use since.
+        case setAside
+
+        /// For an `init` that has just failed; it keeps the paths that existed before.
+        case delete(keeping: [String])
+    }
+
+    /// The plan of `init`.
+    ///
+    /// The note comes first, so that even a power cut can be undone.
+    static func initializing(_ founding: Founding, _ setup: CheckedSetup, on facts: MachineFacts)
+        -> SetupPlan
+    {
+        let service = setup.service
+        let note = SetupNote(
+            unfinished: .founding, service: service.words,
+            undo: undoCommands(before: setup, on: facts))
+        var steps: [SetupStep] = [
+            .writeNote(note),
+            writing(
+                keys: setup.files.keys ?? "", to: facts.paths.newKey, isForRoot: service.needsRoot),
+            .bootstrap(
+                configuration: founding.configuration(ofFounder: setup.id), id: setup.id,
+                raftd: setup.line.program),
+        ]
+        steps += writingFiles(of: setup, on: facts)
+        steps += enablingPeer(of: setup, on: facts)
+        steps.append(.releasePort)
+        steps += startingPeer(on: facts)
+        steps.append(.awaitService(service, units: setup.units, id: setup.id))
+        steps.append(.finishInit(service: service.words))
+        return SetupPlan(steps: steps, undo: .undoInit(keepingData: facts.dataPaths))
+    }
+
+    /// Undoes an unfinished `init`, unless other machines have joined its cluster.
+    static func undoingInit(on facts: MachineFacts, data: DataDisposal) -> SetupPlan {
+        guard var note = facts.traces.note, note.unfinished == .founding else {
+            return SetupPlan(steps: [])
+        }
+        let paths = facts.paths
+        guard facts.traces.voters.count <= 1 else {
+            note.unfinished = nil
+            note.undo = nil
+            let reason = "other machines have joined \(paths.name), so it stays; see raftctl update"
+            return SetupPlan(steps: [.writeNote(note), .refuse(reason)])
+        }
+        var steps = uninstalling(on: facts, keeping: facts.gatedUnits)
+        if let commands = note.undo {
+            steps += commands.map(SetupStep.runUndoCommand)
+        } else {
+            // Version 0.3.0 saved no commands, but left the units enabled.
+            let enabled = facts.gatedUnits.map(\.description).filter {
+                !facts.links(of: [$0]).isEmpty
+            }
+            steps += (enabled + facts.runningUnits).map(SetupStep.start)
+        }
+        steps += [.remove(paths.configuration), .remove(paths.newKey)]
+        switch data {
+        case .setAside: steps.append(.setDataAside)
+        case .delete(let kept):
+            steps += facts.dataPaths.filter { !kept.contains($0) }.map(SetupStep.deleteData)
+        }
+        return SetupPlan(steps: steps + [.remove(paths.note)])
+    }
+
+    /// The shell command that starts a unit, even after the peer has used up its start limit.
+    static func startCommand(for unit: String) -> String {
+        "systemctl reset-failed \(unit.inShell) 2>/dev/null; systemctl start \(unit.inShell)"
+    }
+
+    /// The shell commands that bring back what `init` replaces, disables or stops.
+    private static func undoCommands(before setup: CheckedSetup, on facts: MachineFacts) -> [String]
+    {
+        let gates = (setup.units + facts.gatedUnits).map(facts.gatePath)
+        let files = ([facts.paths.dropIn] + gates).filter { facts.files[$0] != nil }
+        let links = facts.links(of: [facts.paths.unit] + setup.units.map(\.description))
+        var commands = (files + links.map(\.path)).map { "mkdir -p -m 755 \($0.directory.inShell)" }
+        for path in files {
+            let text = facts.files[path]?.text ?? ""
+            commands.append("umask 22; printf %s \(text.inShell) >\(path.inShell)")
+        }
+        commands += links.map { "ln -sfn \($0.target.inShell) \($0.path.inShell)" }
+        commands += facts.addresses.map {
+            "ip address replace \($0.withPrefix.inShell) dev \($0.interface.inShell)"
+        }
+        return commands + ["systemctl daemon-reload"] + facts.runningUnits.map(startCommand)
+    }
+}

@@ -1,0 +1,33 @@
+import RaftCommandLine
+import RaftJSON
+
+/// The results of `raftd --check`, as a list for people and as JSON for `raftctl`.
+struct PreflightReport {
+    private var checklist = Checklist()
+    private var problems: [String] = []
+    private var warnings: [String] = []
+
+    var lines: [String] { checklist.lines }
+    var isGood: Bool { checklist.isGood }
+
+    var json: String {
+        JSONWriter.line { json in
+            json.write(texts: problems, "problems")
+            json.write(texts: warnings, "warnings")
+        }
+    }
+
+    mutating func add(_ mark: Checklist.Mark, _ text: String) {
+        checklist.add(mark, text)
+        switch mark {
+        case .good: break
+        case .doubtful: warnings.append(text.printable)
+        case .bad: problems.append(text.printable)
+        }
+    }
+
+    /// Adds a warning that only says that the peer runs.
+    ///
+    /// The JSON omits it, because `join` and `update` expect a running peer.
+    mutating func addSignOfRunningPeer(_ text: String) { checklist.add(.doubtful, text) }
+}

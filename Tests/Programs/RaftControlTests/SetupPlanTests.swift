@@ -1,0 +1,218 @@
+import Raft
+import RaftCommandLine
+import RaftConfiguration
+import RaftResources
+import Testing
+
+@testable import RaftControl
+
+@Suite("The plans of init, join, update and leave")
+struct SetupPlanTests {
+    private let paths = SetupPaths(name: "web")
+    private let gate = "/etc/systemd/system/app.service.d/raft-web.conf"
+    private let bootLink = "/etc/systemd/system/multi-user.target.wants/app.service"
+    private let app: UnitName
+    private let founding: Founding
+
+    init() throws {
+        app = try #require(UnitName("app"))
+        founding = try Self.founding("")
+    }
+
+    private static func founding(_ options: String) throws -> Founding {
+        let words = "init web db1 db2 db3 --unit app \(options)".split(separator: " ")
+        guard case .run(let arguments) = try Raftctl.syntax.parse(words.map(String.init)) else {
+            throw UsageError("it prints something instead")
+        }
+        return try Founding(arguments)
+    }
+
+    private func setup(_ options: String = "") throws -> CheckedSetup {
+        let founding = try Self.founding(options)
+        let files = SharedFiles(
+            configuration: founding.configuration, keys: "secret", service: founding.service)
+        return CheckedSetup(
+            files: files, configuration: founding.file, id: NodeID(1), service: founding.service,
+            gates: [.init(unit: app, text: "gate")],
+            line: try #require(StartLine(arguments: ["/usr/bin/raftd"])))
+    }
+
+    private func invitation(to setup: CheckedSetup) -> Invitation {
+        Invitation(name: "web", files: setup.files, histories: [7], age: .init())
+    }
+
+    /// A machine on which the unit is enabled and runs, without a cluster.
+    private var plainMachine: MachineFacts {
+        var facts = MachineFacts(traces: Traces(paths: paths), cluster: "web")
+        facts.bootLinks["app.service"] = [.init(path: bootLink, target: "/lib/app.service")]
+        facts.runningUnits = ["app.service"]
+        return facts
+    }
+
+    /// A machine that has installed `setup()`, and whose peer runs.
+    private func member(among count: UInt64 = 3) throws -> MachineFacts {
+        var facts = MachineFacts(traces: Traces(paths: paths), cluster: "web")
+        for case .write(let path, let text, _, _) in SetupPlan.writingFiles(
+            of: try setup(), on: facts)
+        {
+            facts.files[path] = .init(text: text)
+        }
+        facts.files[paths.newKey] = .init(text: "secret", permissions: 0o600)
+        facts.traces.hasDropIn = true
+        facts.traces.record = MembershipRecord(
+            history: 7, version: .init(Term(1), 1),
+            members: (1...count).map { .init(NodeID($0), disk: $0, address: "", priority: 1) })
+        facts.gatedUnits = [app]
+        facts.bootLinks[paths.unit] = [.init(path: "/wants/raftd", target: "/lib/raftd")]
+        facts.peer = .init(service: founding.service)
+        facts.configuredService = founding.service
+        facts.dataPaths = [paths.data, "\(paths.data)/identity", "\(paths.data)/mine"]
+        return facts
+    }
+
+    private func isOrdered(_ steps: [SetupStep], in plan: SetupPlan) -> Bool {
+        plan.steps.filter(steps.contains) == steps
+    }
+
+    @Test("init saves its undo first, and writes the gate before it starts the peer")
+    func initializing() throws {
+        let plan = SetupPlan.initializing(founding, try setup(), on: plainMachine)
+        guard case .writeNote(let note) = plan.steps[0] else { throw UsageError("no note") }
+        #expect(note.unfinished == .founding)
+        #expect(note.undo?.contains("ln -sfn /lib/app.service \(bootLink)") == true)
+        #expect(note.undo?.last == SetupPlan.startCommand(for: "app.service"))
+        let order: [SetupStep] = [
+            .write(gate, text: "gate"), .remove(bootLink), .reloadSystemd, .restartPeer,
+        ]
+        #expect(isOrdered(order, in: plan))
+        #expect(plan.undo == .undoInit(keepingData: []))
+    }
+
+    @Test("the undo of init deletes only its own data, and nothing once others have joined")
+    func undoingInit() throws {
+        let note = SetupNote(unfinished: .founding, undo: ["start app"])
+        var alone = try member(among: 1)
+        alone.traces.note = note
+        let kept = [paths.data, "\(paths.data)/mine"]
+        let expected: [SetupStep] = [
+            .disablePeer, .removeDropIn(gate), .removeDropIn(paths.dropIn), .reloadSystemd,
+            .runUndoCommand("start app"), .remove(paths.configuration), .remove(paths.newKey),
+            .deleteData("\(paths.data)/identity"), .remove(paths.note),
+        ]
+        #expect(SetupPlan.undoingInit(on: alone, data: .delete(keeping: kept)).steps == expected)
+
+        var joined = try member(among: 2)
+        joined.traces.note = note
+        let steps = SetupPlan.undoingInit(on: joined, data: .setAside).steps
+        #expect(steps.dropLast() == [.writeNote(SetupNote())])
+        #expect(SetupPlan.undoingInit(on: try member(among: 1), data: .setAside).steps.isEmpty)
+    }
+
+    @Test("a failed join or update restores files, and never removes a gate or starts a unit")
+    func undoingChanges() throws {
+        let new = try setup("--port 7002 --check-command true")
+        var stopped = try member()
+        stopped.peer = nil
+        for facts in [plainMachine, try member(), stopped] {
+            let plans: [SetupPlan] = [
+                .joining(invitation(to: new), new, on: facts), .updating(to: new, on: facts),
+            ]
+            for plan in plans {
+                guard case .restoreFiles(let undo) = plan.undo else { throw UsageError("no undo") }
+                #expect(undo.last == .reloadSystemd)
+                for step in undo.dropLast() {
+                    guard case .restore(let path, let file) = step else {
+                        throw UsageError("\(step) restores no file")
+                    }
+                    #expect(file == facts.files[path])
+                    #expect(path != bootLink && !path.hasPrefix(paths.data))
+                    #expect(path != gate || file != nil)
+                }
+                for path in [paths.configuration, paths.newKey, paths.dropIn, paths.note] {
+                    #expect(undo.contains(.restore(path, facts.files[path])))
+                }
+            }
+        }
+    }
+
+    @Test("a first join keeps its files once the peer is enabled, and a later one only reloads")
+    func joining() throws {
+        let new = try setup()
+        let first = SetupPlan.joining(invitation(to: new), new, on: plainMachine)
+        #expect(isOrdered([.commit, .enablePeer, .restartPeer, .commit], in: first))
+        let later = SetupPlan.joining(invitation(to: new), new, on: try member())
+        #expect(later.steps.contains(.reloadPeer) && !later.steps.contains(.restartPeer))
+    }
+
+    @Test("changed and needsRestart are known before any step, and a preview has no key")
+    func outcomes() throws {
+        let cases = [
+            ("", false, false), ("--prefer db2", true, false), ("--port 7002", true, true),
+            ("--check-command true", true, true),
+        ]
+        let facts = try member()
+        for (options, isChanged, needsRestart) in cases {
+            let new = try setup(options)
+            let outcome = JoinOutcome(installing: new, over: try setup().files, on: facts, nil)
+            #expect(outcome.isChanged == isChanged, "\(options)")
+            #expect(outcome.needsRestart == needsRestart, "\(options)")
+            let preview = SetupPlan.updating(to: new, on: facts).preview(paths)
+            #expect(preview.contains("Would write \(paths.newKey)"))
+            #expect(!preview.joined().contains("secret"))
+        }
+    }
+
+    @Test("leave stops a unit before it removes the gate, and is never undone")
+    func leaving() throws {
+        let facts = try member()
+        for plan in [SetupPlan.leaving(on: facts), .leavingForPlainService([], on: facts)] {
+            let order: [SetupStep] = [
+                .disablePeer, .stop("app.service"), .disable("app.service"), .removeDropIn(gate),
+            ]
+            #expect(isOrdered(order, in: plan))
+            #expect(!plan.steps.contains(.start("app.service")))
+            #expect(plan.undo == .nothing)
+        }
+    }
+
+    @Test("leave --undo starts a generated unit without trying to enable it")
+    func generatedUnit() throws {
+        var facts = try member(among: 1)
+        let steps: [SetupStep] = [.enable("app.service"), .start("app.service")]
+        #expect(isOrdered(steps, in: .leavingForPlainService([app], on: facts)))
+        facts.unitFiles[app] = .generated
+        let plan = SetupPlan.leavingForPlainService([app], on: facts)
+        #expect(plan.steps.filter(steps.contains) == [.start("app.service")])
+    }
+
+    @Test("a new check is tried only if its failure would prove something")
+    func trials() throws {
+        func isTried(_ check: String, _ change: (inout CheckTrial) -> Void = { _ in }) throws
+            -> Bool
+        {
+            let service = try Service(["--floating-ip", "10.0.1.99", "--check-command", check])
+            var trial = CheckTrial(service: service.options, isServiceRunning: true)
+            change(&trial)
+            return trial.decision == .run
+        }
+        let results = [
+            try isTried("curl localhost"),
+            try isTried("curl 10.0.1.99") { $0.presentAddresses = ["10.0.1.99"] },
+            try isTried("raftctl get a") { $0.hasPeerEnvironment = true },
+            try !isTried("curl 10.0.1.99"),
+            try !isTried("raftctl get a"),
+            try !isTried("test $RAFT_TERM"),
+            try !isTried("true") { $0.isWaived = true },
+            try !isTried("true") { $0.isServiceRunning = false },
+            try !isTried("true") { $0.knownChecks = ["true"] },
+        ]
+        #expect(!results.contains(false), "\(results)")
+    }
+
+    @Test("init refuses a timeout that cannot suffice")
+    func shortTimeout() throws {
+        #expect(throws: UsageError.self) { try Self.founding("--grace 120 --timeout 120") }
+        _ = try Self.founding("--grace 120 --timeout 120s")
+        _ = try Self.founding("--election-timeout 300ms --timeout 2s")
+    }
+}
