@@ -272,6 +272,8 @@ def a_former_unit_ends_with_its_peer(setup):
     refuses(first, "raftctl update app --unit all", "write --unit part.service instead", 78)
     refuses(first, "raftctl update app --unit raftd@app", "is a peer", 78)
     refuses(first, "raftctl update app --port 694", "a port below 1024", 78)
+    first.type("systemd-run --socket-property=ListenDatagram=0.0.0.0:7009 true")
+    refuses(first, "raftctl update app --port 7009", "already in use; choose another port with --port")
     first.type("sed -i 's/--unit app//; /^ExecStart=./s/$/ -- sleep infinity/' /etc/systemd/system/raftd@app*/*.conf")
     joins(first, first.enter("raftctl", "invite", "app").stdout)
     first.type("raftctl --cluster app wait --ready && systemctl is-active app")

@@ -218,7 +218,12 @@ extension CheckedSetup {
 extension Installation {
     /// Refuses a port that is busy, or that root can bind but the peer cannot.
     fileprivate func expectUsable(_ port: UInt16) throws {
-        _ = try UDPSocket(boundTo: .wildcard(.ipv4, port: port))
+        do throws(SystemError) {
+            _ = try UDPSocket(boundTo: .wildcard(.ipv4, port: port))
+        } catch {
+            guard error.number == .addressInUse else { throw error }
+            throw CommandError("\(error); choose another port with --port")
+        }
         let setting = try text(of: "/proc/sys/net/ipv4/ip_unprivileged_port_start")
         let first = UInt16(setting.dropLast()) ?? 1_024
         let rights = try property("CapabilityBoundingSet").split(separator: " ")

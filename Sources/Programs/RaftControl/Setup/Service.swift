@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftCommandLine
 internal import RaftGuard
+internal import RaftJSON
 internal import RaftResources
 
 /// What the leader runs and holds: the flags of `raftd` about the service, and the command.
@@ -144,7 +145,9 @@ struct Service: Equatable {
 extension UnitName {
     /// The only unit that declares this alias, which systemd forgets while that unit is disabled.
     fileprivate var disabledOwner: UnitName? {
-        let line = #"^Alias=(.* )?\Q\#(self)\E( |$)"#.inShell
+        // A unit's name may have a backslash, and `\E` would end the literal part of the pattern.
+        let name = description.replacing(text: #"\E"#, with: #"\E\\E\Q"#)
+        let line = #"^Alias=(.* )?\Q\#(name)\E( |$)"#.inShell
         let files = "/etc/systemd/system/*.service /lib/systemd/system/*.service"
         return try? UnitName(shell("grep -lsP \(line) \(files) | sed 's,.*/,,' | sort -u"))
     }
