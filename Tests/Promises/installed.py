@@ -105,10 +105,10 @@ def its_gates_pass_the_check(site):
 
 def update_replaces_its_gate_without_a_restart(site):
     first = site.hosts[0]
-    check("db1 and db2 have an old gate" in first.enter("raftctl", "check").stdout, "check warns")
+    check("db1 and db2 have an outdated gate" in first.enter("raftctl", "check").stdout, "check warns")
     check(update(first, "") == (True, False), "update changes a file, and needs no restart")
     check("+" not in first.read("/etc/systemd/system/app.service.d/raft-web.conf"), "the gate is not root's")
-    wait(lambda: "db2 has an old gate" in first.enter("raftctl", "check").stdout, "check names only db2", 30)
+    wait(lambda: "db2 has an outdated gate" in first.enter("raftctl", "check").stdout, "check names only db2", 30)
 
 
 def a_new_invitation_keeps_its_file_and_needs_no_restart(site):

@@ -23,6 +23,11 @@ struct DaemonWatch: Hashable, Sendable {
     /// It is read after systemd has answered, and a `systemctl restart` may begin in between.
     static let confirmationTime = Duration.milliseconds(200)
 
+    /// How long a process that an init script leaves behind, but not detached, must have run.
+    ///
+    /// It may be the service, as in `nohup server &`, or a helper, as in `arping -c 3 ... &`.
+    private static let lastingTimeAfterFork = Duration.seconds(4)
+
     /// Whether the daemon seems dead, and another answer from systemd has to confirm that.
     var needsConfirmation: Bool { emptySince != nil && !isDead }
 
@@ -33,9 +38,15 @@ struct DaemonWatch: Hashable, Sendable {
         startsDaemon = startedDaemon
     }
 
-    mutating func update(with status: UnitStatus, at now: Instant) {
+    /// Records the state of the unit.
+    ///
+    /// Under an init script, a daemon that dies at once looks like a helper that has done its job.
+    /// Without a health check, it is safer to take the process for a daemon. With one, the check
+    /// can tell, so only a process that has run for long counts.
+    mutating func update(with status: UnitStatus, hasHealthCheck: Bool, at now: Instant) {
         guard status.state == .active, let processes = status.processes else { return reset() }
-        startsDaemon = status.isForking && (startsDaemon || processes == .daemon)
+        let expectsDaemon = status.isForking && !hasHealthCheck
+        startsDaemon = expectsDaemon && (startsDaemon || processes == .daemon)
         isDead = false
         // A reload may replace the daemon, and its own command is no lasting process.
         guard !status.hasJob else {
@@ -48,7 +59,8 @@ struct DaemonWatch: Hashable, Sendable {
             emptySince = nil
             return
         }
-        if let since = populatedSince.take(), now - since >= lastingTime(for: status) {
+        let lastingTime = expectsDaemon ? Self.lastingTimeAfterFork : lastingTime(for: status)
+        if let since = populatedSince.take(), now - since >= lastingTime {
             hadLastingProcess = true
         }
         guard startsDaemon || hadLastingProcess else { return }
@@ -59,10 +71,8 @@ struct DaemonWatch: Hashable, Sendable {
 
     /// How long a process that has not detached itself must have run to count as the service.
     private func lastingTime(for status: UnitStatus) -> Duration {
-        // This type promises that the start leaves the service behind, as in `nohup server &`.
-        if status.isForking { return .milliseconds(1_500) }
         // A main process that succeeds is probably a setup script under `Type=simple`.
-        if hadMainProcess, status.exit == .status(0) { return .seconds(60) }
+        if hadMainProcess, !status.isForking, status.exit == .status(0) { return .seconds(60) }
         // A oneshot may leave a helper behind, as in `arping -c 5 ... &`.
         return .seconds(10)
     }

@@ -63,7 +63,9 @@ extension Guard {
     mutating func launch(_ term: Term, at now: Instant, _ actions: inout [GuardAction]) {
         switch plan.service {
         case .command: return actions.append(.spawn(.command, term))
-        case .units: actions += units.start(in: term, at: now).map(GuardAction.unit)
+        case .units:
+            units.hasHealthCheck = plan.check != nil
+            actions += units.start(in: term, at: now).map(GuardAction.unit)
         case .nothing: change { $0.exit = .status(0) }
         }
         note(.command, startedAs: 0, at: now, &actions)

@@ -46,11 +46,17 @@ struct RestartCount: Hashable, Sendable {
 
         times += repeatElement(now, count: restarts)
         hasLongDelay = status.restartDelay >= Self.longDelay
-        // systemd forgets the failure when the next run starts, which may be before it answers.
-        let crashes = status.restartsOnlyAfterFailure ? restarts : status.failure == nil ? 0 : 1
+        let crashes = Self.crashes(among: restarts, status)
         let isCleanExit = crashes == 0 && status.state == .awaitingRestart
         crashesInARow = isCleanExit ? 0 : crashesInARow + crashes
         return crashes
+    }
+
+    private static func crashes(among restarts: Int, _ status: UnitStatus) -> Int {
+        // systemd forgets the failure when the next run starts, which may be before it answers.
+        if status.restartsOnlyAfterFailure, !status.hasRuntimeLimit { return restarts }
+        let isPlanned = status.hasRuntimeLimit && status.failure == "timeout"
+        return status.failure == nil || isPlanned ? 0 : 1
     }
 
     private mutating func countNewRestarts(in status: UnitStatus) -> Int {

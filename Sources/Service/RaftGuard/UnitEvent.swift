@@ -116,6 +116,9 @@ package struct UnitStatus: Hashable, Sendable {
     /// Whether `Restart=` ignores a clean exit, so that every restart stands for a crash.
     package var restartsOnlyAfterFailure = false
 
+    /// Whether the unit has `RuntimeMaxSec=`, so that a timeout is a planned end.
+    package var hasRuntimeLimit = false
+
     /// Whether the unit has `Type=forking`, as an init script has.
     package var isForking = false
 

@@ -39,6 +39,8 @@ package struct UnitKeeper: Hashable, Sendable {
     private var nextConnection: Instant?
     private var restarts: [RestartCount] = []
     private var daemons: [DaemonWatch] = []
+    /// Whether a health check watches the units too.
+    var hasHealthCheck = false
     /// The crashes that systemd handles by itself, until the owner takes them.
     private var crashes: [CommandEnd] = []
     /// When to read the control groups next, and the interval before that.
@@ -233,7 +235,7 @@ extension UnitKeeper {
         guard phase == .running else { return nil }
         if daemons.count != units.count { daemons = units.map { _ in DaemonWatch() } }
         for (index, unit) in zip(restarts.indices, units) {
-            daemons[index].update(with: unit, at: now)
+            daemons[index].update(with: unit, hasHealthCheck: hasHealthCheck, at: now)
             // `raftd` may get its own signal much later, and the followers must know of the stop.
             if isShuttingDown, unit.hasStopJob, !isPaused { return fail(.atShutdown) }
             guard !isPaused, let end = judge(unit, number: index, at: now) else { continue }

@@ -75,7 +75,7 @@ extension Verdict {
             )
         case .gateOutdated:
             (
-                "\(names) \(have) an old gate, which may give the service's account root or keep the unit from starting",
+                "\(names) \(have) an outdated gate, which may give the service's account root or keep the unit from starting",
                 "run raftctl update \(view.cluster.inShell) there; it restarts nothing"
             )
         case .gateExposesRoot:

@@ -39,7 +39,7 @@ import Testing
 
     @Test mutating func anEmptyControlGroupIsAnExitOnlyAfterALastingProcess() {
         let cases: [(UnitStatus.Processes, isForking: Bool, lifetime: UInt64, isExit: Bool)] = [
-            (.daemon, true, 10, true), (.other, true, 2_000, true), (.other, true, 1_000, false),
+            (.daemon, true, 10, true), (.other, true, 5_000, true), (.other, true, 3_500, false),
             (.empty, true, 100_000, false), (.other, false, 5_000, false),
             (.other, false, 11_000, true),
         ]
@@ -50,6 +50,26 @@ import Testing
             staysEmpty(isForking: isForking)
             #expect(hasEnded == isExit, "\(processes) for \(lifetime) ms, forking: \(isForking)")
         }
+    }
+
+    @Test(arguments: [(500, false), (11_000, true)] as [(UInt64, Bool)])
+    mutating func aHealthCheckDecidesAboutAShortLivedProcess(lifetime: UInt64, isExit: Bool) {
+        story = GuardStory(GuardPlan(check: CheckPlan(), service: .units))
+        story.ordered(.start(Term(7), leaseUntil: instant(900_000)))
+        answer(active(.daemon))
+        wait(lifetime)
+        staysEmpty()
+        #expect(hasEnded == isExit)
+    }
+
+    @Test mutating func aRunThatReachesItsTimeLimitIsNoCrash() {
+        var status = UnitStatus("app.service", .active)
+        answer(status)
+        status.state = .awaitingRestart
+        status.failure = "timeout"
+        status.hasRuntimeLimit = true
+        answer(status)
+        #expect(reportedCrashes == 0)
     }
 
     @Test mutating func aSetupScriptThatSucceedsIsNoDaemon() {

@@ -57,7 +57,7 @@ struct GatedUnitTests {
             ["InaccessiblePaths": texts("-/run/dbus", "/run/raftx")],
             ["SystemCallFilter": systemCalls(allowing: false, ["mount:EPERM", "swapon"])],
             ["SystemCallFilter": systemCalls(allowing: true, Array(UnitRules.systemCallsOfGate))],
-            ["ExecStartPreEx": rootPreparation, "WorkingDirectory": .text("/usr")],
+            ["ExecStartPreEx": rootPreparation], ["WorkingDirectory": .text("/srv/app")],
         ]
         for settings in harmless {
             let dropIn = try unit(settings).dropIn
@@ -75,6 +75,9 @@ struct GatedUnitTests {
             ["InaccessiblePaths": texts("/bin/sh")],
             ["SystemCallFilter": systemCalls(allowing: true, ["read", "write"])],
             ["SystemCallFilter": systemCalls(allowing: false, ["openat:EPERM"])],
+            ["SystemCallFilter": systemCalls(allowing: false, ["getppid"])],
+            ["ExecStartPreEx": rootPreparation, "WorkingDirectory": .text("/srv/app")],
+            ["ExecStartEx": rootPreparation, "WorkingDirectory": .text("/srv/app")],
             ["AppArmorProfile": .list([.number(0), .text("app")])],
             ["ExecStartPreEx": rootPreparation, "ReadOnlyPaths": texts("/run/app")],
         ]
@@ -130,7 +133,7 @@ struct GatedUnitTests {
                 ["ExecStart": commands("/usr/bin/no-such-app"), "Wants": texts("db.service")],
                 "/usr/bin/no-such-app does not exist"
             ),
-            (sandbox, "NoExecPaths= may keep its gate shut"),
+            (sandbox, "NoExecPaths= keeps its gate shut"),
         ]
         for (settings, obstacle) in cases {
             let unit = try unit(loadedGate(asRoot: false), settings)
@@ -145,6 +148,9 @@ struct GatedUnitTests {
     func noFalseAlarm() throws {
         let gone: Settings = ["ExecStart": commands("/opt/no-such-app/server")]
         let doubts: [Settings] = [
+            ["ExecStart": commands("/bin/sh"), "AppArmorProfile": texts("", "app")].merging(
+                loadedGate(asRoot: false)
+            ) { $1 },
             ["RootDirectory": .text("/srv/root")],
             ["BindPaths": .list([texts("/srv/app", "/opt/no-such-app")])],
             ["Requires": texts("opt-no-such-app.mount")],
@@ -158,5 +164,9 @@ struct GatedUnitTests {
             #expect(try unit(gone, settings).obstacleToStart(isAlone: true) == nil, "\(settings)")
         }
         #expect(try unit(gone).obstacleToStart(isAlone: false) == nil)
+
+        var automounted = try unit(gone)
+        automounted.automounts = Automounts(table: "systemd-1 /opt/no-such-app autofs rw 0 0\n")
+        #expect(automounted.obstacleToStart(isAlone: true) == nil)
     }
 }

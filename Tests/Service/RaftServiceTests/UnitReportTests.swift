@@ -26,6 +26,20 @@ import Testing
         #expect(rig.metric("raft_command_exits_total") == "1")
     }
 
+    @Test func aUnitThatSystemdRestartsAgainAndAgainKeepsFailingUntilARunLasts() {
+        var rig = leader()
+        let crash = CommandEnd(.signal(11), because: .itself, cause: "failed (signal)")
+        for expected: UInt64? in [nil, 2] {
+            rig.leadOn(for: .seconds(10))
+            rig.take(.guardReport(.crashed(Term(5), crash)))
+            #expect(rig.state()?.command?.failures == expected)
+        }
+        rig.leadOn(for: .seconds(15))
+        #expect(rig.state()?.command?.failures == 2)
+        rig.leadOn(for: .seconds(6))
+        #expect(rig.state()?.command?.failures == nil)
+    }
+
     @Test func aFormerLeaderReportsAUnitAsSoonAsItOutlivesItsLease() {
         var rig = leader()
         rig.hear(.probe(Probe(term: Term(9))), from: 2, sequence: 1)

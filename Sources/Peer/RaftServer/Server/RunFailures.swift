@@ -60,6 +60,14 @@ package struct RunFailures: Hashable, Sendable {
         }
     }
 
+    /// Counts a failure after which the work is restarted without this peer's help.
+    package mutating func countCrash(after length: Duration, at now: Instant) {
+        reset(afterRunOf: length)
+        count(runOf: length, hasFailed: true)
+        continuedAt = now
+        handOvers = HandOvers()
+    }
+
     /// How often in a row the work has failed; `nil` unless it keeps failing, although its
     /// present run has lasted this long.
     package func inRow(despiteRunOf length: Duration, at now: Instant) -> UInt64? {

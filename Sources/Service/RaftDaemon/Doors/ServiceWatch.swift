@@ -22,6 +22,7 @@ struct ServiceWatch {
 
     /// Watches the program of a command, or else the units.
     init(program: String?, units: [UnitName], cluster: String) {
+        if let program, Automounts.ofThisMachine.contains(program) { return }
         guard program != nil || !units.isEmpty else { return }
         inspector = Inspector(program: program, units: units, cluster: cluster)
     }

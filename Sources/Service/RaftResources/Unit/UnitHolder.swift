@@ -137,6 +137,7 @@ extension UnitHolder {
             return properties(["NRestarts"]) + [.list(units), .property("SystemState")]
                 + properties(["Result", "MainPID", "ExecMainCode", "ExecMainStatus"])
                 + properties(["ControlGroup", "Restart", "RestartUSec"])
+                + properties(["RestartForceExitStatus", "RuntimeMaxUSec"])
                 + properties(UnitObservation.properties)
         case .stop(let resets):
             return units.map { .manager("StopUnit", "\($0)", "replace") }
@@ -251,8 +252,11 @@ extension UnitStatus {
         restarts = UInt32(truncatingIfNeeded: property("NRestarts").number)
         let delay = min(property("RestartUSec").number, UInt64(Int64.max))
         restartDelay = .microseconds(delay)
-        restartsOnlyAfterFailure = ["on-failure", "on-abnormal", "on-abort", "on-watchdog"]
-            .contains(property("Restart").text)
+        let afterFailure = ["on-failure", "on-abnormal", "on-abort", "on-watchdog"]
+        let forcesRestarts = property("RestartForceExitStatus").list.contains { !$0.list.isEmpty }
+        restartsOnlyAfterFailure =
+            afterFailure.contains(property("Restart").text) && !forcesRestarts
+        hasRuntimeLimit = ![0, .max].contains(property("RuntimeMaxUSec").number)
         isForking = property("Type").text == "forking"
         let result = property("Result").text
         failure = ["", "success"].contains(result) ? nil : result

@@ -27,6 +27,9 @@ struct CommandAttempts: Hashable, Sendable {
     /// The leadership that renewed its lease too late: once is an accident, but twice is not.
     private var lateTerm: Term?
 
+    /// When systemd last had to restart a unit of the present run.
+    private var lastCrash: Instant?
+
     /// Why the last start failed; each reason is logged once.
     private var loggedFailure: StartFailure?
 
@@ -49,7 +52,8 @@ struct CommandAttempts: Hashable, Sendable {
     ) -> Consequence? {
         let length = turn.now - run.ordered
         let isChecked = settings.plan.check == nil || run.hasPassedCheck || run.isStandby
-        if isChecked { failures.reset(afterRunOf: length) }
+        if isChecked { failures.reset(afterRunOf: uptime(of: run, at: turn.now)) }
+        lastCrash = nil
         let exitsBefore = exits
         let next = run.isStopping ? nil : consequence(of: end, in: run.term, policy, at: turn.now)
         failures.count(runOf: length, hasFailed: exits > exitsBefore)
@@ -67,8 +71,17 @@ struct CommandAttempts: Hashable, Sendable {
         return next
     }
 
-    /// Counts the crash of a unit that systemd restarts, which has no other consequence.
-    mutating func countCrash(_ end: CommandEnd, _ turn: inout ServiceTurn) {
+    /// How long a run has gone on without a crash.
+    func uptime(of run: CommandRun, at now: Instant) -> Duration {
+        now - (lastCrash ?? run.ordered)
+    }
+
+    /// Counts the crash of a unit that systemd restarts.
+    ///
+    /// The service stays here, but after two such crashes in a row it "keeps failing".
+    mutating func countCrash(_ end: CommandEnd, in run: CommandRun, _ turn: inout ServiceTurn) {
+        failures.countCrash(after: uptime(of: run, at: turn.now), at: turn.now)
+        lastCrash = turn.now
         exits += 1
         lastStatus = end.exit?.statusOfShell
         hasFailedCheck = false

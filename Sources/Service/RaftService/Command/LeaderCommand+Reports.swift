@@ -18,7 +18,7 @@ extension LeaderCommand {
         case .activating(run?.term):
             if run?.isStopping == false { enter(.starting, at: turn.now) }
             run?.awaitStart()
-        case .crashed(run?.term, let end): attempts.countCrash(end, &turn)
+        case .crashed(run?.term, let end): if let run { attempts.countCrash(end, in: run, &turn) }
         case .address(let isHeld): noteAddress(isHeld: isHeld, &turn)
         case .started(run?.term, let process): noteStart(process, &turn)
         case .cannotStart(run?.term, let number, let reason):

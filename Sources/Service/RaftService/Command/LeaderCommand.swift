@@ -260,7 +260,8 @@ extension LeaderCommand {
             report.reason =
                 run.trouble ?? survivor ?? socketProblem.map { "it has no socket: \($0)" }
             report.isUnchecked = settings.plan.check != nil && !run.isStandby && !run.isChecked
-            report.failures = attempts.failures.inRow(despiteRunOf: now - run.ordered, at: now)
+            let uptime = attempts.uptime(of: run, at: now)
+            report.failures = attempts.failures.inRow(despiteRunOf: uptime, at: now)
         case .backingOff:
             (report.state, report.nextTry) = (.backingOff, nextTry)
             report.reason = survivor ?? attempts.advice

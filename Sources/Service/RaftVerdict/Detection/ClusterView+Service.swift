@@ -133,7 +133,11 @@ extension ClusterView {
         guard !commands.isEmpty else { return [Finding(.commandMissing, ids)] }
         let warming = commands.filter { $0.waiting == .warming }
         guard !warming.isEmpty else {
-            let reasons = Set(commands.compactMap(\.obstacleToStart)).sorted()
+            // In the order of the peers, and each reason once.
+            var reasons: [String] = []
+            for reason in commands.compactMap(\.obstacleToStart) where !reasons.contains(reason) {
+                reasons.append(reason)
+            }
             return [Finding(.noSuccessor, ids, detail: reasons.joined(separator: "; "))]
         }
         return [

@@ -17,11 +17,12 @@ extension GatedUnit {
             return "the required \(required.name) \(problem)"
         }
         if let setting = settingThatShutsGate {
-            return "\(setting) may keep its gate shut"
+            return "\(setting) keeps its gate shut"
         }
         let othersMayProvideFiles = !isAlone || rules.startsOtherWork
         let missing = (requiredEnvironmentFiles + firstProgram).first { path in
-            WholeFile.isMissing(path) && !Self.mayAppear(path, othersMayProvideFiles)
+            !automounts.contains(path) && WholeFile.isMissing(path)
+                && !Self.mayAppear(path, othersMayProvideFiles)
         }
         return missing.map { "\($0) does not exist" }
     }

@@ -21,6 +21,8 @@ package struct GatedUnit: Hashable, Sendable {
     /// A service that this unit requires and that systemd cannot load, with its load state.
     var brokenRequirement: Requirement?
 
+    var automounts = Automounts()
+
     struct Requirement: Hashable, Sendable {
         let name: String
         let loadState: String
@@ -54,11 +56,12 @@ package struct GatedUnit: Hashable, Sendable {
             + "path and its directories, or remove \(reason)"
     }
 
-    /// The setting that would keep the loaded gate shut even on the leader; `nil` if it can open.
+    /// A setting that certainly keeps the loaded gate shut, even on the leader; `nil` in doubt.
     ///
     /// This happens if the sandbox was tightened after the gate was written.
     var settingThatShutsGate: String? {
-        rules.has(gate) && !loadedGateHasRootPrefix ? reasonForRoot : nil
+        guard rules.has(gate), !loadedGateHasRootPrefix, !runsConditionsAsRoot else { return nil }
+        return rules.settingThatHidesFiles(of: gate)
     }
 
     /// The setting because of which the gate needs the prefix `+`; `nil` if it opens without.
@@ -96,6 +99,7 @@ extension GatedUnit {
         }
         let rules = UnitRules(gate.unit, try answer(to: .properties(of: gate.unit)))
         var unit = GatedUnit(gate: gate, rules: rules)
+        unit.automounts = .ofThisMachine
 
         // systemd leaves this deprecated setting out of the list of all properties.
         let startOnly = try answer(to: .property("PermissionsStartOnly", of: gate.unit))

@@ -45,8 +45,8 @@ extension UnitRules {
         if path.hasPrefix("~") { return true }
         return (path.pathAndParents + WholeFile.resolved(path).pathAndParents).contains {
             guard let status = try? FileOwnership(of: $0) else { return false }
-            let groupMayWrite = status.group != 0 && status.permissions & 0o020 != 0
-            return status.user != 0 || groupMayWrite || status.permissions & 0o002 != 0
+            // An access control list that lets another user write shows as the group's bit.
+            return status.user != 0 || status.permissions & 0o022 != 0
         }
     }
 }

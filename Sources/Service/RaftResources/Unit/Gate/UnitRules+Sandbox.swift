@@ -6,11 +6,18 @@ internal import RaftPOSIX
 // `TemporaryFileSystem=` apply to a command with that prefix too.
 extension UnitRules {
     /// The system calls of the loader, `test` and the shell that a filter can forbid.
-    static let systemCallsOfGate: Set<String> = [
-        "access", "close", "faccessat", "fcntl", "fstat", "getcwd", "ioctl", "mprotect",
-        "newfstatat", "openat", "pread64", "read", "rt_sigaction", "rt_sigprocmask", "statx",
-        "sysinfo", "uname",
-    ]
+    static let systemCallsOfGate: Set<String> = {
+        let always: Set = [
+            "access", "arch_prctl", "brk", "close", "faccessat", "fcntl", "fstat", "getcwd",
+            "getegid", "geteuid",
+            "getgid", "getpid", "getppid", "getrandom", "getuid", "ioctl", "mmap", "mprotect",
+            "munmap", "newfstatat",
+            "openat", "pread64", "prlimit64", "read", "rseq", "rt_sigaction", "set_robust_list",
+            "set_tid_address", "statx",
+        ]
+        let isBash = WholeFile.resolved("/bin/sh").lastPathComponent == "bash"
+        return isBash ? always.union(["getpgrp", "rt_sigprocmask", "sysinfo", "uname"]) : always
+    }()
 
     var runsAsRoot: Bool {
         ["", "root", "0"].contains(self["User"].text) && self["DynamicUser"].number == 0
@@ -28,14 +35,23 @@ extension UnitRules {
             return "\(key)="
         }
         if filtersSystemCallsOfGate { return "SystemCallFilter=" }
+        return settingThatHidesFiles(of: gate) ?? settingThatNeedsRoot
+    }
+
+    /// A setting that certainly keeps the gate shut without the prefix `+`; `nil` if there is none.
+    func settingThatHidesFiles(of gate: UnitGate) -> String? {
         if !paths(of: "NoExecPaths").isEmpty, !Self.codeOfGate.allSatisfy(mayExecute) {
             return "NoExecPaths="
         }
+        // The programs find the loader through links in these directories.
+        let directories = ["/bin", "/lib", "/lib64"].filter(WholeFile.exists).map(
+            WholeFile.resolved)
+        let needed = Self.codeOfGate + directories + [gate.path]
         for hidden in paths(of: "InaccessiblePaths")
-        where (Self.codeOfGate + [gate.path]).contains(where: { $0.isAtOrBelow(hidden) }) {
+        where needed.contains(where: { $0.isAtOrBelow(hidden) }) {
             return "InaccessiblePaths="
         }
-        return settingThatAwaitsPreparation
+        return nil
     }
 
     private var filtersSystemCallsOfGate: Bool {
@@ -57,33 +73,20 @@ extension UnitRules {
         return forbidden == 0 || longestMatch(in: "ExecPaths") > forbidden
     }
 
-    /// A setting that works only after an `ExecStartPre=+`, which runs after the gate.
+    /// A setting that may work only for the unit's own commands as root, or after them.
     ///
-    /// For example, `ExecStartPre=+chown app /srv/app` lets the user enter `WorkingDirectory=`.
-    private var settingThatAwaitsPreparation: String? {
-        let preparesAsRoot = self["ExecStartPreEx"].list.contains { command in
-            !Set(command[2].texts).isDisjoint(with: ["privileged", "no-setuid"])
-        }
-        guard preparesAsRoot else { return nil }
-        if !runsAsRoot, workingDirectory.hasPrefix("/"),
-            workingDirectory.pathAndParents.contains(where: Self.onlyRootMayEnter)
-        {
-            return "WorkingDirectory="
-        }
-        for key in ["ReadOnlyPaths", "InaccessiblePaths", "ExecPaths", "NoExecPaths"] {
-            // A path with the prefix `-` may be missing. One below /run is gone after a boot.
-            let required = self[key].texts.filter { $0.hasPrefix("/") }
-            if required.contains(where: { $0.hasPrefix("/run/") || WholeFile.isMissing($0) }) {
-                return "\(key)="
-            }
-        }
-        return nil
-    }
-
-    private static func onlyRootMayEnter(_ directory: String) -> Bool {
-        guard let status = try? FileOwnership(of: directory), status.user == 0 else { return false }
-        let groupMayEnter = status.group != 0 && status.permissions & 0o010 != 0
-        return !groupMayEnter && status.permissions & 0o001 == 0
+    /// For example, `ExecStartPre=+chown app /srv/app` lets the user enter `WorkingDirectory=`, but
+    /// it runs after the gate. Such a command gives root the unit's environment anyway. The answer
+    /// must not depend on the files, which differ while the leader has a disk mounted.
+    private var settingThatNeedsRoot: String? {
+        let commands = self["ExecStartPreEx"].list + self["ExecStartEx"].list
+        let flags = Set(commands.flatMap { $0[2].texts })
+        guard !flags.isDisjoint(with: ["privileged", "no-setuid"]) else { return nil }
+        if !runsAsRoot, workingDirectory != "/" { return "WorkingDirectory=" }
+        // A path with the prefix `-` may be missing.
+        return ["ReadOnlyPaths", "InaccessiblePaths", "ExecPaths", "NoExecPaths"]
+            .first { key in self[key].texts.contains { $0.hasPrefix("/") && $0 != "/" } }
+            .map { "\($0)=" }
     }
 
     /// The paths of a setting, without their prefixes and symbolic links.
