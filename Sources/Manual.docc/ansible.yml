@@ -17,6 +17,7 @@
         # A replaced machine joins, even if it is the first of the group.
         source: "{{ (groups.has_cluster_True | default(groups.web))[0] }}"
         dry_run: "{{ '--dry-run' if ansible_check_mode else '' }}"
+        untried: "{{ '--untried-check' if '--untried-check' in words else '' }}"
     - command: raftctl init {{ dry_run }} {{ words }}
       when: inventory_hostname == source and not file.stat.exists
       check_mode: false
@@ -52,15 +53,17 @@
   serial: 1
   tasks:
     - command:
-        cmd: raftctl join --json {{ dry_run }}
+        cmd: raftctl join --json {{ dry_run }} {{ untried }}
         stdin: "{{ hostvars[source].invitation.stdout | string }}"
+      # After a dry run of update, the invitation does not have a new machine yet.
+      when: file.stat.exists or not (ansible_check_mode and hostvars[source]['update'].changed)
       check_mode: false
       register: join
       changed_when: join.rc == 0 and (join.stdout | from_json).changed
       failed_when: false
       no_log: true
     - fail: {msg: "{{ join.stderr or join.msg }}"}
-      when: join.rc != 0
+      when: join is not skipped and join.rc != 0
 
 # One machine at a time, the leader last.
 - hosts: follows:leads
@@ -69,6 +72,6 @@
   serial: 1
   tasks:
     - systemd: {name: raftd@web, state: restarted}
-      when: (join.stdout | from_json).needsRestart
+      when: join is not skipped and (join.stdout | from_json).needsRestart
     - command: raftctl --cluster web wait --ready
       changed_when: false

@@ -97,7 +97,7 @@ struct SetupPlanTests {
         let expected: [SetupStep] = [
             .disablePeer, .removeDropIn(gate), .removeDropIn(paths.dropIn), .reloadSystemd,
             .runUndoCommand("start app"), .remove(paths.configuration), .remove(paths.newKey),
-            .deleteData("\(paths.data)/identity"), .remove(paths.note),
+            .deleteData(keeping: kept), .remove(paths.note),
         ]
         #expect(SetupPlan.undoingInit(on: alone, data: .delete(keeping: kept)).steps == expected)
 

@@ -13,6 +13,9 @@ struct Drain {
     private let context: CommandContext
     private let client: ClusterClient
 
+    /// The peers that this command has itself drained already, so that an undo lifts that too.
+    var drainedByThisCommand: [NodeID] = []
+
     private static let pollInterval = Duration.milliseconds(100)
 
     init(_ ids: [NodeID], _ context: CommandContext, _ client: ClusterClient) {
@@ -24,7 +27,7 @@ struct Drain {
     /// The drain of a leader, for which a service that is still starting elsewhere is a success.
     func handOver() throws -> String {
         let before = try awaitSuccessor {
-            let view = try currentView()
+            let view = try viewWithOwnReports()
             return (view, view.obstacle(toHandingOverFrom: ids))
         }
         let (status, view) = try moveService(from: before, usualWait: context.timeout)
@@ -119,7 +122,9 @@ struct Drain {
 
     /// Lifts this drain, but no earlier one, and returns the error that reports the outcome.
     private func undo(before: ClusterView, failure: ClusterView) -> CommandError {
-        let lifted = ids.filter { before.report(of: $0)?.isDrained == false }
+        let lifted = ids.filter {
+            drainedByThisCommand.contains($0) || before.report(of: $0)?.isDrained == false
+        }
         guard let host = lifted.first(where: { before.report(of: $0)?.priority != 0 }) else {
             return serviceError(failure)
         }
@@ -157,6 +162,21 @@ struct Drain {
             Poll.pause(for: Self.pollInterval)
         }
         return nil
+    }
+
+    /// A view in which the peers to drain have answered; without them, no safeguard would apply.
+    private func viewWithOwnReports() throws -> ClusterView {
+        let deadline = context.restarted.deadline
+        while true {
+            let view = try currentView()
+            let silent = ids.filter { view.report(of: $0) == nil }
+            if silent.isEmpty { return view }
+            guard .now < deadline else {
+                let reason = "there is no answer from \(machines.names(silent))"
+                throw CommandError("the service was not moved, because \(reason)")
+            }
+            Poll.pause(for: Self.pollInterval)
+        }
     }
 
     private func currentView() throws -> ClusterView {

@@ -15,10 +15,10 @@ extension Command {
                 restart. If it leads, it hands over first. If no other peer wants to lead, it
                 continues to lead. A drained peer still votes.
 
-                On the leader, it drains nothing while no other peer can run the service, and waits
-                for a standby that is warming. After the hand-over, it waits until the service has run
-                elsewhere for 2 s, and has passed its check. If the service fails on all other
-                machines, it undoes the drain and brings the service back.
+                On the leader, it drains nothing if every successor is known to be unable to run the
+                service, and waits for a standby that is warming. After the hand-over, it waits until
+                the service has run elsewhere for 2 s, and has passed its check. If the service fails
+                on all other machines, it undoes the drain and brings the service back.
 
                 Without --timeout, it waits as long as the service takes to stop and start, and 30 s for
                 a standby or a check. Exits with 1 if the peer refuses or still leads, or if the service
@@ -37,15 +37,18 @@ extension Command {
         let client = try context.connect()
         let context = context.allowing(electionTimeouts: 1, of: client.configuration.timing)
         let id = try context.peer(client)
-        if try !context.state(of: id, client).isLeader {
+        var drain = Drain([id], context, client)
+        let state = try context.state(of: id, client)
+        if !state.isLeader {
             let report = try context.restarted.demand(.drain, of: id, client)
             // The peer may have been elected in the meantime.
             if report.leader != id {
                 let machines = Machines(client.configuration)
                 return try context.say("\(machines.names([id])) is drained", report, machines)
             }
+            if !state.isDrained { drain.drainedByThisCommand = [id] }
         }
-        try context.console.write(Drain([id], context, client).handOver() + "\n")
+        try context.console.write(drain.handOver() + "\n")
         return .done
     }
 

@@ -72,7 +72,9 @@ extension Command {
             if !context.isDryRun { context.console.note("undoing an unfinished init") }
             try executor.run(undo)
             if context.isDryRun {
-                context.console.note("init would undo an unfinished init, and make its checks then")
+                try founding.check(on: machine).expectSuitableUnits()
+                context.console.note(
+                    "init would first undo an unfinished init, and then begin again")
                 return try context.reportDryRun(undo, machine.paths)
             }
         }

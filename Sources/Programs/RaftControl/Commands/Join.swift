@@ -89,10 +89,13 @@ extension CommandContext {
             let failure = try machine.failureOfCheck(
                 of: setup.service, id: setup.id, in: setup.configuration, report)
         else { return }
-        throw CheckTrial.refusal(
-            failure,
-            remedy: "Correct it on the inviting machine with raftctl update \(machine.paths.name) "
-                + "--check-command COMMAND, and invite again")
+        var remedy =
+            "Correct it on the inviting machine with raftctl update \(machine.paths.name) "
+            + "--check-command COMMAND, and invite again"
+        if report == nil {
+            remedy += ". If the check works on the leader, repair or stop the service here instead"
+        }
+        throw CheckTrial.refusal(failure, remedy: remedy)
     }
 
     /// Prints the result of `join` or `update`.

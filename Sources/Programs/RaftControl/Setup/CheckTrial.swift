@@ -62,8 +62,8 @@ struct CheckTrial {
     /// What `update` says if it has left the trial to the leader's `join`.
     static func adviceForRefusal(cluster: String, oldCheck: String?) -> String {
         let revert = oldCheck.map { "--check-command \($0.inShell)" } ?? "--without check-command"
-        return "The leader's join tries it. If that join refuses it, invite and restart nothing "
-            + "more, and correct it here: raftctl update \(cluster) --check-command COMMAND. "
+        return "The leader's join tries it if it can. If that join refuses it, skip the remaining "
+            + "commands, and correct it here: raftctl update \(cluster) --check-command COMMAND. "
             + "To go back instead: raftctl update \(cluster) \(revert)"
     }
 }

@@ -19,6 +19,9 @@ extension Installation {
         return facts
     }
 
+    /// The data directory and the files in it, as far as they exist.
+    var dataPaths: [String] { [paths.data, "\(paths.data)/*"].flatMap(WholeFile.paths) }
+
     /// The facts about a cluster whose service has these units; by default, the gated ones.
     func facts(cluster: String, units: [UnitName]? = nil) throws -> MachineFacts {
         var facts = MachineFacts(traces: traces, cluster: cluster)
@@ -42,7 +45,7 @@ extension Installation {
         for path in ownFiles + allUnits.map(facts.gatePath) {
             facts.files[path] = try file(at: path)
         }
-        facts.dataPaths = [paths.data, "\(paths.data)/*"].flatMap(WholeFile.paths)
+        facts.dataPaths = dataPaths
         facts.isKeyShared = WholeFile.paths(matching: "\(paths.configuration.directory)/*.json")
             .filter { $0 != paths.configuration }
             .contains { (try? ClusterConfiguration.load($0))?.keyFile == paths.newKey }

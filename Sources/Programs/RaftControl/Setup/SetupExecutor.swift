@@ -105,7 +105,10 @@ struct SetupExecutor {
         case .bootstrap(let configuration, let id, let raftd):
             try bootstrap(with: configuration, as: id, by: raftd)
         case .setDataAside: try setDataAside()
-        case .deleteData(let path): try shell("rm -rf \(path.inShell)")
+        case .deleteData(let kept):
+            for path in machine.dataPaths where !kept.contains(path) {
+                try shell("rm -rf \(path.inShell)")
+            }
         case .releasePort:
             reservation?.release()
             try interruptions?.expectNone()

@@ -64,8 +64,7 @@ extension SetupPlan {
         steps += [.remove(paths.configuration), .remove(paths.newKey)]
         switch data {
         case .setAside: steps.append(.setDataAside)
-        case .delete(let kept):
-            steps += facts.dataPaths.filter { !kept.contains($0) }.map(SetupStep.deleteData)
+        case .delete(let kept): steps.append(.deleteData(keeping: kept))
         }
         return SetupPlan(steps: steps + [.remove(paths.note)])
     }

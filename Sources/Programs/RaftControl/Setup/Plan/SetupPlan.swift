@@ -6,9 +6,9 @@ internal import RaftResources
 struct SetupPlan: Equatable {
     /// What happens if a step fails.
     ///
-    /// Only the undo of `init` may remove a gate, start a unit or delete data. Suppose that a `join`
-    /// fails on db2 while db1 leads. Starting db2's unit again would run a second copy of the
-    /// service, and deleting its data would let it vote twice in one term.
+    /// Only `init` may undo itself by removing a gate, starting a unit or deleting data. Suppose that
+    /// a `join` fails on db2 while db1 leads. Starting db2's unit again would run a second copy of
+    /// the service, and deleting its data would let it vote twice in one term.
     enum Undo: Equatable {
         /// The command is typed again. Each of its steps can be repeated.
         case nothing

@@ -37,7 +37,9 @@ enum SetupStep: Equatable {
     // The data directory.
     case bootstrap(configuration: String, id: NodeID, raftd: String)
     case setDataAside
-    case deleteData(String)
+
+    /// Deletes what the data directory holds once the peer has stopped, except for these paths.
+    case deleteData(keeping: [String])
 
     // Control.
     case releasePort
@@ -72,10 +74,10 @@ enum SetupStep: Equatable {
             case .enable(let unit): "enable \(unit)"
             case .disable(let unit): "disable \(unit)"
             case .link(let path): "link \(path) again"
-            case .runUndoCommand(let command): "run: \(command)"
+            case .runUndoCommand: "restore what init has replaced, disabled or stopped"
             case .bootstrap: "create the cluster in \(paths.data)"
             case .setDataAside: "move the data in \(paths.data) to \(paths.data).undone"
-            case .deleteData(let path): "delete \(path)"
+            case .deleteData: "delete the new data in \(paths.data)"
             case .awaitService(let service, _, _):
                 service.words.isEmpty
                     ? nil : "start the service: \(service.phrases.joined(separator: " "))"
