@@ -198,6 +198,11 @@ let package = Package(
             "RaftResources", "RaftStore", "RaftVerdict",
             "RaftWire"),
         tests(
+            of: "System/ExternalStrings", "Raft", "RaftAuthentication", "RaftCommandLine",
+            "RaftControl", "RaftDaemon", "RaftExploration", "RaftGuard", "RaftMembers",
+            "RaftResources", "RaftServer", "RaftService", "RaftSimulation", "RaftStorage",
+            "RaftStore", "RaftVerdict", "RaftWire"),
+        tests(
             of: "System/EndToEnd", "Raft", "RaftAuthentication", "RaftClient", "RaftConfiguration",
             "RaftDaemon", "RaftGuard", "RaftJSON", "RaftPOSIX", "RaftSafetyChecker", "RaftStore",
             "RaftStoreClient", "RaftTesting", "RaftWire", "raftctl", "raftd", "raftlab"),

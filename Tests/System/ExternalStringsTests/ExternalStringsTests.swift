@@ -1,0 +1,184 @@
+import Testing
+
+@testable import Raft
+@testable import RaftAuthentication
+@testable import RaftCommandLine
+@testable import RaftControl
+@testable import RaftDaemon
+@testable import RaftExploration
+@testable import RaftGuard
+@testable import RaftMembers
+@testable import RaftResources
+@testable import RaftServer
+@testable import RaftService
+@testable import RaftSimulation
+@testable import RaftStorage
+@testable import RaftStore
+@testable import RaftVerdict
+@testable import RaftWire
+
+/// Pins the strings that enums derive from the names of their cases.
+///
+/// These strings appear in datagrams, JSON output, metrics, log events, flags and file names. The
+/// compiler accepts a renamed case, but programs written against an earlier release would break.
+/// To rename such a case, give it its old string as an explicit raw value.
+struct ExternalStringsTests {
+    @Test("every string that other programs rely on is still the raw value of a case")
+    func everyStringHasACase() {
+        for pinned in pinnedStrings {
+            #expect(pinned.missing == [], "\(pinned.typeName) has lost these strings")
+        }
+    }
+}
+
+/// The result of looking up the expected strings in one enum.
+private struct Strings {
+    let typeName: String
+
+    /// The expected strings that no case has as its raw value.
+    let missing: [String]
+
+    init<Value: RawRepresentable<String>>(_ type: Value.Type, _ expected: [String]) {
+        typeName = String(reflecting: type)
+        missing = expected.filter { Value(rawValue: $0) == nil }
+    }
+}
+
+private let pinnedStrings: [Strings] = [
+    Strings(ElectionCause.self, ["start", "timeout", "silent", "refused", "deposed", "handover"]),
+    Strings(
+        Fitness.Reason.self, ["run", "start", "check", "stuck", "noService", "network", "drained"]),
+    Strings(Inspection.Health.self, ["off", "trusting", "probing", "suspecting"]),
+    Strings(Inspection.RoleName.self, ["follower", "candidate", "leader"]),
+    Strings(LogLevel.self, ["error", "warning", "info", "debug"]),
+    Strings(
+        MembershipRecord.Member.Part.self,
+        ["voter", "joining", "leaving", "replacing", "removed", "lost"]),
+    Strings(MembershipRecord.Phase.self, ["settled", "joint", "regrouping", "recovering"]),
+    Strings(Observation.ElectionOutcome.self, ["started", "won", "lost"]),
+    Strings(
+        Observation.Kind.self,
+        [
+            "bootstrapped", "votingRightsRecovered", "votingRightsAwaited", "votingRightsVouched",
+            "heartbeatLate", "suspicionLifted", "leaderSuspected", "preVoteStarted",
+            "preVoteRefused", "electionStarted", "voteGranted", "voteRefused", "electionLost",
+            "leadershipWon", "leadershipLost", "following", "termAdvanced", "transferStarted",
+            "transferRefused", "leaseOutOfReach", "committed", "contradicted",
+        ]),
+    Strings(StepDownReason.Kind.self, ["higherTerm", "lostQuorum", "handover", "handoverFailed"]),
+    Strings(Succession.Reason.self, ["drained", "deaf", "priority"]),
+    Strings(TransferRefusal.Kind.self, ["notLeader", "noLiveFollower", "unwilling", "underWay"]),
+    Strings(
+        VoteRefusal.Kind.self,
+        ["staleTerm", "alreadyVoted", "logBehind", "leaderIsAlive", "noVotingRights"]),
+    Strings(UnsignedPolicy.self, ["refused", "accepted"]),
+    Strings(Shell.self, ["bash", "zsh", "fish"]),
+    Strings(ConfigurationDigest.Part.self, ["safety", "layout"]),
+    Strings(LeaderTimeline.Bound.self, ["atMost", "atLeast"]),
+    Strings(Tone.self, ["good", "warning", "bad", "unknown"]),
+    Strings(LogFormat.self, ["text", "json"]),
+    Strings(Explorer.Replacement.self, ["peer", "disk"]),
+    Strings(CheckScope.self, ["leader", "all"]),
+    Strings(
+        CommandEnd.Reason.self, ["itself", "lease", "ordered", "check", "address", "shutdown"]),
+    Strings(ExitPolicy.self, ["restart", "resign", "exit"]),
+    Strings(Stranger.Kind.self, ["elder", "member", "foreign"]),
+    Strings(DockerCommand.Action.self, ["run", "create", "start", "update", "up"]),
+    Strings(
+        Counters.ChangeCause.self,
+        ["start", "timeout", "silent", "refused", "deposed", "handover", "unknown"]),
+    Strings(
+        RaftServer::DropReason.self,
+        [
+            "too_long", "not_json", "other_version", "other_cluster", "unknown_rpc", "malformed",
+            "misaddressed", "stranger", "other_configuration", "unasked", "short_question",
+            "unauthenticated", "replayed", "challenged", "too_many",
+        ]),
+    Strings(
+        SendFailure.self,
+        [
+            "unknown_address", "unencodable", "buffer_full", "unreachable", "too_long", "refused",
+            "other",
+        ]),
+    Strings(ChangeOutcome.self, ["done", "conflict", "full", "fenced", "busy", "unknown"]),
+    Strings(SystemState.self, ["starting", "running", "stopping"]),
+    Strings(
+        ChangeKind.self,
+        [
+            "ids", "disk", "machine", "move", "settings", "recovery", "volumes", "majority",
+            "halves", "damage", "drained", "renumbering",
+        ]),
+    Strings(
+        FaultKind.self,
+        [
+            "loss", "delay", "duplication", "reordering", "stale-reply", "cut", "one-way-cut",
+            "partition", "clog", "flapping", "slow-disk", "failing-disk", "drift", "pause", "crash",
+            "torn-step", "wipe", "forgotten-vote", "forged-refusal", "transfer", "cooldown",
+            "guard-crash", "guard-pause", "command-end", "signal", "move", "query", "stranger",
+            "adversary", "check", "priority", "reload", "hook", "drain", "stale-configuration",
+            "vouch", "full-disk", "timing-change",
+        ]),
+    Strings(Lesson.Topic.self, ["roles", "timers", "terms"]),
+    Strings(
+        Recording.Cause.Kind.self,
+        [
+            "datagram", "clock", "transfer", "proposal", "told", "beginning", "timeout", "started",
+            "killed", "lostPower", "paused", "resumed", "wiped", "diskFailed", "linkFault",
+            "partition", "linksCut", "linksMended", "forgedRefusal", "willSent", "write", "written",
+            "fenced", "applied", "command", "guardFault", "stopRequest", "move", "configuration",
+            "members", "healing", "trial",
+        ]),
+    Strings(
+        RunStatistics.Count.self,
+        [
+            "runs", "simulated milliseconds", "steps", "steps with several inputs",
+            "datagrams sent", "datagrams lost", "connections refused", "commands proposed",
+            "commands applied", "entries committed", "snapshots taken", "reads", "store operations",
+            "of unknown outcome", "changes fenced", "elections held", "elections won",
+            "elections lost or split", "terms", "leadership transfers begun", "commands started",
+            "orders of dead leaders", "commands ended by a check", "good verdicts",
+            "other verdicts", "losses survived after a good verdict",
+        ]),
+    Strings(
+        Trial.self,
+        [
+            "first-start", "kill", "silence", "restart", "restart-all", "transfer",
+            "transfer-after-death", "higher-term", "forged-refusals", "restart-beside-deaf",
+            "reload", "deaf-leader",
+        ]),
+    Strings(FileName.self, ["identity", "state", "log", "log.damaged", "log.replaced", "peers"]),
+    Strings(
+        StoreProblem.Kind.self,
+        [
+            "badRequest", "notFound", "methodNotAllowed", "forbidden", "conflict", "tooLarge",
+            "full", "fenced", "standby", "busy", "unknown",
+        ]),
+    Strings(
+        Finding.Code.self,
+        [
+            "twoHistories", "secondCluster", "twoLeaders", "termsExhausted", "nothingToJoin",
+            "disksMissing", "noEligiblePeer", "noMajority", "noLeader", "gateLost",
+            "leaderLacksCommand", "serviceFails", "leaderWarming", "serviceNotRunning",
+            "strayAddress", "stillStopping", "reverted", "badFile", "reloadRefused", "otherTiming",
+            "awaitsReload", "otherMembers", "unreachable", "otherAddress", "outdated", "logDamaged",
+            "diskReadOnly", "diskUnwritable", "diskHung", "diskFull", "filesRewritten",
+            "storeStalled", "storeFull", "narrowPath", "slowRoundTrip", "noLease", "commandMissing",
+            "addressesDiffer", "cleanupFailed", "noSuccessor", "standbysFail", "standbysWarming",
+            "replyShortened", "ungatedUnit", "stateMachineBlocked", "snapshotFails", "paused",
+            "stateMachineWarming", "gateOutdated", "gateExposesRoot", "tooFar", "pathCut",
+            "clusterExists", "memberHeard", "waitsToJoin", "membersChanging", "needsRestart",
+            "otherLayout", "noVote", "catchingUp", "networkUnfit", "checkFails", "cannotStart",
+            "failedBefore", "unchecked", "interrupted", "successorsDrained", "drained", "noSpare",
+            "storeFilling", "sharedHost", "notReady", "pathsUntried", "lastUpgrade",
+            "mixedBootstrap", "mixedStandbys", "mayEscape", "unsignedWithoutKeys", "evenNumber",
+            "singlePeer",
+        ]),
+    Strings(CommandReport.Standby.self, ["warming", "ready", "answered"]),
+    Strings(
+        CommandReport.State.self,
+        ["idle", "starting", "running", "stopping", "backing-off", "cannot-start", "failing-check"]),
+    Strings(DiskFault.self, ["readOnly", "unwritable", "rewritten", "damaged"]),
+    Strings(ServiceGap.Cause.self, ["failed", "lease", "stopped"]),
+    Strings(StateReport.Role.self, ["follower", "candidate", "leader"]),
+    Strings(StateReport.StateMachineFault.self, ["blocked", "warming", "snapshotFails"]),
+]
