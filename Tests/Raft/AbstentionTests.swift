@@ -29,7 +29,8 @@ struct AbstentionTests {
         }
         #expect(asked == [])
         let replies = peer.hear(.vote(9, for: 2), from: 2).messages(to: 2)
-        #expect(!replies.contains(.voted(true, 9)) && peer.disk.vote == nil)
+        #expect(!replies.contains(.voted(true, 9)))
+        #expect(peer.disk.vote == nil)
     }
 
     @Test(

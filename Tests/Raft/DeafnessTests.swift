@@ -104,7 +104,8 @@ struct DeafnessTests {
             _ = probes(&node, for: .milliseconds(370))
             node.step(sign)
             #expect(probes(&node, for: .milliseconds(200)).isEmpty, "\(sign)")
-            #expect(node.node.isLeader && succession(node) == nil, "\(sign)")
+            #expect(node.node.isLeader, "\(sign)")
+            #expect(succession(node) == nil, "\(sign)")
         }
     }
 
@@ -160,7 +161,8 @@ struct DeafnessTests {
         #expect(Duration.milliseconds(275) ... .milliseconds(378) ~= cluster.now - deaf)
         cluster.handle(.transferRequested(to: nil), at: old)
         let (leader, after) = try cluster.elect(otherThan: old)
-        #expect(leader != old && after < .milliseconds(5))
+        #expect(leader != old)
+        #expect(after < .milliseconds(5))
         #expect(cluster.elections == 2)
     }
 }

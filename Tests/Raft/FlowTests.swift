@@ -157,7 +157,8 @@ struct AcknowledgementTests {
         for index in [4, 3] as [UInt64] {
             let early = hear(
                 entries(index...index, after: .at(LogIndex(index - 1), term: 5)), &follower)
-            #expect(early.messages.isEmpty && early.saved == nil)
+            #expect(early.messages.isEmpty)
+            #expect(early.saved == nil)
         }
         let saved = hear(entries(2...2, after: .at(1, term: 5)), &follower).saved
         #expect(saved?.log?.entries.map(\.index) == [2, 3, 4])

@@ -67,7 +67,8 @@ struct IncarnationTests {
 
     @Test("two incarnations of a peer number their requests differently")
     func epochs() {
-        let (one, other) = (Scenario(seed: 1).node, Scenario(seed: 2).node)
+        let one = Scenario(seed: 1).node
+        let other = Scenario(seed: 2).node
         #expect(one.sequence(at: asked) != other.sequence(at: asked))
     }
 

@@ -16,7 +16,8 @@ struct JoiningTests {
     func foundsNothing(_ peers: [NodeID]) {
         var peer = joining(among: peers)
         for _ in 1...20 { peer.waitForDeadline() }
-        #expect(!peer.node.mayVote && peer.disk == .empty)
+        #expect(!peer.node.mayVote)
+        #expect(peer.disk == .empty)
     }
 
     @Test("it refuses the pre-vote of a founder")

@@ -10,9 +10,9 @@ extension Probe.Reply {
         var reply = Self(
             term: leads ?? 4, isLeader: leads != nil, isEmpty: isEmpty, lastLog: .at(index, term: 4)
         )
-        (reply.hasWholeLog, reply.ledTerm, reply.rememberedTerm) = (
-            isWhole, led, remembers ? 4 : nil
-        )
+        reply.hasWholeLog = isWhole
+        reply.ledTerm = led
+        reply.rememberedTerm = remembers ? 4 : nil
         return reply
     }
 }
@@ -36,7 +36,8 @@ struct LogRepairTests {
             var peer = Scenario(under: record, restoring: state)
             peer.reconfigure(.storage(.damaged))
             if let standing { peer.reconfigure(.met(2, disk: standing.disk)) }
-            var (node, repair) = (peer.node, LogRepair(at: peer.now))
+            var node = peer.node
+            var repair = LogRepair(at: peer.now)
             for question in repair.beginRound(of: node, at: peer.now) {
                 guard let reply = replies[question.to] else { continue }
                 let told = (question.to == 2 ? standing : nil) ?? record?.standing(of: question.to)
@@ -140,7 +141,8 @@ struct LogRepairTests {
 
     @Test("a peer of an earlier version counts only with the log of a leader that is recent enough")
     func earlierVersion() {
-        let (old, leader) = (Probe.Reply.upTo(9, isWhole: nil), Probe.Reply.upTo(9, leads: 4))
+        let old = Probe.Reply.upTo(9, isWhole: nil)
+        let leader = Probe.Reply.upTo(9, leads: 4)
         Damage().expect([1: whole, 2: old], waits: [2: .leaderless])
         Damage().expect([1: .upTo(9, leads: 3), 2: old], waits: [2: .leaderless])
         Damage().expect([1: leader, 2: .upTo(8, isWhole: nil)], waits: [2: .incomplete])

@@ -126,7 +126,8 @@ struct ProbeTests {
             let outcome = follower.receive(.probe(5, isLeaderLate: true), from: asker)
             #expect(outcome.messages(to: 1) == [.probe(5)])
             #expect(outcome.messages(to: asker) == [.told(5, isLeader: false)])
-            #expect(outcome.messages.count == 2 && outcome.observations.isEmpty)
+            #expect(outcome.messages.count == 2)
+            #expect(outcome.observations.isEmpty)
             for _ in 1...3 { #expect(follower.waitForDeadline().messages(to: 1) == [.probe(5)]) }
             let suspected = follower.waitForDeadline()
             #expect(suspected.observations == [.leaderSuspected(1, .silent)])

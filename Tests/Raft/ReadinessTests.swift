@@ -57,7 +57,8 @@ struct ReadinessTests {
 
     @Test("a cold peer takes its turn instead of answering a failing one")
     func coldGoesFirst() {
-        var (failing, cold) = (orphan(0, .cold), orphan(1, .cold))
+        var failing = orphan(0, .cold)
+        var cold = orphan(1, .cold)
         failing.fail(.init(.start))
         let request = failing.waitForDeadline().messages(to: 1)[0]
         #expect(cold.receive(request, from: 0).messages(to: 0) == [preVote(of: 1, isReady: false)])
@@ -133,7 +134,8 @@ struct ReadinessTests {
         request = RequestVote(term: 7, candidate: 0, lastLog: .zero, isPreVote: true)
         peer.receive(.requestVote(request), from: 0)
         peer.receive(.preVoted(true, 6), from: 0)
-        #expect(peer.node.state == .follower && peer.node.durable.term == 6)
+        #expect(peer.node.state == .follower)
+        #expect(peer.node.durable.term == 6)
     }
 
     @Test(

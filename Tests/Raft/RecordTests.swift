@@ -49,9 +49,11 @@ struct RecordTests {
         var peer = Scenario(under: first)
         peer.reconfigure(.storage(.unwritable))
         peer.reconfigure(.take(.of(term: 8)))
-        #expect(peer.disk.term == 5 && peer.node.abstention == .unwritableDisk)
+        #expect(peer.disk.term == 5)
+        #expect(peer.node.abstention == .unwritableDisk)
         peer.reconfigure(.storage(.writable))
-        #expect(peer.disk.term == 8 && peer.node.abstention == nil)
+        #expect(peer.disk.term == 8)
+        #expect(peer.node.abstention == nil)
     }
 
     @Test("rule 5: a vote is repeated under its record, but not under the next one")
@@ -73,10 +75,12 @@ struct RecordTests {
 
     @Test("rule 5: the vote of another disk under a member's id does not count")
     func voteOfTwin() {
-        var (peer, twin) = (candidate(), first.standing(of: 1))
+        var peer = candidate()
+        var twin = first.standing(of: 1)
         twin.disk = 999
         peer.hear(.voted(true, 6), from: 1, twin)
-        #expect(!peer.node.isLeader && peer.node.vacancies == [1])
+        #expect(!peer.node.isLeader)
+        #expect(peer.node.vacancies == [1])
     }
 
     @Test("rule 6: a peer grants no vote in the term of its record, even if it has cast none")
@@ -121,9 +125,11 @@ struct RecordTests {
     func newDisk() {
         var peer = Scenario(disk: 999, under: nil, restoring: .empty)
         peer.reconfigure(.take(first))
-        #expect(peer.node.abstention == .unsavedRecord && peer.hear(.probe(5), from: 1) == .nothing)
+        #expect(peer.node.abstention == .unsavedRecord)
+        #expect(peer.hear(.probe(5), from: 1) == .nothing)
         peer.reconfigure(.saved(first))
-        #expect(peer.node.abstention == .notMember && peer.disk.term == 4)
+        #expect(peer.node.abstention == .notMember)
+        #expect(peer.disk.term == 4)
         #expect(peer.hear(.vote(6, for: 1), from: 1).messages(to: 1) == [.voted(false, 6)])
     }
 
@@ -131,10 +137,12 @@ struct RecordTests {
     func stoppedNewcomer() {
         var peer = Scenario(disk: 999, under: first, restoring: .empty)
         for order in [Reconfiguration.bootstrap(false), .barred(true), .storage(.damaged)] {
-            #expect(peer.reconfigure(order) == .nothing && peer.node.awaitsRecordSave)
+            #expect(peer.reconfigure(order) == .nothing)
+            #expect(peer.node.awaitsRecordSave)
         }
         peer.reconfigure(.storage(.writable))
-        #expect(peer.disk == .remembering(4) && !peer.node.awaitsRecordSave)
+        #expect(peer.disk == .remembering(4))
+        #expect(!peer.node.awaitsRecordSave)
     }
 
     @Test("a peer that can no longer write stops asking for pre-votes")
@@ -164,7 +172,8 @@ struct RecordTests {
         }
         peer.hear(reply(), from: 1)
         peer.reconfigure(.write(own.changing(to: [0, 1])))
-        #expect(peer.node.record?.version == .init(6, 2) && peer.node.record?.nextIDs == [0, 1])
+        #expect(peer.node.record?.version == .init(6, 2))
+        #expect(peer.node.record?.nextIDs == [0, 1])
     }
 
     @Test("rule 2: a peer that has saved the record does not count if it is in a later term")
@@ -173,7 +182,8 @@ struct RecordTests {
         try write(first, by: &peer)
         peer.hear(reply(), from: 1, first.standing(of: 1))
         peer.hear(.vote(7, for: 1), from: 1)
-        #expect(peer.node.isLeader && !peer.node.mayReplaceRecord(at: peer.now))
+        #expect(peer.node.isLeader)
+        #expect(!peer.node.mayReplaceRecord(at: peer.now))
     }
 
     @Test("rule 5: a leader forgets what a disk has acknowledged when another one has its id")
@@ -212,7 +222,8 @@ struct RecordTests {
         let later = peer.now
         peer.now = victory
         peer.hear(reply(), from: 1)
-        #expect(!peer.node.mayReplaceRecord(at: victory) && peer.node.mayReplaceRecord(at: later))
+        #expect(!peer.node.mayReplaceRecord(at: victory))
+        #expect(peer.node.mayReplaceRecord(at: later))
     }
 
     @Test("rule 4: both halves must have answered a round that began after the joint record")
@@ -235,12 +246,14 @@ struct RecordTests {
         try write(first, by: &peer)
         peer.hear(reply(), from: 1)
         let own = try #require(peer.node.record)
-        var (fewer, otherDisk) = (own, own)
+        var fewer = own
+        var otherDisk = own
         fewer.members.removeLast()
         otherDisk.members[2].disk = 999
         for next in [fewer, otherDisk] {
             peer.reconfigure(.write(next))
-            #expect(peer.node.record == own && peer.node.mayReplaceRecord(at: peer.now))
+            #expect(peer.node.record == own)
+            #expect(peer.node.mayReplaceRecord(at: peer.now))
         }
     }
 
@@ -259,7 +272,8 @@ struct RecordTests {
         let wishes: [[NodeID]] = [[0], [2, 3], [0, 1, 2, 3, 4], [2, 3, 4]]
         for joint in wishes.map(first.changing) + [replacing] {
             for (old, new) in [(first, joint), (joint, joint.settled(keepingNew: true))] {
-                #expect(old.isNeighbour(of: new) && !quorums(of: new).isEmpty)
+                #expect(old.isNeighbour(of: new))
+                #expect(!quorums(of: new).isEmpty)
                 for one in quorums(of: old) {
                     #expect(quorums(of: new).allSatisfy { !$0.isDisjoint(with: one) })
                 }
@@ -282,7 +296,8 @@ struct RecordTests {
 
     @Test("a leader of another history is ignored")
     func otherHistory() {
-        var (peer, foreign) = (Scenario(under: first), first.standing(of: 1))
+        var peer = Scenario(under: first)
+        var foreign = first.standing(of: 1)
         foreign.history = 8
         #expect(peer.hear(.append(9, by: 1), from: 1, foreign) == .nothing)
     }
@@ -322,7 +337,8 @@ struct RecordTests {
     @Test("the first vote in a new history reports the longest lease")
     func leaseOfOldHistory() {
         var record = MembershipRecord(history: 8, version: .init(6, 2), members: first.members)
-        (record.ancestors, record.phase) = ([7], .recovering)
+        record.ancestors = [7]
+        record.phase = .recovering
         var voter = Scenario(under: first)
         voter.reconfigure(.take(record))
         voter.hear(.vote(7, for: 1), from: 1)

@@ -43,7 +43,8 @@ struct RollbackTests {
         var memory = started
         _ = memory.complete(.voted(false, 6), to: 1, at: peer.now)
         var reply = Probe.Reply(term: 6, isLeader: false, isEmpty: false, lastLog: .zero)
-        (reply.rememberedTerm, reply.rememberedSpan) = (6, .seconds(1))
+        reply.rememberedTerm = 6
+        reply.rememberedSpan = .seconds(1)
         let rollback = memory.note(
             .probeReply(reply), from: 1, disk: 101, 0, to: peer.node, at: peer.now)
         #expect(rollback == .own(5, 1, remembers: 6))

@@ -12,7 +12,8 @@ struct SetbackTests {
 
     init() throws {
         leader = try cluster.elect().leader
-        (slow, fast) = (cluster.others(than: leader)[0], cluster.others(than: leader)[1])
+        slow = cluster.others(than: leader)[0]
+        fast = cluster.others(than: leader)[1]
         propose(1)
         cluster.run(for: .milliseconds(10))
     }

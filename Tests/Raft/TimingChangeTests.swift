@@ -5,7 +5,8 @@ import Testing
 struct TimingChangeTests {
     @Test("a peer refuses votes and keeps the longer span on its disk until that has passed")
     func shorterTimeout() {
-        var (peer, saved) = (Scenario(), SavedPromise(.seconds(2)))
+        var peer = Scenario()
+        var saved = SavedPromise(.seconds(2))
         peer.keepEarlierPromises(of: .seconds(2))
         peer.wait(.milliseconds(1_999))
         let refusal = peer.receive(.vote(6, for: 1), from: 1).observations.last

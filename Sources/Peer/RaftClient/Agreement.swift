@@ -29,7 +29,8 @@ extension ClusterView {
     /// The leader that a majority of the members agree on, or why there is none.
     package var agreement: Agreement {
         let members = members
-        let (reports, quorum) = (reports.filter { members.contains($0.id) }, members.count / 2 + 1)
+        let reports = reports.filter { members.contains($0.id) }
+        let quorum = members.count / 2 + 1
         guard reports.count >= quorum else { return .tooFewAnswer(reports.count) }
         if let doubled { return doubled }
         let named = reports.compactMap(\.leadership)

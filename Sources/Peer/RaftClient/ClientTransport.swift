@@ -63,7 +63,8 @@ package struct ClientTransport: ~Copyable {
 
     /// Sends a request as soon as the address of its peer is known.
     package mutating func send(_ request: PeerQuery.Request) throws(SystemError) {
-        let (index, sequence) = (request.peerIndex, request.sequence)
+        let index = request.peerIndex
+        let sequence = request.sequence
         var bytes = encode(request.query, sequence, in: request.bytes)
         if request.query.changesReceiver {
             let receiver = orders[index]?.sequence == sequence ? orders[index]?.receiver : nil

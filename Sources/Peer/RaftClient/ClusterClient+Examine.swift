@@ -14,7 +14,8 @@ extension ClusterClient {
         isGood: (ClusterView) -> Bool
     ) throws(SystemError) -> (view: ClusterView, roundTrips: [Duration?]) {
         let policy = RetryPolicy(retries: RetryPolicy.once.retries, repetition: .milliseconds(25))
-        var (query, start) = (query(.paths, policy), Instant.now)
+        var query = query(.paths, policy)
+        var start = Instant.now
         var nextFollowing = start
         func view(of query: PeerQuery) -> ClusterView {
             query.view(of: configuration, at: .now, notOlderThan: .seconds(2))
@@ -31,7 +32,8 @@ extension ClusterClient {
             }
             nextFollowing = .now + .seconds(1)
             if followMembers(in: view(of: query), until: min(deadline, nextFollowing)) {
-                (query, start) = (self.query(.paths, policy), .now)
+                query = self.query(.paths, policy)
+                start = .now
             }
         }
         var last = view(of: query)

@@ -118,14 +118,17 @@ struct PeerAddresses {
     /// - Returns: How long an earlier request has been waiting for an answer.
     mutating func noteRequest(to index: Int, at now: Instant) -> Duration {
         let since = entries[index].awaitedSince ?? now
-        (entries[index].misses, entries[index].awaitedSince) = ([:], since)
+        entries[index].misses = [:]
+        entries[index].awaitedSince = since
         return now - since
     }
 
     /// Records that a peer has answered.
     mutating func noteContact(_ index: Int, from source: SocketAddress, at now: Instant) {
-        (entries[index].lastContact, entries[index].source) = (now, source)
-        (entries[index].misses, entries[index].awaitedSince) = ([:], nil)
+        entries[index].lastContact = now
+        entries[index].source = source
+        entries[index].misses = [:]
+        entries[index].awaitedSince = nil
         if entries[index].addresses.contains(source) { forgetElsewhere(index) }
     }
 
@@ -207,14 +210,16 @@ extension PeerAddresses {
     ///
     /// Its successor may already answer under the same id, while the service still runs here.
     mutating func pin(_ index: Int, to address: SocketAddress) {
-        (entries[index].elsewhere, entries[index].isPinned) = (address, true)
+        entries[index].elsewhere = address
+        entries[index].isPinned = true
     }
 
     /// Keeps what was known under an earlier file, because a new file moves no process.
     mutating func inherit(from earlier: PeerAddresses) {
         for (index, entry) in entries.enumerated() {
             guard let old = earlier.entries.first(where: { $0.id == entry.id }) else { continue }
-            (entries[index].elsewhere, entries[index].isPinned) = (old.elsewhere, old.isPinned)
+            entries[index].elsewhere = old.elsewhere
+            entries[index].isPinned = old.isPinned
             if old.address == entry.address {
                 entries[index].addresses = old.addresses
             } else if let source = old.source {
@@ -225,7 +230,8 @@ extension PeerAddresses {
     }
 
     private mutating func forgetElsewhere(_ index: Int) {
-        (entries[index].elsewhere, entries[index].isPinned) = (nil, false)
+        entries[index].elsewhere = nil
+        entries[index].isPinned = false
     }
 }
 

@@ -62,9 +62,10 @@ package struct PeerQuery: Sendable {
         package let bytes: Int
 
         package init(peerIndex: Int, query: Query, sequence: UInt64, bytes: Int) {
-            (self.peerIndex, self.query, self.sequence, self.bytes) = (
-                peerIndex, query, sequence, bytes
-            )
+            self.peerIndex = peerIndex
+            self.query = query
+            self.sequence = sequence
+            self.bytes = bytes
         }
     }
 
@@ -173,7 +174,8 @@ package struct PeerQuery: Sendable {
         guard target.replies.isEmpty, target.next != nil || target.unreachable != nil else {
             return
         }
-        (targets[index].unreachable, targets[index].next) = (nil, now)
+        targets[index].unreachable = nil
+        targets[index].next = now
     }
 
     /// Limits the query to the peers with these indices.

@@ -58,7 +58,8 @@ private struct PeerPlace {
 extension [PeerPlace] {
     /// The problem if some peers have loopback addresses, and others do not.
     fileprivate var loopbackProblem: String? {
-        let (inside, outside) = (filter(\.isLoopback), filter { !$0.isLoopback })
+        let inside = filter(\.isLoopback)
+        let outside = filter { !$0.isLoopback }
         guard !inside.isEmpty, !outside.isEmpty else { return nil }
         return "\(inside.names) \(inside.have("loopback address")), which \(outside.names) on "
             + (outside.count == 1 ? "another machine" : "other machines") + " cannot reach"
@@ -66,7 +67,8 @@ extension [PeerPlace] {
 
     /// The problem if some peers have only IPv4 addresses, and others only IPv6 addresses.
     fileprivate var familyProblem: String? {
-        let (old, new) = (filter { $0.speaksOnly(.ipv4) }, filter { $0.speaksOnly(.ipv6) })
+        let old = filter { $0.speaksOnly(.ipv4) }
+        let new = filter { $0.speaksOnly(.ipv6) }
         guard !old.isEmpty, !new.isEmpty else { return nil }
         return "\(new.names) \(new.have("IPv6 address")) and \(old.names) "
             + "\(old.have("IPv4 address")): they cannot talk to each other"

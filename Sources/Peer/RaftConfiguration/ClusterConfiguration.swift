@@ -71,7 +71,8 @@ package struct ClusterConfiguration: Hashable, Sendable {
     /// The configuration as the file has it.
     package var asListed: Self {
         var configuration = self
-        (configuration.peers, configuration.addedCount) = (Array(listed), 0)
+        configuration.peers = Array(listed)
+        configuration.addedCount = 0
         return configuration
     }
 

@@ -49,7 +49,8 @@ extension Item {
         guard case .number(let spelling) = value, let number = UInt64(spelling),
             range.contains(number)
         else {
-            let (lowest, highest) = (range.lowerBound, range.upperBound)
+            let lowest = range.lowerBound
+            let highest = range.upperBound
             throw refusalOfText(
                 expecting: expected ?? "a whole number from \(lowest) to \(highest)")
         }

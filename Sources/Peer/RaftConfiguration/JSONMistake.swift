@@ -122,7 +122,9 @@ extension UInt8 {
 extension ArraySlice<UInt8> {
     /// The index of the first bytes that are not UTF-8.
     fileprivate var firstInvalidUTF8: Int? {
-        var (parser, iterator, place) = (UTF8.ForwardParser(), makeIterator(), startIndex)
+        var parser = UTF8.ForwardParser()
+        var iterator = makeIterator()
+        var place = startIndex
         while true {
             switch parser.parseScalar(from: &iterator) {
             case .valid(let encoded): place += encoded.count

@@ -50,7 +50,8 @@ package struct PeerAddress: Sendable {
         let digits = text[text.index(after: colon)...]
         guard digits.utf8.allSatisfy(\.isDigit), let port = UInt16(digits), ports.contains(port)
         else {
-            let (first, last) = (ports.lowerBound, ports.upperBound)
+            let first = ports.lowerBound
+            let last = ports.upperBound
             throw Refusal(
                 expected: "\"host:port\" with a port from \(first) to \(last) after the last colon")
         }

@@ -60,7 +60,8 @@ struct AddressSearch {
     mutating func outcome(at now: Instant) throws(HostFailure) -> Outcome? {
         for (address, lookup) in lookups {
             guard let answer = lookup.answer() else { continue }
-            (answers[address], lookups[address]) = (answer, nil)
+            answers[address] = answer
+            lookups[address] = nil
         }
         guard let decisive = listening ?? configuration.peer(id)?.address,
             lookups[decisive] == nil, lookups.isEmpty || now >= limit

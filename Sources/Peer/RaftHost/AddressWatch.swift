@@ -49,16 +49,21 @@ package struct AddressWatch {
     mutating func follow(_ file: ClusterConfiguration) {
         guard file.cluster == configuration.cluster else { return }
         if file.peer(id)?.address == configuration.peer(id)?.address {
-            (configuration, listed) = (file, [])
+            configuration = file
+            listed = []
         } else {
             listed = file.addresses(besides: id)
         }
-        (search, havePeersChanged) = (nil, true)
+        search = nil
+        havePeersChanged = true
     }
 
     /// Takes the other members of a new record.
     mutating func follow(recorded members: [PeerAddress]) {
-        if !members.allSatisfy(others.contains) { (search, havePeersChanged) = (nil, true) }
+        if !members.allSatisfy(others.contains) {
+            search = nil
+            havePeersChanged = true
+        }
         recorded = members
     }
 
@@ -83,7 +88,9 @@ package struct AddressWatch {
     }
 
     private mutating func endSearch(at now: Instant) {
-        (search, havePeersChanged, lastLook) = (nil, false, now)
+        search = nil
+        havePeersChanged = false
+        lastLook = now
     }
 
     private mutating func newMistakes(among problems: [String]) -> [Finding] {

@@ -120,7 +120,8 @@ private final class StorageKeeper: @unchecked Sendable {
     func run(_ job: Disk.Job) -> Disk.Report {
         switch job {
         case .save(let change):
-            let (size, answer) = (storage.logCapacity, save(change))
+            let size = storage.logCapacity
+            let answer = save(change)
             // Only a log that grows, or another program, can make the room short.
             let news = takeNews(measuringRoom: room != nil || storage.logCapacity != size)
             return Disk.Report(answer: answer, news: news, isInspection: false)

@@ -55,7 +55,8 @@ package struct PeerFiles: ~Copyable {
             isPreempting: configuration.isPreempting,
             isDrained: storage.isDrained, keys: keys)
         if record != nil { settings.peers = configuration.listed.map(ClusterFile.Peer.init) }
-        (settings.disk, settings.record) = (storage.disk, record)
+        settings.disk = storage.disk
+        settings.record = record
         settings.mayBootstrap = configuration.mayBootstrap
         settings.memory = storage.memory
         settings.isPaused = storage.isPaused
@@ -132,7 +133,9 @@ package struct Binding: ~Copyable {
         _ files: borrowing PeerFiles, listening: PeerAddress? = nil,
         patience: Duration, unless isStopped: () -> Bool
     ) throws(HostFailure) -> Binding? {
-        let (id, configuration, recorded) = (files.id, files.configuration, files.recorded)
+        let id = files.id
+        let configuration = files.configuration
+        let recorded = files.recorded
         var search = try HostFailure.calling { () throws(SystemError) in
             try AddressSearch(id, of: configuration, and: recorded, listening: listening)
         }

@@ -31,7 +31,8 @@ extension MembersPolicy {
 
     /// Whether no change can be due; this is nearly always so, and must be quick to see.
     func isAsWished(_ node: RaftNode, _ file: ClusterFile, _ digest: ConfigurationDigest) -> Bool {
-        let (peers, members) = (file.peers, node.record?.members ?? [])
+        let peers = file.peers
+        let members = node.record?.members ?? []
         guard node.learners.isEmpty, node.membership.members.count == peers.count,
             node.membership.vacancies.isEmpty
         else { return false }
@@ -191,7 +192,8 @@ extension Outlook {
     /// The files vote: afterwards a majority has this file, so no later leader goes back by itself.
     private func obstacleToIDs(after record: MembershipRecord) -> String? {
         if let mistake = file.mistake(after: record) { return mistake }
-        let (wanted, old) = (file.ids, record.ids)
+        let wanted = file.ids
+        let old = record.ids
         let new = wanted.filter { !old.contains($0) }
         if let lack = new.lazy.compactMap(lack).first { return lack }
         let staying = wanted.count { agrees($0) && !node.membership.vacancies.contains($0) }

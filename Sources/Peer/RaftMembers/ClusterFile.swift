@@ -31,7 +31,9 @@ package struct ClusterFile: Hashable, Sendable {
     package var mayBootstrap: Bool
 
     package init(peers: [Peer], isProbing: Bool, isPreempting: Bool, mayBootstrap: Bool = true) {
-        (self.peers, self.isProbing, self.isPreempting) = (peers, isProbing, isPreempting)
+        self.peers = peers
+        self.isProbing = isProbing
+        self.isPreempting = isPreempting
         self.mayBootstrap = mayBootstrap
     }
 

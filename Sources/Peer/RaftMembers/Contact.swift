@@ -30,7 +30,8 @@ package struct Contact: Hashable, Sendable {
         _ told: ConfigurationDigest?, at source: SocketAddress, _ now: Instant, _ gap: Duration
     ) {
         if now >= heard + gap { since = now }
-        (self.source, heard) = (source, now)
+        self.source = source
+        heard = now
         var told = told
         if told?.standing?.version == nil, told?.standing?.history == standing?.history,
             standing != nil

@@ -123,7 +123,8 @@ package struct MembersPolicy: Hashable, Sendable {
         // A successor that the change has just admitted has not said yet whether it would lead.
         keepsLeading = node.hasOwnRecord ? node.record?.version.number != old?.version.number : nil
         guard node.record?.history != old?.history else { return }
-        (sightings, foreigners) = (Sightings(), [:])
+        sightings = Sightings()
+        foreigners = [:]
         if old == nil { search = nil }
     }
 

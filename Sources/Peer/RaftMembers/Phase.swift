@@ -53,7 +53,9 @@ package struct Circumstances: Hashable, Sendable {
     package var secondsSince2026: UInt64 = 0
 
     package init(_ file: ClusterFile, _ digest: ConfigurationDigest, at now: Instant) {
-        (self.file, self.digest, self.now) = (file, digest, now)
+        self.file = file
+        self.digest = digest
+        self.now = now
     }
 }
 
@@ -86,7 +88,9 @@ struct Outlook {
     let circumstances: Circumstances
 
     init(_ policy: MembersPolicy, _ node: RaftNode, _ circumstances: Circumstances) {
-        (self.policy, self.node, self.circumstances) = (policy, node, circumstances)
+        self.policy = policy
+        self.node = node
+        self.circumstances = circumstances
     }
 
     var now: Instant { circumstances.now }

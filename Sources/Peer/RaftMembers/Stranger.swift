@@ -34,6 +34,8 @@ package struct Stranger: Hashable, Sendable {
     package let address: String
 
     package init(_ kind: Kind, id: NodeID, at address: String) {
-        (self.kind, self.id, self.address) = (kind, id, address)
+        self.kind = kind
+        self.id = id
+        self.address = address
     }
 }

@@ -158,11 +158,15 @@ final class Mailbox: Sendable {
     func close() {
         _ = takeFiles()
         var last = status
-        (last.leader, last.isLeader) = (nil, false)
+        last.leader = nil
+        last.isLeader = false
         publish(last)
         let (left, observers) = state.withLock { state in
             state.phase = .stopped
-            defer { (state.requests, state.observers) = ([], [:]) }
+            defer {
+                state.requests = []
+                state.observers = [:]
+            }
             return (state.requests, state.observers.values)
         }
         for request in left { request.refuse() }

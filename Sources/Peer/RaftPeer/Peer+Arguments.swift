@@ -63,7 +63,8 @@ extension Peer {
             }
 
             """
-        let (path, keyLines) = ("\(dataDirectory)/cluster.json", keys.flatMap { "\($0)\n".utf8 })
+        let path = "\(dataDirectory)/cluster.json"
+        let keyLines = keys.flatMap { "\($0)\n".utf8 }
         var (file, ring): (ClusterConfiguration, KeyRing?)
         do {
             file = try ClusterConfiguration(json: Array(json.utf8), fileName: path)

@@ -129,7 +129,8 @@ public final class Peer<Machine: StateMachine>: Sendable {
     }
 
     private func runThread() async throws {
-        let (end, mailbox) = (Promise<Void>(), mailbox)
+        let end = Promise<Void>()
+        let mailbox = mailbox
         do {
             try SystemThread.startWithoutSignals { [machine, listening, log] in
                 let result = Result {

@@ -47,7 +47,8 @@ struct PeerThread: Host, ~Copyable {
             let binding = try Binding.bind(
                 files, listening: listening, patience: .zero, unless: { mailbox.isAskedToStop })
         else { return }
-        var (settings, generator) = (files.settings, SystemGenerator())
+        var settings = files.settings
+        var generator = SystemGenerator()
         settings.timing.leaseNotice = Timing.stopTime(
             at: settings.timing.electionTimeout.lowerBound)
         settings.givesTokens = true
@@ -58,7 +59,8 @@ struct PeerThread: Host, ~Copyable {
                     snapshot: files.storage.snapshot, machine: DetachedMachine(),
                     reaching: binding.place.family, at: .now, using: &generator)))
         loop.add(.started(files.startup(at: binding)))
-        let (id, level) = (files.id, files.configuration.logLevel ?? .info)
+        let id = files.id
+        let level = files.configuration.logLevel ?? .info
         var thread = PeerThread(
             doors: try files.open(with: binding), mailbox: mailbox, machine: machine, id: id,
             log: log, logLevel: level, wantedLogLevel: level)
@@ -115,7 +117,8 @@ struct PeerThread: Host, ~Copyable {
         doors.follow(files.configuration)
         let level = files.configuration.logLevel ?? .info
         files.change.logLevel = level == wantedLogLevel ? nil : level
-        (wantedLogLevel, logLevel) = (level, max(logLevel, level))
+        wantedLogLevel = level
+        logLevel = max(logLevel, level)
         return files
     }
 

@@ -125,7 +125,8 @@ extension DataDirectory {
             _ = try replace(.identity, by: IdentityImage(owner: place.owner).encoded(with: record))
         }
         if stale.contains(.state) {
-            let (image, newest) = (stateFile.image, stateFile.newest)
+            let image = stateFile.image
+            let newest = stateFile.newest
             let handle = try replace(.state, by: image.file(with: newest))
             stateFile = StateFile(handle: handle, image: image, newest: newest)
         }

@@ -21,7 +21,8 @@ extension DataDirectory {
 
     /// Returns the first name that has these bytes, or that was free and has them now.
     private func keep(_ bytes: [UInt8]) throws(SystemError) -> String {
-        var (name, number) = (FileName.replacedLog.rawValue, 1)
+        var name = FileName.replacedLog.rawValue
+        var number = 1
         while let earlier = try place.directory.open(name) {
             if try earlier.read(atMost: bytes.count + 1) == bytes { return name }
             number += 1

@@ -166,10 +166,10 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     private mutating func write(
         _ durableChange: DurableChange
     ) throws(SystemError) -> SystemError? {
-        let (state, isDrained) = (
-            durableChange.state ?? state, durableChange.isDrained ?? isDrained
-        )
-        let (span, isPaused) = (durableChange.promiseSpan, durableChange.isPaused)
+        let state = durableChange.state ?? state
+        let isDrained = durableChange.isDrained ?? isDrained
+        let span = durableChange.promiseSpan
+        let isPaused = durableChange.isPaused
         let isRepair = damage != nil && durableChange.log != nil
         if state != self.state || isDrained != self.isDrained || span != nil || isRepair
             || isPaused != nil

@@ -57,7 +57,8 @@ struct LogFile<Handle: File> {
         if let data = snapshot?.data, layout.start > bytes.count {
             try handle.write(bytes, at: 0)
             try handle.write(data, at: bytes.count)
-            (bytes, written) = ([], layout.start)
+            bytes = []
+            written = layout.start
         }
         LogBatch.append(log.entries, to: &bytes, after: written, layout)
         size = written + bytes.count

@@ -22,7 +22,8 @@ struct StateFile<Handle: File> {
             sequence: newest.sequence + 1, state: state, isDrained: isDrained,
             isPaused: isPaused ?? newest.isPaused, promiseSpan: promiseSpan ?? newest.promiseSpan,
             logEnd: log.end, logSize: log.size, disk: newest.disk ?? newDisk)
-        let (slot, offset) = (image.slot(with: next), StateImage.offset(of: next))
+        let slot = image.slot(with: next)
+        let offset = StateImage.offset(of: next)
         if offset + slot.count < StateImage.size {
             try handle.write(slot, at: offset)
         } else {
@@ -172,7 +173,8 @@ struct StateImage {
         guard bytes.count == Self.size else {
             throw .damaged(file: file, offset: 0, .size(bytes.count))
         }
-        var (slots, unreadable) = ([StateRevision](), [Int]())
+        var slots: [StateRevision] = []
+        var unreadable: [Int] = []
         for start in [0, Self.slotSize] {
             var copies: [StateRevision] = []
             for offset in [start, start + Self.copySpacing] {

@@ -23,8 +23,10 @@ package struct BurstFrame {
             let tail = text.indices.last(where: { text.has(Word.commit, at: $0) }), head < tail,
             tail < text.count - signatureBytes
         else { return nil }
-        (first, headCount) = (datagram, head + Word.previousTerm.utf8CodeUnitCount)
-        (self.tail, self.signatureBytes) = (tail..<text.count - signatureBytes, signatureBytes)
+        first = datagram
+        headCount = head + Word.previousTerm.utf8CodeUnitCount
+        self.tail = tail..<text.count - signatureBytes
+        self.signatureBytes = signatureBytes
     }
 
     /// Encodes the request of this burst with these entries; `nil` if it is too long.
@@ -59,7 +61,8 @@ package struct BurstFrame {
     /// Otherwise it changes nothing, and the codec has to judge the datagram. Never traps, whatever
     /// the input.
     package func read(_ datagram: [UInt8], into entries: inout [LogEntry], in term: Term) -> Bool {
-        let (text, frame) = (datagram.span, first.span)
+        let text = datagram.span
+        let frame = first.span
         let end = text.count - signatureBytes - tail.count
         guard end > headCount, var last = entries.last?.position,
             text.has(frame.extracting(first: headCount), at: 0),
@@ -110,7 +113,8 @@ extension Span<UInt8> {
         var number: UInt64 = 0
         while place < count, number <= Limits.number, case let digit = self[place] &- 48, digit < 10
         {
-            (number, place) = (number * 10 + UInt64(digit), place + 1)
+            number = number * 10 + UInt64(digit)
+            place = place + 1
         }
         let isPlain = place == start + 1 || place > start && self[start] != UInt8(ascii: "0")
         return isPlain && number <= Limits.number ? number : nil

@@ -67,7 +67,8 @@ extension DatagramCodec {
     private func fitting<Element, Failure: Error>(
         _ elements: ArraySlice<Element>, in room: Int, bytes: (Element) throws(Failure) -> Int
     ) throws(Failure) -> Int {
-        var (count, room) = (0, room)
+        var count = 0
+        var room = room
         for element in elements {
             room -= try bytes(element)
             guard room >= 0 || count == 0 else { break }

@@ -33,7 +33,8 @@ struct LocalPeer {
     fileprivate init?(_ peer: ClusterConfiguration.Peer, on machine: [SocketAddress]) {
         let addresses = (try? resolve(host: peer.address.host, port: peer.address.port)) ?? []
         guard let here = addresses.first(where: { $0.isLocal(among: machine) }) else { return nil }
-        (id, host) = (peer.id, peer.address.host)
+        id = peer.id
+        host = peer.address.host
         mayBeOutdated = peer.address.isName && !here.isLoopback
     }
 }
@@ -71,7 +72,8 @@ struct UnclearPeer: Error, CustomStringConvertible {
     }
 
     private var finding: String {
-        let (file, ids) = (path.printable, local.map(\.id))
+        let file = path.printable
+        let ids = local.map(\.id)
         if let owner {
             return
                 "the data directory belongs to peer \(owner.id) at \(owner.address), but \(file) "

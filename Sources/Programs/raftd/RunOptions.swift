@@ -94,7 +94,8 @@ struct RunOptions {
     /// A check that is typed in a shell is about that peer, whose address is not free while it runs.
     private static func unitDirectory(_ path: String) -> String? {
         guard Environment.inherited["STATE_DIRECTORY"] == nil else { return nil }
-        let (directory, file) = (ClusterConfiguration.systemDirectory, WholeFile.resolved(path))
+        let directory = ClusterConfiguration.systemDirectory
+        let file = WholeFile.resolved(path)
         return ((try? WholeFile.names(in: directory)) ?? []).sorted()
             .filter { $0.hasSuffix(".json") && WholeFile.resolved("\(directory)/\($0)") == file }
             .map { "/var/lib/raft/\($0.dropLast(".json".count))" }.first { WholeFile.exists($0) }

@@ -47,11 +47,15 @@ enum Explore {
     static func run(_ arguments: ParsedArguments) throws(UsageError) -> CInt {
         let timeLimit = try arguments.seconds(seconds) ?? 600
         let memoryLimit = try arguments.decimal(memory, upTo: 1_000_000) ?? 8
-        let (bounds, line) = (try bounds(arguments), ProgressLine())
-        var (lastLook, peak, stop) = (-Double.infinity, 0.0, String?.none)
+        let bounds = try bounds(arguments)
+        let line = ProgressLine()
+        var lastLook = -Double.infinity
+        var peak = 0.0
+        var stop = String?.none
         let report = Explorer.explore(bounds) { progress in
             guard line.seconds - lastLook > 0.2 else { return true }
-            (lastLook, peak) = (line.seconds, max(peak, residentGibibytes))
+            lastLook = line.seconds
+            peak = max(peak, residentGibibytes)
             line.show(
                 "\(progress.states) states, \(progress.waiting) still to explore, "
                     + "depth \(progress.depth) ")

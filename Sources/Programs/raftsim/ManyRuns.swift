@@ -70,7 +70,8 @@ struct ManyRuns {
             options.report(on: simulation.run(), of: simulation)
         }
         if total[.runs] > 0 { StandardStream.output.write(total.summary) }
-        let (fewest, most) = (options.sizes.lowerBound, options.sizes.upperBound)
+        let fewest = options.sizes.lowerBound
+        let most = options.sizes.upperBound
         let list = failed.sorted().prefix(20).map { "\($0)" }.joined(separator: ", ")
         say(
             """

@@ -58,7 +58,8 @@ extension Options {
     ///
     /// Takes the best of three, because other users of the core and its caches only slow it down.
     func measureSpeed() throws {
-        let (peers, span) = (sizes.lowerBound, seconds * 25)
+        let peers = sizes.lowerBound
+        let span = seconds * 25
         let speeds = try (0..<3).map { _ in
             var cluster = SimulatedCluster(Settings(peers: peers, seed: 1))
             let start = try ProcessStatistics(of: .current).processorMicroseconds

@@ -47,7 +47,8 @@ struct Automaton {
     private func steps(of state: Int) -> [Move] {
         let stateIndex = minimization.stateIndex
         let id = stateIndex.states[state].node.id
-        let (actions, inbox) = (stateIndex.generator.actions(of: id), stateIndex.inboxes[id.index])
+        let actions = stateIndex.generator.actions(of: id)
+        let inbox = stateIndex.inboxes[id.index]
         var triggers: Set<Int> = []
         return stateIndex.rows[state].indices.flatMap { column -> [Move] in
             let index = column - actions.count

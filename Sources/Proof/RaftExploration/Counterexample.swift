@@ -33,7 +33,8 @@ private struct Replay {
 
     /// Takes a step, and describes it in one line: the event, and the peer's reaction.
     mutating func perform(_ step: CounterexamplePath.Step) -> String {
-        let (state, generator) = (peers[step.peer], minimization.stateIndex.generator)
+        let state = peers[step.peer]
+        let generator = minimization.stateIndex.generator
         let datings = generator.timeAbstraction.datings(of: state.node)
         for action in actions(for: step.move, in: state) {
             for outcome in generator.outcomes(of: action, to: state, datedAs: datings)

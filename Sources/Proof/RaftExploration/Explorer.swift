@@ -93,7 +93,8 @@ package enum Explorer {
         precondition(0...15 ~= bounds.crashes && 0...1 ~= bounds.wipes, "15 crashes, one lost disk")
         precondition(0...Cluster.mostEntries ~= bounds.entries, "0 to 4 entries")
         let stateIndex = StateIndex(SuccessorGenerator(bounds, transition)) { mayGoOn(Progress()) }
-        let (states, messages) = (stateIndex.states.count, stateIndex.messages.count)
+        let states = stateIndex.states.count
+        let messages = stateIndex.messages.count
         var report = Report(
             peerStates: states, stateClasses: states, messages: messages, messageClasses: messages)
         guard stateIndex.isComplete else { return report }

@@ -232,7 +232,8 @@ struct SuccessorGenerator {
 
     /// Remembers a vote for as long as its term lasts, whatever the node and its disk do with it.
     private func keepVote(of old: PeerState, _ outcome: inout Outcome) {
-        let (before, after) = (old.node.durable, outcome.state.node.durable)
+        let before = old.node.durable
+        let after = outcome.state.node.durable
         if after.term < before.term {
             outcome.violations.append("the term decreases from \(before.term) to \(after.term)")
         }
@@ -251,7 +252,8 @@ extension InFlightMessage {
     /// An AppendEntries loses its cause and its round trip, which the receiver's state leaves out
     /// too, and the version of the record, as on the wire.
     fileprivate init(_ message: Message, from node: RaftNode, to peer: NodeID, incarnation: Int) {
-        var (message, standing) = (message, node.standing)
+        var message = message
+        var standing = node.standing
         if case .appendEntries(let request) = message {
             standing?.version = nil
             message = .appendEntries(

@@ -21,7 +21,8 @@ package enum Linearizability {
     /// The operations up to the first impossible response.
     private static func shortestBeginning(of operations: [KeyOperation]) -> [KeyOperation] {
         let answers = operations.compactMap(\.end).sorted()
-        var (first, last) = (0, answers.count - 1)
+        var first = 0
+        var last = answers.count - 1
         while first < last {
             let middle = (first + last) / 2
             let isExplained = isExplained(operations.beginning(until: answers[middle]))

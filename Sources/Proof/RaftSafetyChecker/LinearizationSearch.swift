@@ -98,7 +98,8 @@ struct LinearizationSearch {
 
     /// All states in which this operation has taken effect.
     private func states(afterAnswerTo index: Int, _ now: Int) -> Set<State> {
-        var (found, seen) = (Set<State>(), Set<State>())
+        var found = Set<State>()
+        var seen = Set<State>()
         var open = Array(states)
         while var state = open.popLast() {
             applyReads(to: &state)
@@ -179,7 +180,8 @@ struct LinearizationSearch {
         }
         guard !certain.isEmpty else { return }
         for index in certain {
-            let (needed, written) = (operations[index].needed, operations[index].written ?? 0)
+            let needed = operations[index].needed
+            let written = operations[index].written ?? 0
             unanswered[needed]?[written]?.removeAll { $0 == index }
             if unanswered[needed]?[written]?.isEmpty == true { unanswered[needed]?[written] = nil }
             if unanswered[needed]?.isEmpty == true { unanswered[needed] = nil }

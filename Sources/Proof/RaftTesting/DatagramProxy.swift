@@ -122,7 +122,8 @@ extension DatagramProxy {
     }
 
     private func take(_ datagram: RaftPOSIX.Datagram, at standIn: StandIn) {
-        let (route, quality) = (standIn.route, standIn.quality)
+        let route = standIn.route
+        let quality = standIn.quality
         guard datagram.source == address(of: route.from) else { return }
         let isForwarded = Double.random(in: 0..<1) >= quality.loss
         record(datagram.bytes, on: route, isForwarded)

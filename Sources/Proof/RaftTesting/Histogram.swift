@@ -18,7 +18,8 @@ package struct Histogram: Hashable, Sendable {
     ///   border of two rows.
     package init(_ sample: Sample, rows limit: Int = 16) {
         precondition(limit >= 2, "\(limit) rows")
-        let (least, greatest) = (sample.least.microseconds, sample.greatest.microseconds)
+        let least = sample.least.microseconds
+        let greatest = sample.greatest.microseconds
         let width = Self.widths.first { greatest / $0 - least / $0 < limit } ?? .max
         let first = least / width
         var counts = [Int](repeating: 0, count: Int(greatest / width - first) + 1)

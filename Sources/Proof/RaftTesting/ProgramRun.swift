@@ -15,7 +15,8 @@ package struct ProgramRun: Hashable, Sendable {
         _ program: String, _ arguments: [String], upTo limit: Duration = .seconds(10)
     ) throws {
         let end = Instant.now + limit
-        let (output, error) = (try Capture(), try Capture())
+        let output = try Capture()
+        let error = try Capture()
         var process = try ChildProcess(
             Launch(
                 program, arguments, standardOutput: output.writer?.rawValue,
@@ -33,7 +34,8 @@ package struct ProgramRun: Hashable, Sendable {
             _ = try Poll.wait(for: open.map { $0.reader.rawValue }, until: end)
             for capture in open { try capture.read() }
         }
-        (self.output, self.error) = (output.text, error.text)
+        self.output = output.text
+        self.error = error.text
         exit = try process.wait()
     }
 }

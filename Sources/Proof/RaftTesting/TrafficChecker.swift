@@ -47,7 +47,8 @@ package struct TrafficChecker: Sendable {
 
     /// Records a datagram.
     package mutating func note(_ datagram: CapturedDatagram) {
-        let (from, to) = (datagram.route.from, datagram.route.to)
+        let from = datagram.route.from
+        let to = datagram.route.to
         // A request may be sent before its term and vote are saved; if the process then dies, it
         // forgets them.
         guard let message = datagram.message, message.kind != .request else { return }

@@ -116,7 +116,8 @@ struct Calm {
     }
 
     private func report(of variant: Variant) -> Report {
-        let (span, terms) = (Instant.now - start, highestTerm.number - first.term.number)
+        let span = Instant.now - start
+        let terms = highestTerm.number - first.term.number
         var conditions = ["\(options.peers) peers", "\(span.components.seconds) s"]
         if options.loss > 0 { conditions.append("\(options.loss) % loss") }
         if options.delay > 0 { conditions.append("0 to \(options.delay) ms delay") }

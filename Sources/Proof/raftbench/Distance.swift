@@ -40,7 +40,8 @@ private func measureDistance(
     for number in 0..<62 { _ = try put(number) }
     let delay = Duration.milliseconds(25) ... .milliseconds(25 + options.delay)
     cluster.proxy?.setAll(LinkQuality(loss: Double(options.loss) / 100, delay: delay))
-    var (changes, catchUps) = ([Duration](), [Duration]())
+    var changes: [Duration] = []
+    var catchUps: [Duration] = []
     try progress.rounds(options.rounds) {
         changes += try (0..<5).map(put)
         try cluster[follower].kill()
@@ -54,7 +55,8 @@ private func measureDistance(
                 }
             })
     }
-    let (change, catchUp) = (Sample(changes), Sample(catchUps))
+    let change = Sample(changes)
+    let catchUp = Sample(catchUps)
     return Report(lines: [
         "a round trip of 50 ms, \(options.loss) % loss, \(options.delay) ms jitter\(variant.title)",
         "  a value of 64 KiB: \(change.summary)",

@@ -53,7 +53,8 @@ final class HTTPClient {
     ) throws -> [Duration] {
         let end = Instant.now + span
         let descriptors = clients.map { $0.connection.rawValue }
-        var (spans, waiting) = ([Duration](), clients.count)
+        var spans: [Duration] = []
+        var waiting = clients.count
         for (client, request) in zip(clients, requests) { try client.send(request) }
         while waiting > 0, !isLeft || Instant.now < end {
             let states = try Poll.wait(for: descriptors, until: end + patience)

@@ -27,7 +27,8 @@ private func measureLibrary(_ variant: Variant, _ options: Options, _ progress: 
 {
     let library = try LibraryCluster(options.plan(variant))
     defer { library.stop() }
-    var (spans, rates) = ([Duration](), [Int]())
+    var spans: [Duration] = []
+    var rates: [Int] = []
     try progress.rounds(options.rounds) {
         spans += try library.propose(options.bytes, for: .milliseconds(100))
         rates.append(
@@ -76,7 +77,8 @@ final class LibraryCluster {
         let peer = peers[cluster.ids.firstIndex(of: leader) ?? 0]
         return try waiting {
             try await peer.read { _ in }
-            let (end, command) = (Instant.now + span, [UInt8](repeating: 1, count: bytes))
+            let end = Instant.now + span
+            let command = [UInt8](repeating: 1, count: bytes)
             return try await withThrowingTaskGroup(of: [Duration].self) { group in
                 for _ in 0..<tasks {
                     group.addTask {

@@ -107,7 +107,9 @@ struct Log {
         defer { library.stop() }
         var proposals: [Duration] = []
         let clients = try connect(Self.writers)
-        var (single, rates, costs) = ([Duration](), [Int](), [Duration]())
+        var single: [Duration] = []
+        var rates: [Int] = []
+        var costs: [Duration] = []
         try progress.rounds(rounds, "commands, round") {
             single += try HTTPClient.ask([clients[0]], for: .milliseconds(100), changes)
             proposals += try library.propose(bytes, for: .milliseconds(100))

@@ -112,7 +112,8 @@ private struct Contender {
     }
 
     var report: Report {
-        let (change, read) = (Sample(changeSpans), Sample(readSpans))
+        let change = Sample(changeSpans)
+        let read = Sample(readSpans)
         var lines = [
             "\(name), three peers, \(changeRates.count) rounds",
             "  a change, one client: " + change.fineSummary,

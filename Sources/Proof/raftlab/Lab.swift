@@ -31,7 +31,8 @@ struct Lab: ~Copyable {
             })
         settings.datagramBytes = options.datagramBytes
         // The program outside decides when a snapshot is taken, and how much it proposes.
-        (settings.leastLogBytes, settings.waitingBytes) = (.max, .max)
+        settings.leastLogBytes = .max
+        settings.waitingBytes = .max
         let peer = RaftServer(
             settings, restoring: storage.state, log: storage.log, snapshot: storage.snapshot,
             machine: Service(), at: .now, using: &generator)
@@ -97,7 +98,8 @@ struct Lab: ~Copyable {
         loop.add([.command(command, ticket: 0)])
         // The answer comes before anything else that follows from the command.
         let step = loop.next(at: .now, using: &generator)
-        let (node, index) = (server.node, commandsInLog)
+        let node = server.node
+        let index = commandsInLog
         write("proposed") {
             if node.log.last != last {
                 $0.write(index, "index")
@@ -126,7 +128,8 @@ struct Lab: ~Copyable {
             let count = Int(index - snapshotCount)
             let snapshot = Snapshot(
                 last: positions[count - 1], data: Service(count: index, data: data).snapshot())
-            (snapshotCount, positions) = (index, Array(positions.dropFirst(count)))
+            snapshotCount = index
+            positions = Array(positions.dropFirst(count))
             try take(.event(.snapshotTaken(snapshot)))
         }
         write("snapshot") { $0.write(UInt64(storage.logBytes), "logBytes") }
@@ -186,7 +189,8 @@ struct Lab: ~Copyable {
 
     private mutating func tell(installed snapshot: Snapshot) {
         guard let service = Service(snapshot: snapshot.data) else { return }
-        (snapshotCount, positions) = (service.count, [])
+        snapshotCount = service.count
+        positions = []
         write("installed") {
             $0.write(service.count, "index")
             $0.write(snapshot.last.term.number, "term")

@@ -80,7 +80,8 @@ extension RaftNode {
             request.lastLog == log.last
             && membership.rank(of: id, after: lost)
                 < membership.rank(of: request.candidate, after: lost)
-        let (own, other) = (claim.rank, request.fitness.rank)
+        let own = claim.rank
+        let other = request.fitness.rank
         let staysFirst = own == other ? isFirst : own < other && request.lastLog == log.last
         guard follower.preVote == nil || !staysFirst else { return }
         role.follower?.timer.yieldedUntil = until

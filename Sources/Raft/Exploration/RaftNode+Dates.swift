@@ -30,7 +30,8 @@ extension RaftNode {
     /// decision depends on them.
     package func dated(_ dating: Dating) -> RaftNode {
         var node = self
-        (node.failedElections, node.lastAcknowledged) = (0, nil)
+        node.failedElections = 0
+        node.lastAcknowledged = nil
         if unsaved.isEmpty { node.changeCount = 0 }
         node.incarnation = Incarnation(epoch: 0)
         for round in heartbeats.rounds { node.heartbeats.next[round].date(.repetition, dating) }
@@ -62,7 +63,8 @@ extension Instant {
 
 extension Follower {
     fileprivate mutating func date(_ dating: Dating) {
-        (roundTrip, jitter) = (nil, .zero)
+        roundTrip = nil
+        jitter = .zero
         following?.cause = nil
         following?.commit = .zero
         following?.arrears = nil
@@ -79,7 +81,8 @@ extension Follower {
 
 extension Candidate {
     fileprivate mutating func date(_ dating: Dating) {
-        (leaseFreeFrom, roundTrip) = (.zero, .zero)
+        leaseFreeFrom = .zero
+        roundTrip = .zero
         campaign.date(dating)
         electionDeadline.date(.deadline, dating)
     }
@@ -87,7 +90,8 @@ extension Candidate {
 
 extension Leader {
     fileprivate mutating func date(_ dating: Dating) {
-        (cause, lateRounds) = (.timeout, 0)
+        cause = .timeout
+        lateRounds = 0
         since.date(.contact, dating)
         leaseFreeFrom.date(.deadline, dating)
         for follower in followers.map(\.peer) { self[follower]?.date(dating) }
@@ -106,7 +110,8 @@ extension LeadershipTransfer {
 
 extension Campaign {
     fileprivate mutating func date(_ dating: Dating) {
-        (slowestReply, unanswered) = (.zero, 0)
+        slowestReply = .zero
+        unanswered = 0
         requests.date(dating)
     }
 }

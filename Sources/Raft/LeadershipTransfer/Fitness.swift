@@ -37,7 +37,8 @@ package struct Fitness: Hashable, Sendable {
         package let term: Term
 
         package init(_ reason: Reason, in term: Term = .zero) {
-            (self.reason, self.term) = (reason, term)
+            self.reason = reason
+            self.term = term
         }
     }
 
@@ -58,7 +59,8 @@ package struct Fitness: Hashable, Sendable {
     package var hasFailedLately = false
 
     package init(_ readiness: Readiness = .cold, failure: Failure? = nil) {
-        (self.readiness, self.failure) = (readiness, failure)
+        self.readiness = readiness
+        self.failure = failure
     }
 
     /// A peer that cannot serve at present; an earlier version reads only that it is warming.

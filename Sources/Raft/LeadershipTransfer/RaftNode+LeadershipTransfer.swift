@@ -238,6 +238,7 @@ extension LeadershipTransfer {
     /// Sends further orders to `next`, because the current target did not take over.
     mutating func turn(to next: NodeID, at now: Instant) {
         if !passedOver.contains(target) { passedOver.append(target) }
-        (target, since) = (next, now)
+        target = next
+        since = now
     }
 }

@@ -9,7 +9,9 @@ extension MembershipRecord {
     /// Begins to give a member's vote to a new disk; among the old members, its place is silent.
     package mutating func replaceDisk(of id: NodeID, by disk: UInt64) {
         guard let index = members.firstIndex(where: { $0.id == id && $0.votes }) else { return }
-        (members[index].disk, members[index].part, phase) = (disk, .replacing, .joint)
+        members[index].disk = disk
+        members[index].part = .replacing
+        phase = .joint
     }
 
     /// Begins to make these peers the members; a peer that stays keeps its disk.

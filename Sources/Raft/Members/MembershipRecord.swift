@@ -11,7 +11,10 @@ package struct MembershipRecord: Hashable, Sendable {
         /// How many records there have been, including this one.
         package var number: UInt64
 
-        package init(_ term: Term, _ number: UInt64) { (self.term, self.number) = (term, number) }
+        package init(_ term: Term, _ number: UInt64) {
+            self.term = term
+            self.number = number
+        }
 
         package static func < (one: Version, other: Version) -> Bool {
             (one.term, one.number) < (other.term, other.number)
@@ -51,7 +54,10 @@ package struct MembershipRecord: Hashable, Sendable {
         package var part = Part.voter
 
         package init(_ id: NodeID, disk: UInt64, address: String, priority: Int) {
-            (self.id, self.disk, self.address, self.priority) = (id, disk, address, priority)
+            self.id = id
+            self.disk = disk
+            self.address = address
+            self.priority = priority
         }
 
         package var votes: Bool { part != .removed && part != .lost }
@@ -76,7 +82,9 @@ package struct MembershipRecord: Hashable, Sendable {
     package var members: [Member]
 
     package init(history: UInt64, version: Version, members: [Member]) {
-        (self.history, self.version, self.members) = (history, version, members)
+        self.history = history
+        self.version = version
+        self.members = members
     }
 
     package subscript(id: NodeID) -> Member? { members.first { $0.id == id } }
@@ -107,7 +115,8 @@ package struct MembershipRecord: Hashable, Sendable {
     package func membership(
         vacancies: [NodeID] = [], priorities: [NodeID: Int] = [:]
     ) -> Membership {
-        let (old, new) = (ids, nextIDs)
+        let old = ids
+        let new = nextIDs
         let kept = old.filter { self[$0]?.part != .replacing }
         var halves = [Membership.Half(kept, quorum: isUnanimous ? old.count : old.count / 2 + 1)]
         if phase == .joint { halves.append(Membership.Half(new, quorum: new.count / 2 + 1)) }

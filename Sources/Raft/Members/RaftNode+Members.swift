@@ -139,8 +139,10 @@ extension RaftNode {
 
     private mutating func adopt(_ next: Membership, _ learners: [NodeID], _ step: inout Step) {
         let hasSameQuorums = membership.hasSameQuorums(as: next)
-        let (before, wantedToLead) = (others + self.learners, wantsToLead)
-        (membership, self.learners) = (next, learners)
+        let before = others + self.learners
+        let wantedToLead = wantsToLead
+        membership = next
+        self.learners = learners
         others = next.members.filter { $0 != id }
         let all = others + learners
         heartbeats.adapt(followers: all.count, timing)
@@ -149,7 +151,10 @@ extension RaftNode {
             restartCampaign(&step)
             role.follower?.inquiry?.missing = others
             earlierPromise?.inquiry?.missing = others
-            if durable.isEmpty { (recovery, isBootstrapping) = (Recovery(at: step.now), false) }
+            if durable.isEmpty {
+                recovery = Recovery(at: step.now)
+                isBootstrapping = false
+            }
         }
         if !mayVoteForItself { role.follower?.preVote = nil }
         if wantedToLead, !wantsToLead { loseElection(&step) }

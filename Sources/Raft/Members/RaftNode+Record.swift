@@ -152,7 +152,8 @@ extension RaftNode {
 
     /// Takes full voting rights: "An empty disk has a new id, so it has forgotten nothing".
     private mutating func trustOwnDisk() {
-        (recovery, isBootstrapping) = (nil, false)
+        recovery = nil
+        isBootstrapping = false
         if durable.votingRights == nil { durable.grantVotingRights(.unlimited) }
     }
 
@@ -165,7 +166,8 @@ extension RaftNode {
     /// Enters the first term of a history: "The winner waits for the longest lease".
     private mutating func beginHistory(in term: Term, _ step: inout Step) {
         enter(term, &step)
-        (lastAcknowledged, failedElections) = (step.now, 0)
+        lastAcknowledged = step.now
+        failedElections = 0
         let turn = turn(after: nil, &step)
         role.follower?.timer.turn = turn
     }

@@ -49,8 +49,11 @@ struct Roster: Hashable, Sendable {
     }
 
     init(of id: NodeID, disk: UInt64, file: Membership, saved record: MembershipRecord?) {
-        (self.disk, self.file, self.record) = (disk, file, record)
-        (savedHistory, savedVersion) = (record?.history, record?.version)
+        self.disk = disk
+        self.file = file
+        self.record = record
+        savedHistory = record?.history
+        savedVersion = record?.version
         leadsWhileLeaving = file.contains(id)
     }
 
@@ -69,7 +72,8 @@ struct Roster: Hashable, Sendable {
     /// count."
     func quorums(of own: NodeID) -> (membership: Membership, learners: [NodeID]) {
         guard let record else { return (file, []) }
-        var (vacancies, priorities) = ([NodeID](), [NodeID: Int]())
+        var vacancies: [NodeID] = []
+        var priorities: [NodeID: Int] = [:]
         for member in record.members where member.votes {
             let isOwn = member.id == own
             let answering = isOwn ? Sender(id: own, disk: disk) : sender(member.id)

@@ -13,6 +13,8 @@ package struct Standing: Hashable, Sendable {
     package var isUnsaved = false
 
     package init(disk: UInt64, history: UInt64? = nil, version: MembershipRecord.Version? = nil) {
-        (self.disk, self.history, self.version) = (disk, history, version)
+        self.disk = disk
+        self.history = history
+        self.version = version
     }
 }

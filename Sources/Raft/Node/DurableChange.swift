@@ -123,7 +123,9 @@ extension DurableChange {
     /// The part that a full disk has saved; hand it in as ``Event/persisted(_:)``.
     package var withoutLog: DurableChange {
         var change = self
-        (change.snapshot, change.log, change.isWithoutLog) = (nil, nil, true)
+        change.snapshot = nil
+        change.log = nil
+        change.isWithoutLog = true
         return change
     }
 
@@ -143,8 +145,10 @@ extension DurableChange {
     package consuming func followed(by next: DurableChange) -> DurableChange {
         if let last = next.snapshot?.last { log = log?.cut(after: last.index) }
         if let later = next.log { log = log.take()?.followed(by: later) ?? later }
-        (state, snapshot) = (next.state ?? state, next.snapshot ?? snapshot)
-        (isDrained, number) = (next.isDrained ?? isDrained, next.number ?? number)
+        state = next.state ?? state
+        snapshot = next.snapshot ?? snapshot
+        isDrained = next.isDrained ?? isDrained
+        number = next.number ?? number
         promiseSpan = next.promiseSpan ?? promiseSpan
         isPaused = next.isPaused ?? isPaused
         return self

@@ -67,7 +67,10 @@ extension Observation {
             _ level: LogLevel, _ kind: Kind, _ words: @autoclosure @escaping () -> String,
             _ fields: @autoclosure @escaping () -> [LogField] = []
         ) {
-            (self.kind, self.level, self.words, self.fields) = (kind, level, words, fields)
+            self.kind = kind
+            self.level = level
+            self.words = words
+            self.fields = fields
         }
     }
 

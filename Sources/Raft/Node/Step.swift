@@ -43,7 +43,8 @@ struct Step {
 
     /// Turns to a request that arrived in an earlier step.
     mutating func resume(_ request: HeldRequest) {
-        (sequence, held) = (request.sequence, now - request.arrival)
+        sequence = request.sequence
+        held = now - request.arrival
     }
 
     mutating func answer(_ reply: Message, to peer: NodeID) {

@@ -15,12 +15,17 @@ package struct ClusterMemory: Hashable, Sendable {
         package let peer: NodeID
         package var term: Term
 
-        package init(_ peer: NodeID, in term: Term) { (self.peer, self.term) = (peer, term) }
+        package init(_ peer: NodeID, in term: Term) {
+            self.peer = peer
+            self.term = term
+        }
     }
 
     /// A memory of these parts; that of a new peer is empty.
     package init(members: [NodeID] = [], answers: [Answer] = [], leadership: Leadership? = nil) {
-        (self.members, self.answers, self.leadership) = (members, answers, leadership)
+        self.members = members
+        self.answers = answers
+        self.leadership = leadership
     }
 }
 
@@ -82,7 +87,9 @@ extension ClusterMemory {
         package let sequence: UInt64
 
         package init(of leader: NodeID, in term: Term, sequence: UInt64) {
-            (self.term, self.leader, self.sequence) = (term, leader, sequence)
+            self.term = term
+            self.leader = leader
+            self.sequence = sequence
         }
 
         /// The greatest distance between the numbers of one leadership, in microseconds: ten years.

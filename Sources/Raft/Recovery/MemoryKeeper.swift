@@ -49,7 +49,9 @@ package struct MemoryKeeper: Hashable, Sendable {
     package init(
         _ memory: ClusterMemory, restoring durable: DurableState, others: [NodeID], at now: Instant
     ) {
-        (self.memory, saved, start) = (memory, memory, now)
+        self.memory = memory
+        saved = memory
+        start = now
         restoredTerm = durable.votingRights == nil ? nil : durable.term
         guard restoredTerm != nil else { return }
         for peer in others { untold[peer] = now }
@@ -120,7 +122,8 @@ package struct MemoryKeeper: Hashable, Sendable {
         // The rates of two clocks differ by less than 1 %.
         let isOlder = span > (now - start) * 102 / 100
         guard isOlder || remembered > told[peer] ?? .zero else { return nil }
-        (isDisproved, isUnsettled) = (true, true)
+        isDisproved = true
+        isUnsettled = true
         return .own(restoredTerm, peer, remembers: remembered)
     }
 
@@ -150,7 +153,8 @@ package struct MemoryKeeper: Hashable, Sendable {
         let since = changed ?? now
         changed = since
         guard now >= since + Self.pause || memory.members != saved.members else { return nil }
-        (saved, changed) = (memory, nil)
+        saved = memory
+        changed = nil
         return memory
     }
 }

@@ -57,7 +57,8 @@ struct Recovery: Hashable, Sendable {
     /// candidate that this peer voted for is among them, and was in that term by then (see
     /// <doc:Safety>).
     func votingRights(of node: RaftNode) -> VotingRights? {
-        let (state, log) = (node.durable, node.log)
+        let state = node.durable
+        let log = node.log
         if looksNew(to: node), !node.mayBootstrap { return nil }
         if looksNew(to: node), node.membership.isQuorum(where: { $0 == node.id || !lacks($0) }) {
             return .unlimited
@@ -114,7 +115,8 @@ extension RaftNode {
     mutating func allowBootstrap(_ isAllowed: Bool, _ step: inout Step) {
         mayBootstrap = isAllowed
         guard isBootstrapping, !isAllowed else { return }
-        (recovery, isBootstrapping) = (Recovery(at: step.now), false)
+        recovery = Recovery(at: step.now)
+        isBootstrapping = false
         abandonCampaign(&step)
     }
 

@@ -18,7 +18,10 @@ struct Backlog: Hashable, Sendable {
     private(set) var isMeasured: Bool
 
     init(from match: LogIndex, to last: LogIndex, at now: Instant) {
-        (self.match, mark, since, isMeasured) = (match, last, now, match > .zero)
+        self.match = match
+        mark = last
+        since = now
+        isMeasured = match > .zero
     }
 
     /// Notes how far the follower's disk and the leader's log are.

@@ -43,7 +43,8 @@ package struct CongestionWindow: Hashable, Sendable {
     /// Whether another datagram may leave.
     package mutating func hasRoom(inFlight: Int, at now: Instant) -> Bool {
         while size > initial, now >= lastUsed + Self.halfLife {
-            (size, lastUsed) = (max(initial, size / 2), lastUsed + Self.halfLife)
+            size = max(initial, size / 2)
+            lastUsed = lastUsed + Self.halfLife
         }
         return inFlight < Int(size)
     }
@@ -81,7 +82,8 @@ package struct CongestionWindow: Hashable, Sendable {
             base = max(base, quietRoundTrips.min() ?? base)
             quietRoundTrips = []
         }
-        (baseRoundTrip, queue) = (base, sample - base)
+        baseRoundTrip = base
+        queue = sample - base
     }
 
     /// Notes that `count` of the datagrams in flight have arrived, with the round trip just noted.
@@ -117,7 +119,12 @@ package struct CongestionWindow: Hashable, Sendable {
 
     /// Forgets everything that was measured.
     mutating func reset() {
-        (size, baseRoundTrip, deliveredSinceLoss) = (initial, nil, Self.largest)
-        (lastSent, lastUsed, queue, quietRoundTrips) = (.zero, .zero, 0, [])
+        size = initial
+        baseRoundTrip = nil
+        deliveredSinceLoss = Self.largest
+        lastSent = .zero
+        lastUsed = .zero
+        queue = 0
+        quietRoundTrips = []
     }
 }

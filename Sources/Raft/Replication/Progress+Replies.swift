@@ -24,7 +24,8 @@ extension Progress {
         if reply.hasFailedLately { steadySince = nil }
         if fitness.readiness == .warming { steadySince = nil }
         isAhead = reply.isAhead
-        let (before, awaited) = (match, inFlight)
+        let before = match
+        let awaited = inFlight
         defer {
             if match != before { resendAt = nil }
             if match > before { lastProgress = now }
@@ -75,7 +76,8 @@ extension Progress {
             flow = .replicate(ends: ends.filter { $0 > index }, since: since)
         case .snapshot(let transfer):
             guard index >= transfer.snapshot.last.index else { return }
-            (match, next) = (transfer.snapshot.last.index, transfer.snapshot.last.index.next)
+            match = transfer.snapshot.last.index
+            next = transfer.snapshot.last.index.next
             flow = .replicate(ends: [], since: sent)
         case .probe, .replicate: break
         }

@@ -162,10 +162,13 @@ extension Progress {
 
     /// Goes back to the first entry that the follower has not acknowledged.
     mutating func goBack() {
-        (resendAt, resentAfter) = (nil, match)
+        resendAt = nil
+        resentAfter = match
         switch flow {
         case .probe: flow = .probe(nil)
-        case .replicate: (next, flow) = (match.next, .probe(nil))
+        case .replicate:
+            next = match.next
+            flow = .probe(nil)
         case .snapshot: break
         }
     }
@@ -193,15 +196,20 @@ extension Progress {
 extension Progress {
     /// Replaces each instant by another date, and forgets how long anything takes.
     mutating func date(_ dating: Dating) {
-        (roundTrip, steadySince) = (nil, nil)
+        roundTrip = nil
+        steadySince = nil
         lastProgress = nil
         window.reset()
-        (resendAt, resentAfter, lastSent, backlog) = (nil, nil, nil, nil)
+        resendAt = nil
+        resentAfter = nil
+        lastSent = nil
+        backlog = nil
         answered = answered.map { dating(.contact, $0) }
         switch flow {
         case .probe(nil): break
         case .probe(var request?):
-            (request.since, request.isAmbiguous) = (dating(.request, request.since), false)
+            request.since = dating(.request, request.since)
+            request.isAmbiguous = false
             flow = .probe(request)
         case .replicate(let ends, let since):
             flow = .replicate(ends: ends, since: dating(.request, since))

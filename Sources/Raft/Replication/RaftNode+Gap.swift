@@ -4,7 +4,10 @@ struct HeldRequest: Hashable, Sendable {
     let arrival: Instant
 
     /// The request that this step handles.
-    init(of step: Step) { (sequence, arrival) = (step.sequence, step.now) }
+    init(of step: Step) {
+        sequence = step.sequence
+        arrival = step.now
+    }
 }
 
 /// Entries or pieces that are missing although a later request has arrived.

@@ -37,8 +37,11 @@ extension RaftNode {
     /// starting at nextIndex" (Figure 2, Leaders).
     mutating func replicate(to peer: NodeID, asHeartbeat: Bool = false, _ step: inout Step) {
         guard var follower = role.leader?[peer], let cause else { return }
-        let (earlierRequests, roundTrip) = (step.output.requests.count, follower.roundTrip)
-        let (term, id, commit) = (durable.term, id, commitIndex)
+        let earlierRequests = step.output.requests.count
+        let roundTrip = follower.roundTrip
+        let term = durable.term
+        let id = id
+        let commit = commitIndex
         // Every AppendEntries is also a heartbeat, whatever it carries.
         func send(after previous: LogPosition, _ entries: [LogEntry], _ piece: SnapshotPiece?) {
             let message = AppendEntries(
@@ -104,7 +107,8 @@ extension RaftNode {
 
     /// The last entry that is on the disks of a majority.
     func replicatedByMajority(_ leader: Leader) -> LogIndex {
-        let (followers, own) = (leader.followers, persisted)
+        let followers = leader.followers
+        let own = persisted
         return membership.reached(among: followers.count + 1) { index in
             index < followers.count ? (followers[index].peer, followers[index].match) : (id, own)
         } ?? .zero

@@ -7,7 +7,10 @@ struct IncomingSnapshot: Hashable, Sendable {
     /// Pieces that overtook earlier ones, by their offsets.
     private(set) var early: [Int: [UInt8]] = [:]
 
-    init(last: LogPosition, total: Int) { (self.last, self.total) = (last, total) }
+    init(last: LogPosition, total: Int) {
+        self.last = last
+        self.total = total
+    }
 
     /// Adds a piece, and returns whether it was the next one in order.
     mutating func add(_ piece: SnapshotPiece) -> Bool {

@@ -22,7 +22,10 @@ struct SnapshotTransfer: Hashable, Sendable {
         var sent: Instant
     }
 
-    init(of snapshot: Snapshot, at now: Instant) { (self.snapshot, since) = (snapshot, now) }
+    init(of snapshot: Snapshot, at now: Instant) {
+        self.snapshot = snapshot
+        since = now
+    }
 
     var inFlight: Int { flights.count }
 
@@ -63,19 +66,25 @@ struct SnapshotTransfer: Hashable, Sendable {
     mutating func note(received bytes: Int, sentAt sent: Instant, at now: Instant) -> Bool {
         guard sent >= since, bytes <= snapshot.data.count else { return false }
         if bytes > received {
-            (received, receivedAt, isProbing) = (bytes, now, false)
+            received = bytes
+            receivedAt = now
+            isProbing = false
             flights.removeAll { $0.end <= bytes }
             return false
         }
         guard let known = bytes < received ? receivedAt : flights.first?.sent, sent >= known
         else { return false }
-        (received, flights, since, isProbing) = (bytes, [], now, true)
+        received = bytes
+        flights = []
+        since = now
+        isProbing = true
         return true
     }
 
     /// Replaces each instant by another date, and forgets when each piece left.
     mutating func date(_ dating: Dating) {
-        (since, receivedAt) = (dating(.request, since), .zero)
+        since = dating(.request, since)
+        receivedAt = .zero
         for index in flights.indices { flights[index].sent = .zero }
     }
 }

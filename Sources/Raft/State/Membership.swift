@@ -18,7 +18,8 @@ public struct Membership: Hashable, Sendable {
         let quorum: Int
 
         package init(_ voters: [NodeID], quorum: Int) {
-            (self.voters, self.quorum) = (voters, quorum)
+            self.voters = voters
+            self.quorum = quorum
         }
     }
 

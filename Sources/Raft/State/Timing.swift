@@ -167,7 +167,10 @@ struct RequestSchedule: Hashable, Sendable {
     /// How long to wait after the next request.
     var pause = RequestSchedule.firstPause
 
-    init(at now: Instant) { (started, next) = (now, now) }
+    init(at now: Instant) {
+        started = now
+        next = now
+    }
 
     mutating func noteSent(at now: Instant, longestPause: Duration) {
         next = now + pause

@@ -65,7 +65,9 @@ package struct Daemon: ~Copyable {
     consuming func run(holding resources: HeldResources = HeldResources()) throws(HostFailure)
         -> CInt
     {
-        let (id, configuration, options) = (files.id, files.configuration, options)
+        let id = files.id
+        let configuration = files.configuration
+        let options = options
         guard let own = configuration.peer(id) else {
             preconditionFailure("peer \(id) is one of the configured ones")
         }
@@ -86,9 +88,11 @@ package struct Daemon: ~Copyable {
         if resources.units != nil, signals.asksToStop() { return 0 }
         let cleanup = options.guarding.cleanUp(in: environment, until: signals)
         guard cleanup != .stopped else { return 0 }
-        let (number, lock) = (binding.sockets.descriptors[0], files.storage.lockDescriptor)
+        let number = binding.sockets.descriptors[0]
+        let lock = files.storage.lockDescriptor
         let storeDoor = StoreDoor(for: options.guarding, lock: lock, in: options.directory)
-        var (settings, generator) = (files.settings, SystemGenerator())
+        var settings = files.settings
+        var generator = SystemGenerator()
         settings.version = options.version
         var loop = EventLoop(
             ServiceServer(
@@ -145,7 +149,8 @@ extension DaemonOptions {
             exitPolicy: exitPolicy, plan: guarding.plan, isStandby: isStandby)
         if guarding.units.count == 1 { command.unit = guarding.units[0].name.stem }
         command.mayEscape = !guarding.command.isEmpty && ThisProcess.mayStartUnkillable
-        (command.addresses, command.checkScope) = (addresses, checkScope)
+        command.addresses = addresses
+        command.checkScope = checkScope
         return command
     }
 

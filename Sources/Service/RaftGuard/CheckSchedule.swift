@@ -65,7 +65,9 @@ struct CheckSchedule: Hashable, Sendable {
     /// The checks of a machine begin at once, have no grace, and keep their rate even if they are slow.
     init(ofMachine plan: CheckPlan, from now: Instant) {
         self.plan = plan
-        (graceUntil, nextStart, phase) = (now, now, .waiting(until: now))
+        graceUntil = now
+        nextStart = now
+        phase = .waiting(until: now)
     }
 
     /// Forgets the failures, begins a new grace period, and starts no check while suspended.

@@ -104,7 +104,8 @@ extension Guard {
             actions.append(.announceAddress)
         }
         if now >= held.nextRenewal {
-            (held.lastRenewal, held.nextRenewal) = (now, now + GuardPlan.renewalInterval)
+            held.lastRenewal = now
+            held.nextRenewal = now + GuardPlan.renewalInterval
             actions.append(.holdAddress)
         }
         address = held

@@ -26,7 +26,8 @@ extension Guard {
         guard !isBusy else { return }
         var run = Run(term: .zero, leaseUntil: .distantFuture)
         // A standby has taken nothing that belongs to the leader, so it needs no clean-up.
-        (run.isStandby, run.isCleanedUp) = (true, true)
+        run.isStandby = true
+        run.isCleanedUp = true
         phase = .starting(run)
         actions.append(.spawnStandby(run: number))
     }
@@ -38,7 +39,10 @@ extension Guard {
         guard case .running(var run, _) = phase, run.isStandby, besideStandby == nil else {
             return
         }
-        (run.term, run.leaseUntil, run.isStandby, run.isCleanedUp) = (term, until, false, false)
+        run.term = term
+        run.leaseUntil = until
+        run.isStandby = false
+        run.isCleanedUp = false
         phase = .running(run, plan.check.map { CheckSchedule($0, from: now) })
         restartChecks(at: now)
         guard now < until - plan.noticeBeforeEnd else { return }

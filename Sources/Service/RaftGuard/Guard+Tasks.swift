@@ -104,9 +104,12 @@ extension Guard {
         guard units.isIdle else { return }
         let (run, reason): (Run, CommandEnd.Reason)
         switch phase {
-        case .killing(let last, let cause, _, _): (run, reason) = (last, cause)
+        case .killing(let last, let cause, _, _):
+            run = last
+            reason = cause
         case .terminating(let last, let cause, _) where last.exit != nil:
-            (run, reason) = (last, cause)
+            run = last
+            reason = cause
         case .idle, .starting, .running, .terminating, .cleaning: return
         }
         releaseAddress(&actions)

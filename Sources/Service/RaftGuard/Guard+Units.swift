@@ -33,7 +33,8 @@ extension Guard {
             restartChecks(at: now)
         case (.ended(let end)?, .running(var run, let checks)):
             // The other units get their grace, because each is a service of its own.
-            (run.exit, run.cause) = (end.exit, end.cause)
+            run.exit = end.exit
+            run.cause = end.cause
             terminate(
                 run, checks, because: end.reason, killAt: now + plan.plannedGrace, at: now, &actions
             )

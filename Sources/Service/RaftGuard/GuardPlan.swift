@@ -56,7 +56,8 @@ package struct GuardPlan: Hashable, Sendable {
         self.holdsAddress = holdsAddress
         self.hasCleanup = hasCleanup
         self.check = check
-        (self.grace, self.plannedGrace) = (grace, plannedGrace ?? grace)
+        self.grace = grace
+        self.plannedGrace = plannedGrace ?? grace
         self.stopSignal = stopSignal
         self.stopsMainFirst = stopsMainFirst
     }

@@ -156,7 +156,9 @@ package struct GuardSupervisor: Hashable, Sendable {
     private mutating func note(_ report: GuardReport, at now: Instant) {
         watch { $0.note(report, at: now) }
         switch report {
-        case .ready: (problem, uncleanedTerm) = (nil, nil)
+        case .ready:
+            problem = nil
+            uncleanedTerm = nil
         case .ended, .cannotStart: uncleanedTerm = nil
         case .started, .cleaning, .cannotEnd, .lingers, .stopped, .checked, .cleanupFailed,
             .repeated, .activating, .deactivating, .address, .crashed:

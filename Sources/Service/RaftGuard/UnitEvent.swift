@@ -129,6 +129,8 @@ package struct UnitStatus: Hashable, Sendable {
     package var needsInspection = false
 
     package init(_ name: String, _ state: State, hasJob: Bool = false) {
-        (self.name, self.state, self.hasJob) = (name, state, hasJob)
+        self.name = name
+        self.state = state
+        self.hasJob = hasJob
     }
 }

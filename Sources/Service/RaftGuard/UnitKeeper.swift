@@ -91,7 +91,8 @@ package struct UnitKeeper: Hashable, Sendable {
     }
 
     package mutating func start(in term: Term, at now: Instant) -> [UnitAction] {
-        (phase, wanted) = (.starting(limit: now + Self.longestSilence), .start)
+        phase = .starting(limit: now + Self.longestSilence)
+        wanted = .start
         return [.openGate(term)]
     }
 
@@ -105,13 +106,15 @@ package struct UnitKeeper: Hashable, Sendable {
     mutating func pause(_ isPaused: Bool, at now: Instant) {
         self.isPaused = isPaused
         guard !isPaused, !isIdle, !isEnding else { return }
-        (phase, wanted) = (.starting(limit: now + Self.longestSilence), .start)
+        phase = .starting(limit: now + Self.longestSilence)
+        wanted = .start
     }
 
     /// Asks systemd to stop the units, even if another program has started them.
     package mutating func stop() -> [UnitAction] {
         guard !isEnding else { return [] }
-        (phase, wanted) = (.stopping, .stop(resets: resets))
+        phase = .stopping
+        wanted = .stop(resets: resets)
         return [.shutGate]
     }
 
@@ -199,7 +202,8 @@ extension UnitKeeper {
             return fail(CommandEnd(.status(1), because: .itself, cause: "cannot start: \(reason)"))
         case .killed(let isEmpty):
             guard isEmpty, case .killing(_, areInactive: true) = phase else { break }
-            (phase, isFinishing) = (.idle, true)
+            phase = .idle
+            isFinishing = true
             return .gone
         case .answered(let units, let isShuttingDown):
             hasSparedUnit = units.contains { $0.isSpared && $0.state != .inactive }
@@ -223,14 +227,17 @@ extension UnitKeeper {
             return nextLook = now + Self.lookInterval
         }
         // With `KillMode=process`, an inactive unit may still have processes.
-        (phase, wanted, nextLook) = (.killing(next: now, areInactive: true), nil, nil)
+        phase = .killing(next: now, areInactive: true)
+        wanted = nil
+        nextLook = nil
     }
 
     private mutating func watch(
         _ units: [UnitStatus], _ isShuttingDown: Bool, at now: Instant
     ) -> News? {
         if case .starting = phase {
-            (phase, restarts) = (.running, units.map { _ in RestartCount() })
+            phase = .running
+            restarts = units.map { _ in RestartCount() }
         }
         guard phase == .running else { return nil }
         if daemons.count != units.count { daemons = units.map { _ in DaemonWatch() } }
@@ -284,7 +291,8 @@ extension UnitKeeper {
     }
 
     private mutating func fail(_ end: CommandEnd) -> News {
-        (phase, resets) = (.failed, false)
+        phase = .failed
+        resets = false
         return .ended(end)
     }
 }

@@ -8,7 +8,8 @@ package struct ResourceProblem: Error, Hashable, Sendable, CustomStringConvertib
     package let mayPass: Bool
 
     package init(_ description: String, mayPass: Bool = false) {
-        (self.description, self.mayPass) = (description, mayPass)
+        self.description = description
+        self.mayPass = mayPass
     }
 
     /// Makes system calls, and converts their errors.

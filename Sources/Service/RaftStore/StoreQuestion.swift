@@ -44,7 +44,10 @@ package struct StoreListing: Hashable, Sendable {
         package let value: [UInt8]?
 
         package init(_ key: StoreKey, _ revision: LogIndex, bytes: Int, value: [UInt8]?) {
-            (self.key, self.revision, self.bytes, self.value) = (key, revision, bytes, value)
+            self.key = key
+            self.revision = revision
+            self.bytes = bytes
+            self.value = value
         }
     }
 
@@ -55,7 +58,8 @@ package struct StoreListing: Hashable, Sendable {
     package let elements: [Element]
 
     package init(revision: LogIndex, elements: [Element]) {
-        (self.revision, self.elements) = (revision, elements)
+        self.revision = revision
+        self.elements = elements
     }
 }
 

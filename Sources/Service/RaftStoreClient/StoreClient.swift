@@ -43,7 +43,10 @@ package struct StoreClient {
         // An election is over by then, so a peer that still knows no leader may have been removed.
         var search: Instant? = .now + .milliseconds(400)
         if !window.isStale(at: .now) { exchange.window = window }
-        defer { (leader, window) = (exchange.leader, exchange.window) }
+        defer {
+            leader = exchange.leader
+            window = exchange.window
+        }
         while true {
             for request in exchange.requests(at: .now) { try client.transport.send(request) }
             if let end = exchange.end { return try end.get() }

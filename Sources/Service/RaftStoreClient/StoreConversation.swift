@@ -174,7 +174,8 @@ struct StoreConversation: Sendable {
             firstSequence += UInt64(parts.count)
             parts = Piece.offsets(of: piece.wholeBytes).filter { $0 != piece.offset }
                 .map { Part(peer: peer, content: .answer(from: $0)) }
-            (underWay, unsent) = ([], 0)
+            underWay = []
+            unsent = 0
         }
         answer?.add(piece)
         if let whole = answer?.whole { end = .answer(whole) }

@@ -58,7 +58,9 @@ package struct StoreExchange: Sendable {
         _ goal: Goal, of peers: Int, leader: Int?, patience: Duration, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) {
-        (self.goal, self.peers, self.leader) = (goal, peers, leader)
+        self.goal = goal
+        self.peers = peers
+        self.leader = leader
         limit = now + patience
         silence = min(patience, Self.silence)
         silenceEnd = leader == nil ? limit : now + silence

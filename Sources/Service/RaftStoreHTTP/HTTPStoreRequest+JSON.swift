@@ -18,7 +18,8 @@ extension HTTPStoreRequest.Write {
             throw .json("\(error.expected) is expected after \(error.offset) bytes")
         }
         let fields = try value.fields("the content", knowing: ["if", "do"])
-        let (conditions, changes) = (try fields.list("if"), try fields.list("do"))
+        let conditions = try fields.list("if")
+        let changes = try fields.list("do")
         guard conditions.count + changes.count <= StoreLimits.requestParts else {
             throw StoreProblem(
                 .tooLarge,
@@ -50,8 +51,10 @@ extension StoreChange {
     fileprivate init(_ value: JSONValue) throws(StoreProblem) {
         let fields = try value.fields(
             "a change", knowing: ["put", "value", "value64", "delete"])
-        let (put, delete) = (try fields.text("put"), try fields.text("delete"))
-        let (text, encoded) = (try fields.text("value"), try fields.text("value64"))
+        let put = try fields.text("put")
+        let delete = try fields.text("delete")
+        let text = try fields.text("value")
+        let encoded = try fields.text("value64")
         switch (put, delete, text, encoded) {
         case (nil, let name?, nil, nil): self = .delete(try StoreKey(checking: Array(name.utf8)))
         case (let name?, nil, let text?, nil):

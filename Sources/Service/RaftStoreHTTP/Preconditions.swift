@@ -117,7 +117,9 @@ extension Preconditions.Tags {
             self = .any
             return
         }
-        var (rest, revisions, count) = (field[...], [LogIndex](), 0)
+        var rest = field[...]
+        var revisions: [LogIndex] = []
+        var count = 0
         while true {
             rest = rest.drop { ", \t".contains($0) }
             guard !rest.isEmpty else { break }

@@ -175,7 +175,8 @@ extension Limits {
         var limits = Limits()
         // In JSON, each byte of a text may take six: \u0001.
         limits.contentBytes = 1 << 20
-        (limits.connections, limits.receivedBytes) = (256, 1 << 23)
+        limits.connections = 256
+        limits.receivedBytes = 1 << 23
         // A client that sends too much must be able to read the error before the connection is
         // reset.
         limits.endingBytes = 1 << 26

@@ -55,13 +55,19 @@ package struct StoreService: Sendable {
     /// The most bytes that may wait for clients before listings are rejected.
     private static let unsentBytes = 1 << 24
 
-    package init(in term: Term) { (self.term, run) = (term, 0) }
+    package init(in term: Term) {
+        self.term = term
+        run = 0
+    }
 
     /// The service for a standby.
     ///
     /// Its tickets begin at the number of its run, which is a time in microseconds. So a late answer
     /// for an earlier run in the same term matches none of them.
-    package init(standby run: UInt64) { (self.run, lastTicket) = (run, run) }
+    package init(standby run: UInt64) {
+        self.run = run
+        lastTicket = run
+    }
 
     /// When to go on even if nothing comes in.
     package var deadline: Instant? {
@@ -92,7 +98,8 @@ package struct StoreService: Sendable {
         var inputs = withdrawn.map(ServiceInput.withdrawn)
         withdrawn = []
         let readTicket = lastTicket + 1
-        var (hasReads, bytes) = (takeQueuedReads(readTicket), 0)
+        var hasReads = takeQueuedReads(readTicket)
+        var bytes = 0
         lastTicket = readTicket
         for number in server.waitingNumbers where requests[number]?.isRetry ?? true {
             guard let request = server.request(of: number) else { continue }

@@ -49,14 +49,19 @@ package struct Finding: Hashable, Sendable {
     package internal(set) var holdsRollout: Bool
 
     package init(_ code: Code, _ peers: [NodeID] = [], detail: String = "") {
-        (self.code, self.peers, self.detail) = (code, peers, detail)
+        self.code = code
+        self.peers = peers
+        self.detail = detail
         (severity, holdsRollout) = code.weight
     }
 
     /// The same warning, as a fault if it keeps the service from moving.
     func asFault(if isFault: Bool) -> Finding {
         var finding = self
-        if isFault { (finding.severity, finding.holdsRollout) = (.fault, true) }
+        if isFault {
+            finding.severity = .fault
+            finding.holdsRollout = true
+        }
         return finding
     }
 }

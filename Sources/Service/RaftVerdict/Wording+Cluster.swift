@@ -36,7 +36,8 @@ extension ClusterView {
         guard !reports.contains(where: { $0.isUnfit && $0.priority != 0 }) else {
             return ("no peer that may lead can have the floating address", "check their networks")
         }
-        let (witnesses, start) = (reports.count { $0.priority == 0 }, "start one of the others")
+        let witnesses = reports.count { $0.priority == 0 }
+        let start = "start one of the others"
         guard witnesses < reports.count else { return ("only peers of priority 0 are left", start) }
         let cause = "all peers that answer are drained" + (witnesses > 0 ? " or of priority 0" : "")
         return (cause, "\(start), or use raftctl undrain")
@@ -144,9 +145,8 @@ extension ClusterView {
 
     /// The service stops only once if the leader's restart completes a majority with the new timing.
     func whoNeedsRestart(_ ids: [NodeID]) -> Verdict.Sentence {
-        let (leader, restarted) = (
-            leaderReport?.id, members.count { report(of: $0) != nil && !ids.contains($0) }
-        )
+        let leader = leaderReport?.id
+        let restarted = members.count { report(of: $0) != nil && !ids.contains($0) }
         let next = ids.first { ($0 == leader) == (restarted + 1 >= quorum) } ?? ids[0]
         let cause =
             "\(machines.names(ids)) still need\(ids.count == 1 ? "s" : "") a restart for the"

@@ -14,7 +14,8 @@ extension Verdict {
     }
 
     package func sentence(for finding: Finding) -> Sentence {
-        let (ids, detail) = (finding.peers, finding.detail.printable)
+        let ids = finding.peers
+        let detail = finding.detail.printable
         let names = view.machines.names(ids)
         let (are, have, s) = ids.count == 1 ? ("is", "has", "s") : ("are", "have", "")
         let log = view.script.map { "see \($0) logs" } ?? "see the log there"

@@ -84,7 +84,8 @@ extension ProgramSyntax {
 
     /// The error for a command that lacks its `--`; the command begins with the word at this place.
     private func commandWithoutDashes(_ arguments: [String], at place: Int) -> UsageError {
-        let (flags, words) = (arguments.prefix(place), arguments.dropFirst(place))
+        let flags = arguments.prefix(place)
+        let words = arguments.dropFirst(place)
         guard let first = words.first, !first.hasSuffix(".json") else {
             return unexpected(words.first ?? "", nil)
         }

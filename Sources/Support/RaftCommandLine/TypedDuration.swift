@@ -36,7 +36,8 @@ extension Duration {
             self.init(number, unit)
             return
         }
-        var (total, rest) = (Duration.zero, text[...])
+        var total = Duration.zero
+        var rest = text[...]
         while !rest.isEmpty {
             let number = rest.prefix { "0123456789.".contains($0) }
             let word = rest.dropFirst(number.count).prefix { $0.isLetter }

@@ -67,12 +67,14 @@ struct Connection: Sendable {
     /// The facts by which a server finds a connection.
     struct Traits {
         var deadline: Instant?
-        var (isWaiting, isStreaming) = (false, false)
+        var isWaiting = false
+        var isStreaming = false
     }
 
     var traits: Traits {
         var traits = Traits()
-        (traits.deadline, traits.isStreaming) = (deadline, streamingSince != nil)
+        traits.deadline = deadline
+        traits.isStreaming = streamingSince != nil
         if case .waiting = phase { traits.isWaiting = true }
         return traits
     }
@@ -136,7 +138,10 @@ struct Connection: Sendable {
     }
 
     private mutating func read(at now: Instant) {
-        if parser.hasBegun, !hasBegun { (hasBegun, since) = (true, now) }
+        if parser.hasBegun, !hasBegun {
+            hasBegun = true
+            since = now
+        }
         switch parser.next() {
         case .incomplete:
             if parser.takeConsent() { output += "HTTP/1.1 100 Continue\r\n\r\n".utf8 }
@@ -153,7 +158,8 @@ struct Connection: Sendable {
         send(
             limits.refusal(status, parser.method), for: parser.method == .head ? .head : .get,
             of: parser.path, keepsAlive: false)
-        (phase, since) = (.sending(closes: true, from: now), now)
+        phase = .sending(closes: true, from: now)
+        since = now
     }
 
     /// How many bytes of requests it holds.
@@ -189,7 +195,8 @@ struct Connection: Sendable {
         guard let request else { return }
         let keepsAlive = request.keepsAlive && (!hasEnded || parser.hasBegun)
         send(response, for: request.method, of: request.path, keepsAlive: keepsAlive)
-        (phase, since) = (.sending(closes: !keepsAlive, from: now), now)
+        phase = .sending(closes: !keepsAlive, from: now)
+        since = now
     }
 
     /// Queues a response; a short body leaves with its head, in one packet.
@@ -226,7 +233,10 @@ struct Connection: Sendable {
     /// Notes that the client has taken this many bytes.
     mutating func noteSent(_ count: Int, at now: Instant) {
         output.removeFirst(count)
-        if output.isEmpty { (output, body) = (body, []) }
+        if output.isEmpty {
+            output = body
+            body = []
+        }
         since = now
         guard output.isEmpty, case .sending(let closes, _) = phase else { return }
         phase = !closes ? .reading : hasEnded ? .closed : .ending(from: now)

@@ -238,7 +238,9 @@ package struct Client: Hashable, Sendable {
     ///   - sharesNetwork: Whether one client may have all addresses that begin with the first 64
     ///     bits.
     package init(_ high: UInt64, _ low: UInt64, sharesNetwork: Bool = false) {
-        (self.high, self.low, self.sharesNetwork) = (high, low, sharesNetwork)
+        self.high = high
+        self.low = low
+        self.sharesNetwork = sharesNetwork
     }
 
     /// The network of the client; without one, the client itself.

@@ -86,7 +86,8 @@ private struct RequestLine {
         if isAboutServer, target.elementsEqual("*".utf8) { return (nil, "*", nil) }
         guard target.allSatisfy({ (0x21...0x7E).contains($0) && $0 != UInt8(ascii: "#") })
         else { throw .badRequest }
-        var (rest, host) = (target, String?.none)
+        var rest = target
+        var host = String?.none
         let scheme = "http://".utf8
         if target.starts(with: scheme) {
             let authority = target.dropFirst(scheme.count).prefix { $0 != UInt8(ascii: "/") }

@@ -19,7 +19,8 @@ package struct ReceivedResponse: Hashable, Sendable {
     package init?(_ bytes: [UInt8]) {
         var head = bytes.prefix(Self.headBytes)
         let first = head.popLine()?.split(separator: .space).dropFirst().first
-        var (length, line) = (UInt?(0), head.popLine())
+        var length = UInt?(0)
+        var line = head.popLine()
         while let field = line, !field.isEmpty {
             if let value = field.value(of: "content-length:") { length = UInt(value.text) }
             if let value = field.value(of: "etag:") { tag = value.text.filter { $0 != "\"" } }
@@ -27,7 +28,8 @@ package struct ReceivedResponse: Hashable, Sendable {
         }
         guard line != nil || bytes.count >= Self.headBytes else { return nil }
         guard line != nil, let length, length <= Self.bodyBytes else {
-            (status, body) = (0, [])
+            status = 0
+            body = []
             return
         }
         guard bytes.count - head.startIndex >= length else { return nil }

@@ -57,7 +57,8 @@ package struct RequestParser: Sendable {
     /// Drops everything, and reads nothing more.
     mutating func refuse(with status: Status) {
         refusal = (status, method, path)
-        (buffer, pending) = ([], nil)
+        buffer = []
+        pending = nil
     }
 
     /// Whether to send `100 Continue`; true only once.
@@ -121,7 +122,8 @@ package struct RequestParser: Sendable {
     private mutating func takeHead() throws(Status) {
         let head = try Head(lines.dropLast().map { buffer[$0] }, limits)
         buffer.removeFirst(searched)
-        (searched, lineStart) = (0, 0)
+        searched = 0
+        lineStart = 0
         lines.removeAll(keepingCapacity: true)
         awaitsConsent = head.awaitsConsent && buffer.isEmpty && head.framing != .length(0)
         pending = (head.request, ContentParser(head.framing, atMost: limits.contentBytes))

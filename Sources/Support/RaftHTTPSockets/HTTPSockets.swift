@@ -38,13 +38,16 @@ package struct HTTPSockets: ~Copyable {
         let ready = try ReadySet()
         try ready.add(listener, as: Self.listenerNumber)
         self.ready = ready
-        (self.listener, self.readBytes, self.acceptances) = (listener, readBytes, acceptances)
+        self.listener = listener
+        self.readBytes = readBytes
+        self.acceptances = acceptances
     }
 
     /// Accepts from another listener, after the caller has closed the last one.
     package mutating func replaceListener(with other: CInt) throws(SystemError) {
         try ready.add(other, as: Self.listenerNumber)
-        (listener, deadline) = (other, nil)
+        listener = other
+        deadline = nil
     }
 
     /// The process at the other end of a connection; `nil` if it is not on this machine.

@@ -75,7 +75,8 @@ package enum Base64 {
             isPortable ? 0 : unsafe cbytes_decode_base64(text.baseAddress, end, &bytes)
         }
         let values = Self.values
-        var (bits, next) = (0, done / 4 * 3)
+        var bits = 0
+        var next = done / 4 * 3
         for index in done..<end {
             let value = values[Int(text[index])]
             guard value < 64 else { return nil }

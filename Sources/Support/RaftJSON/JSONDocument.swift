@@ -37,7 +37,9 @@ package struct JSONDocument: Sendable {
 
         init(_ kind: Kind, from start: Int, to end: Int, next: Int) {
             self.kind = kind
-            (self.start, self.end, following) = (UInt32(start), UInt32(end), UInt32(next))
+            self.start = UInt32(start)
+            self.end = UInt32(end)
+            following = UInt32(next)
         }
     }
 
@@ -53,7 +55,8 @@ package struct JSONDocument: Sendable {
         guard isObject(object) else { return nil }
         var letters = name
         return letters.withUTF8 { letters in
-            let (tokens, text) = (tokens.span, bytes.span)
+            let tokens = tokens.span
+            let text = bytes.span
             var key = object.index + 1
             let end = tokens[object.index].next
             while key < end {
@@ -81,7 +84,8 @@ package struct JSONDocument: Sendable {
     }
 
     private func contents(of place: Place) -> [Place] {
-        var (places, index) = ([Place](), place.index + 1)
+        var places: [Place] = []
+        var index = place.index + 1
         while index < tokens[place.index].next {
             if isObject(place) { index += 1 }
             places.append(Place(index: index))
@@ -92,7 +96,8 @@ package struct JSONDocument: Sendable {
 
     /// The way from the outermost value to this one, such as `args.entries[0]`.
     package func path(to place: Place) -> String {
-        var (path, outer) = ("", Place.root)
+        var path = ""
+        var outer = Place.root
         while outer != place {
             let contents = contents(of: outer)
             guard let number = contents.lastIndex(where: { $0.index <= place.index }) else { break }

@@ -100,7 +100,8 @@ extension JSONParser {
         _ kind: JSONDocument.Token.Kind, closedBy bracket: Unicode.Scalar,
         _ element: (inout JSONParser) throws(JSONProblem) -> Void
     ) throws(JSONProblem) {
-        let (index, start) = (tokens.count, position)
+        let index = tokens.count
+        let start = position
         note(kind, from: start)
         defer { tokens[index] = .init(kind, from: start, to: position, next: tokens.count) }
         position += 1

@@ -29,7 +29,9 @@ package struct RawText: Sendable {
     }
 
     package mutating func add(_ number: UInt64) {
-        var (number, digits, limit) = (number, 1, UInt64(10))
+        var number = number
+        var digits = 1
+        var limit = UInt64(10)
         while digits < 20, number >= limit { (digits, limit) = (digits + 1, limit &* 10) }
         unsafe extend(by: digits) { room in
             for place in room.indices.reversed() {

@@ -6,7 +6,8 @@ import Testing
 struct ChallengeTests {
     @Test("a replayed opening gets one reply of no greater size and leaves the session intact")
     func replayedOpening() {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         let opening = one.sign(1, to: two)
         one = Peer(1, incarnation: 1)
         meet(&one, &two)
@@ -16,14 +17,17 @@ struct ChallengeTests {
             #expect(reception.replies.allSatisfy { $0.count <= opening.count })
             let there = exchange(one.sign(2, to: two), from: &one, to: &two, at: round)
             let back = exchange(two.sign(3, to: one), from: &two, to: &one, at: round)
-            #expect(there.carried == 1 && there.believed == [2])
-            #expect(back.carried == 1 && back.believed == [3])
+            #expect(there.carried == 1)
+            #expect(there.believed == [2])
+            #expect(back.carried == 1)
+            #expect(back.believed == [3])
         }
     }
 
     @Test("a challenge is accepted once, and only by the incarnation that it was sent to")
     func replayedChallenge() {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         let challenge = two.receive(one.sign(1, to: two), from: one).reply
         #expect(one.receive(challenge, from: two).verdict == .answeredChallenge)
         let repeated = Reception(.dropped(.replayed), isExpectedReplay: true)
@@ -35,7 +39,8 @@ struct ChallengeTests {
 
     @Test("a challenge from an earlier incarnation is dropped once a session is established")
     func heldBackChallenge() {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         let opening = one.sign(1, to: two)
         let held = two.receive(opening, from: one).reply
         two = Peer(2, incarnation: 1)
@@ -49,19 +54,22 @@ struct ChallengeTests {
     @Test("a challenge is no longer than the shortest datagram that a peer sends")
     func shortChallenge() {
         for cluster in ["a", String(repeating: "c", count: 64)] {
-            var (one, two) = (Peer(1, cluster: cluster), Peer(2, cluster: cluster))
+            let one = Peer(1, cluster: cluster)
+            var two = Peer(2, cluster: cluster)
             let least = #"{"v":1,"cluster":"\#(cluster)","from":1,"to":2,"seq":1,"rpc":"Probe","#
             let bytes = one.authenticator.signed(
                 Array((least + #""args":{"term":0}}"#).utf8), to: 2)
             let reception = two.receive(bytes, from: one)
             #expect(reception.verdict == .challenged)
-            #expect(reception.replies.count == 1 && reception.reply.count <= bytes.count)
+            #expect(reception.replies.count == 1)
+            #expect(reception.reply.count <= bytes.count)
         }
     }
 
     @Test("a datagram that is shorter than a challenge is not challenged")
     func tooShort() {
-        var (one, two) = (Peer(1), Peer(2))
+        let one = Peer(1)
+        var two = Peer(2)
         let bytes = one.authenticator.signed(Array(#"{"v":1}"#.utf8), to: 2)
         #expect(two.receive(bytes, from: one) == Reception(.dropped(.replayed)))
     }
@@ -80,13 +88,15 @@ struct ChallengeTests {
 
     @Test("constant replays of many old sessions do not lock out a restarted peer")
     func flood() {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         let old = (1...40).map { opening(ofIncarnation: $0, to: two) }
         for time in 0..<200 {
             _ = two.receive(old[time % old.count], from: one, at: time)
             guard time % 50 == 49 else { continue }
             let there = exchange(one.sign(time, to: two), from: &one, to: &two, at: time)
-            #expect(there.believed == [time] && there.carried == (time == 49 ? 3 : 1))
+            #expect(there.believed == [time])
+            #expect(there.carried == (time == 49 ? 3 : 1))
         }
     }
 

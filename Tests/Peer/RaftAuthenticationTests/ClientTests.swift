@@ -20,7 +20,8 @@ struct ClientTests {
 
     @Test("a query is fresh if it echoes a challenge, but only the first time it arrives")
     func challenged() throws {
-        var (client, peer) = (client(), Peer(2))
+        var client = client()
+        var peer = Peer(2)
         let first = client.sign(question(1))
         #expect(first.count == 512)
         let verdict = peer.receive(query: first)
@@ -39,7 +40,8 @@ struct ClientTests {
 
     @Test("after one challenge, each signed query is fresh exactly once, in any order")
     func session() throws {
-        var (client, peer) = (client(), Peer(2))
+        var client = client()
+        var peer = Peer(2)
         let challenge = peer.challenge(try asker(peer.receive(query: client.sign(question(1)))))
         #expect(client.receive(try #require(challenge)) == .challenged)
         let questions = (0..<100).map { client.sign(question($0)) }
@@ -57,7 +59,8 @@ struct ClientTests {
 
     @Test("a reply is accepted only if the peer signed it for one of the last 256 queries")
     func answers() throws {
-        var (client, peer) = (client(), Peer(2))
+        var client = client()
+        var peer = Peer(2)
         let first = try asker(peer.receive(query: client.sign(question(1))))
         let second = try asker(peer.receive(query: client.sign(question(2))))
         #expect(client.receive(peer.authenticator.sign(reply: datagram(1), to: first)) == .reply)
@@ -80,7 +83,9 @@ struct ClientTests {
     @Test("a query is valid only at its intended peer, and only with a current key")
     func binding() {
         var client = client()
-        var (two, three, other) = (Peer(2, of: 3), Peer(3, of: 3), Peer(2, keys: KeyRing(of: 1)))
+        var two = Peer(2, of: 3)
+        var three = Peer(3, of: 3)
+        var other = Peer(2, keys: KeyRing(of: 1))
         let question = client.sign(question(1))
         #expect(three.receive(query: question) == .dropped(.unauthenticated))
         #expect(other.receive(query: question) == .dropped(.unauthenticated))
@@ -94,7 +99,8 @@ struct ClientTests {
         "a challenge is invalid after ten seconds, after a restart, or for another client")
     func expiry() throws {
         for (time, incarnation, isFresh) in [(9_999, 0, true), (10_000, 0, false), (0, 1, false)] {
-            var (client, peer) = (client(), Peer(2))
+            var client = client()
+            var peer = Peer(2)
             let challenge = peer.challenge(
                 try asker(peer.receive(query: client.sign(question(1)))))
             #expect(client.receive(try #require(challenge)) == .challenged)
@@ -102,7 +108,9 @@ struct ClientTests {
             let verdict = peer.receive(query: client.sign(question(2)), at: time)
             #expect(verdict == (isFresh ? .fresh(try asker(verdict)) : .signed(try asker(verdict))))
         }
-        var (one, two, peer) = (client(1), client(2), Peer(2))
+        var one = client(1)
+        var two = client(2)
+        var peer = Peer(2)
         let challenge = peer.challenge(try asker(peer.receive(query: one.sign(question(1)))))
         _ = two.sign(question(1))
         #expect(two.receive(try #require(challenge)) == .dropped(.replayed))
@@ -147,7 +155,8 @@ struct ClientTests {
 
     @Test("changing the keys invalidates open challenges")
     func rotation() throws {
-        var (client, peer) = (client(), Peer(2))
+        var client = client()
+        var peer = Peer(2)
         let challenge = peer.challenge(try asker(peer.receive(query: client.sign(question(1)))))
         #expect(client.receive(try #require(challenge)) == .challenged)
         peer.replaceKeys(KeyRing(of: 1, 0))

@@ -115,7 +115,8 @@ struct KeyFileTests {
             do {
                 #expect(KeyRing.counts.contains(try KeyFile.keys(in: text, mode: 0).keys.count))
             } catch {
-                #expect(!error.description.contains("gZ") && error.description.count < 120)
+                #expect(!error.description.contains("gZ"))
+                #expect(error.description.count < 120)
             }
         }
     }

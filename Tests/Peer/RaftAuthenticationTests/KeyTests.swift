@@ -19,7 +19,8 @@ struct KeyTests {
         dump(KeyRing([key]), to: &dumped)
         #expect("\(key)" == "key \(key.id)")
         for text in ["\(key)", String(reflecting: key), "\(KeyRing([key]))", dumped] {
-            #expect(!text.contains("171") && !text.contains("abab"))
+            #expect(!text.contains("171"))
+            #expect(!text.contains("abab"))
         }
     }
 

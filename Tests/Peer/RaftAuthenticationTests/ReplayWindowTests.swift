@@ -46,7 +46,10 @@ struct ReplayWindowTests {
         var window = ReplayWindow()
         window.take(1)
         window.take(1 << 40)
-        #expect(!window.isFresh(1) && !window.isFresh(0) && !window.isFresh(1 << 40))
-        #expect(window.isFresh(1 << 40 - 1) && window.isFresh(1 << 40 + 1))
+        #expect(!window.isFresh(1))
+        #expect(!window.isFresh(0))
+        #expect(!window.isFresh(1 << 40))
+        #expect(window.isFresh(1 << 40 - 1))
+        #expect(window.isFresh(1 << 40 + 1))
     }
 }

@@ -6,7 +6,8 @@ import Testing
 struct RotationTests {
     @Test("a key can be rotated one peer at a time without interrupting traffic")
     func rotation() {
-        var (one, two) = (Peer(1, keys: KeyRing(of: 1)), Peer(2, keys: KeyRing(of: 1)))
+        var one = Peer(1, keys: KeyRing(of: 1))
+        var two = Peer(2, keys: KeyRing(of: 1))
         meet(&one, &two)
         var time = 0
         func isTalking(extra: Int = 0) -> Bool {
@@ -33,7 +34,8 @@ struct RotationTests {
 
     @Test("the first key signs, all verify")
     func keys() {
-        var (one, two) = (Peer(1, keys: KeyRing(of: 1, 2, 3, 4)), Peer(2, keys: KeyRing(of: 4, 1)))
+        var one = Peer(1, keys: KeyRing(of: 1, 2, 3, 4))
+        var two = Peer(2, keys: KeyRing(of: 4, 1))
         meet(&one, &two)
         #expect(one.authenticator.signingKey == Key(1).id)
         #expect(two.authenticator.signingKey == Key(4).id)
@@ -41,7 +43,8 @@ struct RotationTests {
 
     @Test("a peer that was down while a key was added is back as soon as it has the new file")
     func absent() {
-        var (one, two) = (Peer(1, keys: KeyRing(of: 1)), Peer(2, keys: KeyRing(of: 1)))
+        var one = Peer(1, keys: KeyRing(of: 1))
+        var two = Peer(2, keys: KeyRing(of: 1))
         meet(&one, &two)
         one.replaceKeys(KeyRing(of: 2))
         two = Peer(2, incarnation: 1, keys: KeyRing(of: 1))
@@ -53,7 +56,8 @@ struct RotationTests {
 
     @Test("a datagram signed with a removed key is rejected, even in an established session")
     func removed() {
-        var (one, two) = (Peer(1, keys: KeyRing(of: 1)), Peer(2, keys: KeyRing(of: 1, 2)))
+        var one = Peer(1, keys: KeyRing(of: 1))
+        var two = Peer(2, keys: KeyRing(of: 1, 2))
         meet(&one, &two)
         two.replaceKeys(KeyRing(of: 2))
         #expect(
@@ -62,7 +66,8 @@ struct RotationTests {
 
     @Test("removing a stolen key restores a session whose counters an attacker used up")
     func exhausted() throws {
-        var (one, two) = (Peer(1, keys: KeyRing(of: 1, 2)), Peer(2, keys: KeyRing(of: 1, 2)))
+        var one = Peer(1, keys: KeyRing(of: 1, 2))
+        var two = Peer(2, keys: KeyRing(of: 1, 2))
         meet(&one, &two)
         // The thief signs the highest counter in peer 1's name.
         let bytes = one.sign(1, to: two)

@@ -6,29 +6,37 @@ import Testing
 struct SessionTests {
     @Test("a session takes one extra round trip to set up, and none afterwards in either direction")
     func meeting() {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         let first = exchange(one.sign(1, to: two), from: &one, to: &two)
-        #expect(first.believed == [1] && first.carried == 3)
+        #expect(first.believed == [1])
+        #expect(first.carried == 3)
         // The answer needs no challenge of its own.
         let answer = exchange(two.sign(2, to: one), from: &two, to: &one)
-        #expect(answer.believed == [2] && answer.carried == 1)
+        #expect(answer.believed == [2])
+        #expect(answer.carried == 1)
         for sequence in 3..<10 {
             let there = exchange(one.sign(sequence, to: two), from: &one, to: &two)
-            #expect(there.believed == [sequence] && there.carried == 1)
+            #expect(there.believed == [sequence])
+            #expect(there.carried == 1)
             let back = exchange(two.sign(sequence, to: one), from: &two, to: &one)
-            #expect(back.believed == [sequence] && back.carried == 1)
+            #expect(back.believed == [sequence])
+            #expect(back.carried == 1)
         }
     }
 
     @Test("two peers that open a session simultaneously take no longer and lose nothing")
     func simultaneousMeeting() {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         var toOne = [two.sign(2, to: one)]
         var toTwo = [one.sign(1, to: two)]
         var believed: [Int] = []
         for _ in 0..<3 {
-            let (nowToOne, nowToTwo) = (toOne, toTwo)
-            (toOne, toTwo) = ([], [])
+            let nowToOne = toOne
+            let nowToTwo = toTwo
+            toOne = []
+            toTwo = []
             for bytes in nowToOne {
                 let reception = one.receive(bytes, from: two)
                 if reception.verdict == .accepted { believed.append(sequence(of: bytes)) }
@@ -47,7 +55,8 @@ struct SessionTests {
 
     @Test("the challenged datagram and all later ones are resent in order")
     func severalOpenings() {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         let openings = (1...5).map { one.sign($0, to: two) }
         let challenge = two.receive(openings[1], from: one).reply
         let again = one.receive(challenge, from: two)
@@ -58,7 +67,8 @@ struct SessionTests {
 
     @Test("a datagram first sent over a second ago is not resent, even if it was resent since")
     func oldOpenings() {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         meet(&one, &two)
         let sent = [0, 600, 1_100].map { one.sign($0, to: two, at: $0) }
         two = Peer(2, incarnation: 1)
@@ -74,20 +84,24 @@ struct SessionTests {
     @Test("after a restart, one extra round trip restores the session in both directions")
     func restart() {
         for restarted in 1...3 {
-            var (one, two) = (Peer(1), Peer(2))
+            var one = Peer(1)
+            var two = Peer(2)
             meet(&one, &two)
             if restarted & 1 != 0 { one = Peer(1, incarnation: 1) }
             if restarted & 2 != 0 { two = Peer(2, incarnation: 1) }
             let there = exchange(one.sign(1, to: two), from: &one, to: &two, at: 100)
-            #expect(there.believed == [1] && there.carried == 3)
+            #expect(there.believed == [1])
+            #expect(there.carried == 3)
             let back = exchange(two.sign(2, to: one), from: &two, to: &one, at: 100)
-            #expect(back.believed == [2] && back.carried == 1)
+            #expect(back.believed == [2])
+            #expect(back.carried == 1)
         }
     }
 
     @Test("a datagram is accepted only once, however late it is replayed")
     func replay() {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         meet(&one, &two)
         let bytes = one.sign(1, to: two)
         #expect(two.receive(bytes, from: one).verdict == .accepted)
@@ -100,7 +114,8 @@ struct SessionTests {
 
     @Test("datagrams may overtake each other within the window")
     func reordering() {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         meet(&one, &two)
         let sent = (1...257).map { one.sign($0, to: two) }
         #expect(two.receive(sent[256], from: one).verdict == .accepted)
@@ -112,7 +127,8 @@ struct SessionTests {
 
     @Test("datagrams sent to an earlier incarnation of the receiver are not accepted")
     func receiverRestarted() {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         meet(&one, &two)
         let old = (1...20).map { one.sign($0, to: two) }
         #expect(two.receive(old[19], from: one).verdict == .accepted)
@@ -129,7 +145,8 @@ struct SessionTests {
     @Test(
         "a past incarnation's datagram is challenged, and the new one drops the challenge")
     func senderRestarted() {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         meet(&one, &two)
         let unsaid = one.sign(1, to: two)
         one = Peer(1, incarnation: 1)
@@ -142,7 +159,8 @@ struct SessionTests {
 
     @Test("a counter is consumed only after the tag is verified")
     func forgedCounter() {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         meet(&one, &two)
         let bytes = one.sign(1, to: two)
         var forged = bytes
@@ -155,7 +173,8 @@ struct SessionTests {
 
     @Test("a forged datagram in an unknown session is not even challenged")
     func forgedOpening() throws {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         var forged = one.sign(1, to: two)
         forged[forged.count - 3] ^= 1
         #expect(two.receive(forged, from: one) == Reception(.dropped(.unauthenticated)))
@@ -169,7 +188,9 @@ struct SessionTests {
 
     @Test("a datagram counts only from its sender, to its receiver, and in its cluster")
     func binding() {
-        var (one, two, three) = (Peer(1, of: 3), Peer(2, of: 3), Peer(3, of: 3))
+        var one = Peer(1, of: 3)
+        var two = Peer(2, of: 3)
+        var three = Peer(3, of: 3)
         var elsewhere = Peer(2, of: 3, cluster: "demo2")
         let bytes = one.sign(1, to: two)
         let refused = Reception(.dropped(.unauthenticated))
@@ -183,14 +204,16 @@ struct SessionTests {
 
     @Test("a reflected datagram of a running session is refused")
     func reflection() {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         meet(&one, &two)
         #expect(one.receive(one.sign(1, to: two), from: two).verdict == .dropped(.unauthenticated))
     }
 
     @Test("without a shared key, a datagram is neither accepted nor challenged")
     func otherKey() {
-        var (one, two) = (Peer(1), Peer(2, keys: KeyRing(of: 1)))
+        var one = Peer(1)
+        var two = Peer(2, keys: KeyRing(of: 1))
         #expect(
             two.receive(one.sign(1, to: two), from: one) == Reception(.dropped(.unauthenticated)))
     }

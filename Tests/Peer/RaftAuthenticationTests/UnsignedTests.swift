@@ -6,14 +6,16 @@ import Testing
 struct UnsignedTests {
     @Test("unsigned datagrams are refused unless the configuration accepts them")
     func policy() {
-        var (strict, lenient) = (Peer(2), Peer(2, unsigned: .accepted))
+        var strict = Peer(2)
+        var lenient = Peer(2, unsigned: .accepted)
         #expect(strict.receive(datagram(1), from: 1) == Reception(.dropped(.unauthenticated)))
         #expect(lenient.receive(datagram(1), from: 1) == Reception(.acceptedUnsigned))
     }
 
     @Test("a lenient peer still rejects forged and replayed signatures")
     func lenient() {
-        var (one, two) = (Peer(1, unsigned: .accepted), Peer(2, unsigned: .accepted))
+        var one = Peer(1, unsigned: .accepted)
+        var two = Peer(2, unsigned: .accepted)
         meet(&one, &two)
         let bytes = one.sign(1, to: two)
         var forged = bytes
@@ -25,16 +27,20 @@ struct UnsignedTests {
 
     @Test("a lenient peer and a strict peer accept each other's datagrams")
     func mixed() {
-        var (one, two) = (Peer(1, unsigned: .accepted), Peer(2))
+        var one = Peer(1, unsigned: .accepted)
+        var two = Peer(2)
         meet(&one, &two)
         #expect(exchange(two.sign(1, to: one), from: &two, to: &one).believed == [1])
     }
 
     @Test("a peer without keys can tell a strict sender from a lenient one")
     func unkeyed() {
-        var (strict, lenient, other) = (Peer(1), Peer(1, unsigned: .accepted), Peer(2))
+        var strict = Peer(1)
+        var lenient = Peer(1, unsigned: .accepted)
+        var other = Peer(2)
         let claimed = ClaimedSignature(endOf: strict.sign(1, to: other))
-        #expect(claimed?.refusesUnsigned == true && claimed?.key == Key(0).id)
+        #expect(claimed?.refusesUnsigned == true)
+        #expect(claimed?.key == Key(0).id)
         #expect(ClaimedSignature(endOf: lenient.sign(1, to: other))?.refusesUnsigned == false)
         #expect(ClaimedSignature(endOf: datagram(1)) == nil)
         let challenge = other.receive(strict.sign(2, to: other), from: strict).reply

@@ -6,7 +6,8 @@ import Testing
 struct WillTests {
     @Test("a will stays valid after later traffic and does not invalidate that traffic")
     func late() throws {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         meet(&one, &two)
         let signed = one.signAhead(1, to: two)
         let will = try #require(signed)
@@ -20,7 +21,8 @@ struct WillTests {
 
     @Test("a will is accepted once and invalidates earlier wills")
     func once() throws {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         meet(&one, &two)
         let wills = (1...3).compactMap { one.signAhead($0, to: two) }
         try #require(wills.count == 3)
@@ -34,7 +36,8 @@ struct WillTests {
     @Test("a will is invalid after its receiver restarts, but survives its sender's restart")
     func restarted() throws {
         for isReceiver in [false, true] {
-            var (one, two) = (Peer(1), Peer(2))
+            var one = Peer(1)
+            var two = Peer(2)
             meet(&one, &two)
             let signed = one.signAhead(1, to: two)
             let will = try #require(signed)
@@ -48,7 +51,8 @@ struct WillTests {
 
     @Test("a will is not accepted once its restarted sender has a new session")
     func afterSuccessor() throws {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         meet(&one, &two)
         let signed = one.signAhead(1, to: two)
         let will = try #require(signed)
@@ -59,7 +63,8 @@ struct WillTests {
 
     @Test("a will cannot be signed for an unknown peer, or for one without a session")
     func none() {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         let wills = [one.signAhead(1, to: two), one.signAhead(1, to: Peer(3, of: 3))]
         #expect(wills == [nil, nil])
         meet(&one, &two)
@@ -69,7 +74,8 @@ struct WillTests {
 
     @Test("the session count shows when a will must be signed again")
     func count() {
-        var (one, two) = (Peer(1), Peer(2))
+        var one = Peer(1)
+        var two = Peer(2)
         #expect(one.authenticator.sessionCount(with: 2) == 0)
         meet(&one, &two)
         #expect(one.authenticator.sessionCount(with: 2) == 1)

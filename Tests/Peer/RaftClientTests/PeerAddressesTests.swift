@@ -91,20 +91,24 @@ struct PeerAddressesTests {
         let home = addresses.addresses(of: 0)[0]
         let old = home.withPort(7_000)
         var isNew = addresses.note(0, elsewhere: old, at: .zero)
-        #expect(isNew && addresses.addresses(of: 0) == [home, old])
+        #expect(isNew)
+        #expect(addresses.addresses(of: 0) == [home, old])
         #expect(addresses.noteMiss(of: 0, at: home, .refused) == nil)
         addresses.noteContact(0, from: old, at: .zero)
         #expect(addresses.otherAddress(of: 0) == old)
         addresses.noteContact(0, from: home, at: .zero)
         isNew = addresses.note(0, elsewhere: old, at: instant(999))
-        #expect(!isNew && addresses.addresses(of: 0) == [home])
+        #expect(!isNew)
+        #expect(addresses.addresses(of: 0) == [home])
         #expect(addresses.otherAddress(of: 0) == nil)
     }
 
     @Test("under a new file, a peer of this machine is asked at its old address until it is gone")
     func inheritance() throws {
-        var (earlier, later) = (try peers("10.0.0.1"), try peers("203.0.113.1"))
-        let (old, new) = (earlier.addresses(of: 0)[0], later.addresses(of: 0)[0])
+        var earlier = try peers("10.0.0.1")
+        var later = try peers("203.0.113.1")
+        let old = earlier.addresses(of: 0)[0]
+        let new = later.addresses(of: 0)[0]
         earlier.noteContact(0, from: old, at: .zero)
         later.inherit(from: earlier)
         #expect(later.addresses(of: 0) == [old])

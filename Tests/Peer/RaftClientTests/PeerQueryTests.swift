@@ -50,7 +50,8 @@ struct PeerQueryTests {
 
     @Test("a shortened state is asked for again with more room, and counts if that is lost")
     func shortened() {
-        var (query, short) = (query(of: 1), report(NodeID(1), .follower, 1, leader: nil))
+        var query = query(of: 1)
+        var short = report(NodeID(1), .follower, 1, leader: nil)
         short.isShortened = true
         #expect(query.requests(at: instant(0)).map(\.bytes) == [768])
         query.handle(.reply(.state(short), from: 0, sequence: 100), at: instant(1))
@@ -58,19 +59,23 @@ struct PeerQueryTests {
         #expect(query.requests(at: instant(1)).map(\.bytes) == [1_200])
         #expect(query.requests(at: instant(51)).map(\.bytes) == [768])
         query.handle(.reply(.state(short), from: 0, sequence: 101), at: instant(52))
-        #expect(query.isFinished && query.targets[0].replies.count == 1)
+        #expect(query.isFinished)
+        #expect(query.targets[0].replies.count == 1)
     }
 
     @Test("a reply whose pages never end is dropped after 4,096 of them")
     func endlessPages() {
-        var (query, pages) = (query(of: 1, .metrics(after: 0)), 0)
+        var query = query(of: 1, .metrics(after: 0))
+        var pages = 0
         while let request = query.requests(at: instant(0)).first, pages < 5_000 {
             pages += 1
             let page = Reply.metrics(MetricsPage(text: "a 1\n", next: 1))
             query.handle(.reply(page, from: 0, sequence: request.sequence), at: instant(0))
         }
-        #expect(pages == 4_096 && query.isFinished)
-        #expect(query.targets[0].replies.isEmpty && query.targets[0].unreachable == .endless)
+        #expect(pages == 4_096)
+        #expect(query.isFinished)
+        #expect(query.targets[0].replies.isEmpty)
+        #expect(query.targets[0].unreachable == .endless)
     }
 
     @Test("a silent peer counts as gone after 200 ms if another peer reports that it refuses")

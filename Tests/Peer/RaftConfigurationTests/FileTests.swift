@@ -18,7 +18,8 @@ struct FileTests {
             } catch { return error.found }
         }
         try withDirectory {
-            let (db, web) = (directory.path + "/db.json", directory.path + "/web.json")
+            let db = directory.path + "/db.json"
+            let web = directory.path + "/web.json"
             #expect(path(isCheck: true) == "cluster.json")
             try "".write(toFile: web, atomically: false, encoding: .utf8)
             #expect(path(isCheck: true) == web)

@@ -22,7 +22,8 @@ struct ReloadTests {
             ("peers", #"[{"id":1,"address":"a:1"},{"id":2,"address":"b:2"}]"#),
         ])
     func restartKeys(_ key: String, _ value: String) throws {
-        let (old, new) = (try configuration([:]), try configuration([key: value]))
+        let old = try configuration([:])
+        let new = try configuration([key: value])
         #expect(old.keysToRestart(NodeID(2), for: new) == [key])
         #expect(new.keysToRestart(NodeID(2), for: new) == [])
     }

@@ -49,7 +49,8 @@ struct PolicyTests {
     func atRest() {
         var bench = Bench()
         bench.lead([2: bench.file, 3: bench.file])
-        #expect(bench.decide() == [] && bench.policy.deadline == nil)
+        #expect(bench.decide() == [])
+        #expect(bench.policy.deadline == nil)
         #expect(Phase(of: bench.node) == .member)
     }
 
@@ -60,10 +61,14 @@ struct PolicyTests {
         _ = bench.policy.sight(NodeID(9), at: Bench.address(9), elder, bench.node, bench.now)
         let end = bench.now + .seconds(3)
         while bench.now < end {
-            #expect(bench.decide() == [] && bench.node.isBarred && !bench.node.mayBootstrap)
+            #expect(bench.decide() == [])
+            #expect(bench.node.isBarred)
+            #expect(!bench.node.mayBootstrap)
             bench.pass((bench.policy.deadline ?? end + .seconds(1)) - bench.now)
         }
-        #expect(bench.now == end && bench.decide() == [] && bench.node.mayBootstrap)
+        #expect(bench.now == end)
+        #expect(bench.decide() == [])
+        #expect(bench.node.mayBootstrap)
     }
 
     @Test(
@@ -102,7 +107,8 @@ struct PolicyTests {
         var bench = Bench()
         _ = bench.policy.sight(NodeID(2), at: Bench.address(9), standing, bench.node, bench.now)
         #expect(bench.policy.strangers(bench.node, at: bench.now).first?.kind == kind)
-        #expect(bench.decide() == [] && bench.node.abstention == nil)
+        #expect(bench.decide() == [])
+        #expect(bench.node.abstention == nil)
     }
 
     struct Loss {
@@ -188,7 +194,8 @@ struct PolicyTests {
             Issue.record("no recovery begins")
             return
         }
-        #expect(record.ancestors == [7] && record.version.term == Term(1_000_005))
+        #expect(record.ancestors == [7])
+        #expect(record.version.term == Term(1_000_005))
     }
 
     @Test("bootstrap false also ends a founding for which the operator has vouched")
@@ -198,9 +205,11 @@ struct PolicyTests {
         _ = bench.policy.sight(NodeID(9), at: Bench.address(9), elder, bench.node, bench.now)
         #expect(bench.decide() == [])
         bench.vouch()
-        #expect(bench.decide() == [] && bench.node.mayVote)
+        #expect(bench.decide() == [])
+        #expect(bench.node.mayVote)
         bench.file.mayBootstrap = false
-        #expect(bench.decide() == [] && !bench.node.mayVote)
+        #expect(bench.decide() == [])
+        #expect(!bench.node.mayVote)
     }
 
     @Test("no recovery begins while a missing member speaks from another address")

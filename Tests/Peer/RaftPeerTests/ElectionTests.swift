@@ -38,7 +38,9 @@ struct ElectionTests {
     @Test(
         "a peer whose state machine is behind gives the work back to peers on which it has failed")
     func comesBack() async throws {
-        let (failed, isArmed, hasRun) = (Locked(Set<NodeID>()), Locked(false), Locked(false))
+        let failed = Locked(Set<NodeID>())
+        let isArmed = Locked(false)
+        let hasRun = Locked(false)
         let work: @Sendable (NodeID, Term) async throws -> Void = { id, _ in
             try await waitUntil("a slow peer") { isArmed.withLock { $0 } }
             if failed.withLock({ $0.insert(id).inserted }) { throw NoDatabase() }
@@ -118,8 +120,9 @@ struct ElectionTests {
         // The files are still usable after that mistake.
         try peer.reload()
         let file = try String(contentsOfFile: directory + "/cluster.json", encoding: .utf8)
-        #expect(
-            file.contains("\"jobs\"") && file.contains("[3000, 4500]") && !file.contains(Self.key))
+        #expect(file.contains("\"jobs\""))
+        #expect(file.contains("[3000, 4500]"))
+        #expect(!file.contains(Self.key))
         let attributes = try FileManager.default.attributesOfItem(
             atPath: directory + "/cluster.key")
         #expect(attributes[.posixPermissions].map { "\($0)" } == "\(0o600)")
@@ -128,7 +131,8 @@ struct ElectionTests {
         #expect(dumped.contains("isLeader"))
         run.cancel()
         try await run.value
-        #expect(!isWorking.withLock { $0 } && !trio.hasLogged("has failed"))
+        #expect(!isWorking.withLock { $0 })
+        #expect(!trio.hasLogged("has failed"))
     }
 
     @Test("a wrong argument is named, shows no key, and creates nothing")

@@ -40,7 +40,9 @@ struct ErrorTests {
 
     @Test("after a reload, the peer examines the addresses of the new file as it does at its start")
     func reloadedAddresses() async throws {
-        let (trio, id, lines) = (try Trio(count: 1), NodeID(1), Locked([String]()))
+        let trio = try Trio(count: 1)
+        let id = NodeID(1)
+        let lines = Locked([String]())
         let peer = try Peer(
             Tally(), configuration: trio.configuration, id: id,
             dataDirectory: trio.cluster.directory.file("data")

@@ -73,12 +73,14 @@ struct HealthTests {
     func blocked() async throws {
         try await Trio.running(timing: Trio.patient) { trio in
             let (id, peer) = try await trio.leader()
-            let (gate, term) = (Gate(), await peer.status.term)
+            let gate = Gate()
+            let term = await peer.status.term
             async let read: Void = peer.read { _ in gate.pass() }
             defer { gate.open() }
             try await waitUntil("a line") { trio.hasLogged("has not returned for 10 s") }
             let finding = try await trio.finding(.stateMachineBlocked)
-            #expect(finding.peers == [id] && finding.severity == .outage)
+            #expect(finding.peers == [id])
+            #expect(finding.severity == .outage)
             gate.open()
             try await read
             try await waitUntil("no finding") { try trio.verdict().passesCheck }

@@ -22,7 +22,8 @@ struct LeadTests {
     @Test("calls of lead run one after the other")
     func oneAtATime() async throws {
         try await Trio.running(count: 1) { trio in
-            let (peer, events) = (try await trio.leader().peer, Locked(""))
+            let peer = try await trio.leader().peer
+            let events = Locked("")
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for _ in 1...3 {
                     group.addTask {
@@ -70,7 +71,8 @@ struct LeadTests {
 
     @Test("the work is cancelled even while the log blocks the peer's thread")
     func slowLog() async throws {
-        let (trio, gate) = (try Trio(count: 1), Gate(admitting: .max))
+        let trio = try Trio(count: 1)
+        let gate = Gate(admitting: .max)
         let peer = try Peer(
             Tally(), configuration: trio.configuration, id: NodeID(1),
             dataDirectory: trio.cluster.directory.file("data")

@@ -130,14 +130,17 @@ struct ReplicationTests {
         let peer = try trio.make(Tally(), NodeID(1))
         var statuses = peer.statuses.makeAsyncIterator()
         let first = await statuses.next()
-        #expect(first?.term == Term(0) && first?.leader == nil && first?.isLeader == false)
+        #expect(first?.term == Term(0))
+        #expect(first?.leader == nil)
+        #expect(first?.isLeader == false)
         let run = Task { try await peer.run() }
         while await statuses.next()?.isLeader == false {}
         #expect(await peer.status.leader == NodeID(1))
         run.cancel()
         var last = first
         while let status = await statuses.next() { last = status }
-        #expect(last?.term == Term(1) && last?.isLeader == false)
+        #expect(last?.term == Term(1))
+        #expect(last?.isLeader == false)
         try await run.value
     }
 

@@ -9,7 +9,10 @@ private final class Ledger: StateMachine {
     let count: Locked<Int>
     private let saving: Gate
 
-    init(saving: Gate = Gate(admitting: .max)) { (count, self.saving) = (Locked(0), saving) }
+    init(saving: Gate = Gate(admitting: .max)) {
+        count = Locked(0)
+        self.saving = saving
+    }
 
     convenience init?(snapshot: [UInt8]) {
         guard let saved = Int(String(decoding: snapshot, as: UTF8.self)) else { return nil }
@@ -50,7 +53,10 @@ private struct Original: StateMachine {
     init?(snapshot: [UInt8]) { nil }
 
     mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
-        if !isKnownUniquelyReferenced(&storage) { (storage, copies) = (Gate(), copies + 1) }
+        if !isKnownUniquelyReferenced(&storage) {
+            storage = Gate()
+            copies = copies + 1
+        }
         count += 1
         applied.pass()
         return []
@@ -83,7 +89,8 @@ struct SnapshotTests {
 
     @Test("a state machine that is a class counts each command once, even after a restart")
     func reference() async throws {
-        let (trio, gate) = (try Trio(count: 1), Gate())
+        let trio = try Trio(count: 1)
+        let gate = Gate()
         let first = try trio.make(Ledger(saving: gate), id)
         try await first.whileRunning { try await load(first, of: trio, gate) }
         let second = try trio.make(Ledger(), id)
@@ -95,7 +102,8 @@ struct SnapshotTests {
 
     @Test("the state is never copied, and no snapshot is out of date")
     func original() async throws {
-        let (trio, gate) = (try Trio(count: 1), Gate())
+        let trio = try Trio(count: 1)
+        let gate = Gate()
         let peer = try Peer(
             Original(saving: gate), configuration: trio.configuration, id: id,
             dataDirectory: trio.cluster.directory.file("data"))

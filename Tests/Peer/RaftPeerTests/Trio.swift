@@ -29,7 +29,8 @@ final class Trio {
 
     init(count: Int = 3, keys: [String] = [], timing: Timing = Timing()) throws {
         var plan = ClusterPlan("", peers: count)
-        (plan.keys, plan.timing) = (keys, timing)
+        plan.keys = keys
+        plan.timing = timing
         cluster = try Cluster(plan)
     }
 

@@ -124,7 +124,8 @@ struct AddressTests {
     func replacedMachine() {
         var peers = PeerDirectory([Self.named], family: .ipv4, at: .zero)
         _ = peers.resolve(NodeID(2), to: [Rig.endpoint(2)], at: .zero)
-        let (due, later) = (peers.deadline(isLed: true), Instant.zero + .seconds(60))
+        let due = peers.deadline(isLed: true)
+        let later = Instant.zero + .seconds(60)
         peers.hear(NodeID(2), with: 999, from: Rig.endpoint(2), isMember: false, at: later)
         #expect(peers.deadline(isLed: true) == due)
         peers.hear(NodeID(2), with: 2, from: Rig.endpoint(2), isMember: true, at: later)

@@ -13,7 +13,8 @@ struct ClientKeyTests {
         for query in [Query.state, .leaderChanges(after: 0), .metrics(after: 0)] {
             let bytes = KeyedRig.query(query)
             let answers = keyed.ask(bytes)
-            #expect(answers.count == 1 && answers[0].count <= bytes.count)
+            #expect(answers.count == 1)
+            #expect(answers[0].count <= bytes.count)
         }
         #expect(keyed.rig.state()?.key == "\(KeyRing.test(1).signing.id)")
         var rig = Rig()
@@ -27,7 +28,8 @@ struct ClientKeyTests {
         for query in [Query.state, .leaderChanges(after: 0), .metrics(after: 0)] {
             let bytes = client.sign(KeyedRig.query(query))
             let answers = keyed.ask(bytes)
-            #expect(answers.count == 1 && answers.allSatisfy { $0.count <= bytes.count })
+            #expect(answers.count == 1)
+            #expect(answers.allSatisfy { $0.count <= bytes.count })
             #expect(answers.first.map { client.receive($0) } == .reply)
         }
         var forged = client.sign(KeyedRig.query(.state))
@@ -45,7 +47,8 @@ struct ClientKeyTests {
         #expect(keyed.rig.dropped(.unauthenticated) == "2")
         let opening = client.sign(unsigned)
         let challenge = keyed.ask(opening).first ?? []
-        #expect(client.receive(challenge) == .challenged && challenge.count <= opening.count)
+        #expect(client.receive(challenge) == .challenged)
+        #expect(challenge.count <= opening.count)
         let fresh = client.sign(unsigned)
         let answer = keyed.ask(fresh).first ?? []
         #expect(client.receive(answer) == .reply)
@@ -53,7 +56,8 @@ struct ClientKeyTests {
             Issue.record("no answer to Transfer")
             return
         }
-        #expect(report.reason != nil && report.reason?.contains("loopback") == false)
+        #expect(report.reason != nil)
+        #expect(report.reason?.contains("loopback") == false)
         keyed.rig.now = keyed.rig.now + .milliseconds(100)
         #expect(client.receive(keyed.ask(fresh).first ?? []) == .challenged)
     }

@@ -28,7 +28,8 @@ struct DetachedMachineTests {
         let data = [UInt8](repeating: 0, count: snapshotMebibytes << 20)
         let last = Snapshot(last: position(1), data: data)
         let begins = [0, 1].map { excess in
-            var (schedule, cursor) = (SnapshotSchedule(), ApplyCursor(after: position(1)))
+            var schedule = SnapshotSchedule()
+            var cursor = ApplyCursor(after: position(1))
             cursor.bytes = logMebibytes << 20 + excess
             return schedule.begins(&cursor, after: last, leastBytes: 1 << 20, at: .zero)
         }
@@ -56,7 +57,8 @@ struct DetachedMachineTests {
     func proposal() {
         var peer = leader(settings(alone: true), log: largeLog(4))
         peer.take(.command([1], ticket: 1))
-        #expect(peer.node.commitIndex == LogIndex(6) && peer.answers == [])
+        #expect(peer.node.commitIndex == LogIndex(6))
+        #expect(peer.answers == [])
         peer.work()
         #expect(peer.answers.map(\.outcome) == [.applied(position(6), response: [])])
     }
@@ -68,10 +70,12 @@ struct DetachedMachineTests {
         try #require(try #require(peer.node.leaseFreeFrom) > peer.now)
         peer.take(.command([1], ticket: 1))
         peer.oblige()
-        #expect(peer.node.commitIndex == LogIndex(1) && peer.queue == [])
+        #expect(peer.node.commitIndex == LogIndex(1))
+        #expect(peer.queue == [])
         peer.run { !$0.queue.isEmpty }
         #expect(peer.now == peer.node.leaseFreeFrom)
-        #expect(peer.queue.commands == [1] && peer.answers.count == 1)
+        #expect(peer.queue.commands == [1])
+        #expect(peer.answers.count == 1)
     }
 
     @Test("a read waits for the commands before it, but not for later ones")
@@ -98,9 +102,11 @@ struct DetachedMachineTests {
         peer.take(.workWaits)
         peer.work { [$0].commands == [3] }
         peer.run(for: .seconds(1))
-        #expect(peer.orders == [] && !peer.server.peer.hasCaughtUp)
+        #expect(peer.orders == [])
+        #expect(!peer.server.peer.hasCaughtUp)
         peer.work()
-        #expect(peer.orders.count == 1 && peer.server.peer.hasCaughtUp)
+        #expect(peer.orders.count == 1)
+        #expect(peer.server.peer.hasCaughtUp)
     }
 
     @Test("a follower that is 4 MiB behind answers, but acknowledges no new entry until it is not")
@@ -146,7 +152,8 @@ struct DetachedMachineTests {
         peer.work()
         peer.take(.command([1], ticket: 4))
         peer.work()
-        #expect(peer.done.snapshots == [1, 4] && peer.node.snapshot?.last == position(4))
+        #expect(peer.done.snapshots == [1, 4])
+        #expect(peer.node.snapshot?.last == position(4))
     }
 
     @Test("a snapshot waits for a backlog until it would replace two thirds of the log")
@@ -185,7 +192,8 @@ struct DetachedMachineTests {
             peer.now = peer.now + .milliseconds(500)
             peer.follow(DetachedRig.entries(committed...committed, term: 5), commit: committed)
             var activity = MachineActivity()
-            (activity.call, activity.lastApplied) = (Int(applied), LogIndex(applied))
+            activity.call = Int(applied)
+            activity.lastApplied = LogIndex(applied)
             peer.take(.sampled(activity))
             return peer.node.fitness.readiness == .warming ? committed : nil
         }
@@ -197,16 +205,17 @@ struct DetachedMachineTests {
         var settings = settings(alone: true)
         let member = MembershipRecord.Member(
             NodeID(1), disk: 9, address: Rig.peer(1).address, priority: 1)
-        (settings.disk, settings.record) = (
-            9, .init(history: 8, version: .init(Term(4), 1), members: [member])
-        )
+        settings.disk = 9
+        settings.record = .init(history: 8, version: .init(Term(4), 1), members: [member])
         settings.record?.phase = .recovering
         var peer = leader(settings, log: largeLog(6))
         peer.take(.workWaits, .command([1], ticket: 1))
         peer.work { [$0].snapshots != [] }
         peer.run(for: .seconds(1))
-        #expect(peer.node.isLeader && peer.node.log.last == position(6, term: 4))
-        #expect(peer.answers.map(\.outcome) == [.busy] && peer.orders == [])
+        #expect(peer.node.isLeader)
+        #expect(peer.node.log.last == position(6, term: 4))
+        #expect(peer.answers.map(\.outcome) == [.busy])
+        #expect(peer.orders == [])
         #expect(peer.done.commands == Array(1...6))
         peer.work()
         #expect(peer.node.snapshot == Snapshot(last: position(1_000_000_006), data: [7]))

@@ -98,7 +98,8 @@ struct DetachedRig {
 
     mutating func oblige() {
         while !sent.isEmpty {
-            let (envelope, term) = (sent.removeFirst(), node.durable.term)
+            let envelope = sent.removeFirst()
+            let term = node.durable.term
             let reply: Message
             if case .requestVote(let request) = envelope.message {
                 reply = .requestVoteReply(

@@ -32,7 +32,8 @@ struct SnapshotScheduleTests {
             rig.oblige()
             rig.leadOn(for: .milliseconds(200))
         }
-        #expect(rig.jobs == [] && rig.server.node.commitIndex == rig.server.node.log.last.index)
+        #expect(rig.jobs == [])
+        #expect(rig.server.node.commitIndex == rig.server.node.log.last.index)
         rig.take(.disk(.room(DiskRoom(free: free, log: 41_000))))
         for job in rig.jobs { rig.take(job) }
         rig.leadOn(for: .seconds(3))
@@ -78,10 +79,13 @@ struct DiskFaultTests {
     func shown() {
         var rig = Rig()
         rig.take([Self.readOnly, Self.readOnly])
-        #expect(rig.state()?.diskFault == .readOnly && rig.state()?.mayVote == false)
-        #expect(rig.metric("raft_disk_fault") == "1" && rig.metric("raft_may_vote") == "0")
+        #expect(rig.state()?.diskFault == .readOnly)
+        #expect(rig.state()?.mayVote == false)
+        #expect(rig.metric("raft_disk_fault") == "1")
+        #expect(rig.metric("raft_may_vote") == "0")
         rig.take(.disk(.writable))
-        #expect(rig.state()?.diskFault == nil && rig.state()?.mayVote == true)
+        #expect(rig.state()?.diskFault == nil)
+        #expect(rig.state()?.mayVote == true)
         #expect(rig.log.map(\.event) == ["diskUnwritable", "diskWritable"])
     }
 
@@ -132,7 +136,8 @@ struct DiskFaultTests {
         var rig = Rig()
         rig.take(.disk(.rewritten(["state", "log"])))
         rig.pass(.seconds(599))
-        #expect(rig.state()?.diskFault == .rewritten && rig.state()?.mayVote == true)
+        #expect(rig.state()?.diskFault == .rewritten)
+        #expect(rig.state()?.mayVote == true)
         rig.pass(.seconds(1))
         #expect(rig.state()?.diskFault == nil)
         #expect(rig.messages(of: "filesRewritten").count == 1)
@@ -146,7 +151,8 @@ struct DiskFaultTests {
             rig.take(.disk(.inspection(isLate: isLate)))
             rig.leadOn(for: .seconds(1))
             let report = rig.state()
-            #expect(report?.isDiskHung == isLate && report?.holdsLease == true)
+            #expect(report?.isDiskHung == isLate)
+            #expect(report?.holdsLease == true)
             #expect(rig.messages(of: isLate ? "diskHung" : "diskRecovered").count == 1)
         }
     }

@@ -138,7 +138,8 @@ struct EarlierPromiseTests {
         #expect(rights(rig) == all)
         #expect(rig.saved == [])
         rig.heartbeat(from: 2, term: 1)
-        #expect(rig.saved.map { $0.state != nil } == [true] && spans(rig) == [300])
+        #expect(rig.saved.map { $0.state != nil } == [true])
+        #expect(spans(rig) == [300])
     }
 
     @Test("a single peer without a saved span does not wait")

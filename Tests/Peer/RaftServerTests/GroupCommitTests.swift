@@ -45,7 +45,8 @@ struct GroupCommitTests {
         }
         #expect(commit.beginWrite() == nil, "one write at a time")
         let end = commit.endWrite()
-        #expect(end.actions.isEmpty && end.persisted == entries(1...1))
+        #expect(end.actions.isEmpty)
+        #expect(end.persisted == entries(1...1))
         #expect(commit.beginWrite() == entries(2...4))
     }
 
@@ -107,7 +108,8 @@ struct GroupCommitTests {
         let both = DurableChange(state: vote(in: 1).state, log: entries(1...2).log)
         #expect(commit.beginWrite(isRetrying: false) == both)
         let end = commit.endWriteWithoutLog()
-        #expect(numbers(end.actions) == [3] && end.persisted == vote(in: 1))
+        #expect(numbers(end.actions) == [3])
+        #expect(end.persisted == vote(in: 1))
         #expect(commit.beginWrite() == entries(1...2))
         #expect(commit.endWrite().persisted == entries(1...2))
         #expect(commit.beginWrite() == nil)

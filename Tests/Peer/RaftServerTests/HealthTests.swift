@@ -166,7 +166,8 @@ struct HealthTests {
 
     @Test("the `reason` field is a fixed keyword, and free text goes in `detail`")
     func reasons() {
-        let (peer, term) = (NodeID(2), Term(5))
+        let peer = NodeID(2)
+        let term = Term(5)
         let observations: [(Observation, String)] = [
             (.voteRefused(peer, term, .alreadyVoted(for: NodeID(3))), "alreadyVoted"),
             (.preVoteRefused(peer, term, .leaderIsAlive(nil)), "leaderIsAlive"),

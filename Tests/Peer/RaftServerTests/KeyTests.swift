@@ -27,9 +27,11 @@ struct KeyTests {
         var keyed = KeyedRig()
         let first = keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
         #expect(keyed.rig.server.node.leader == NodeID(2))
-        #expect(first.believed.count == 1 && first.carried == 4)
+        #expect(first.believed.count == 1)
+        #expect(first.carried == 4)
         let next = keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
-        #expect(next.believed.count == 1 && next.carried == 2)
+        #expect(next.believed.count == 1)
+        #expect(next.carried == 2)
     }
 
     @Test("a signed datagram from an unknown session is challenged and counted, but not logged")

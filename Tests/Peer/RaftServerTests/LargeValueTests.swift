@@ -59,7 +59,8 @@ struct LargeValueTests {
                 else { return [] }
                 return request.entries
             }
-        #expect(sent.count == 5 && sent == Array(leader.server.node.log.entries.suffix(5)))
+        #expect(sent.count == 5)
+        #expect(sent == Array(leader.server.node.log.entries.suffix(5)))
     }
 
     @Test("a follower saves a burst at once, but not its copy from another peer's address")
@@ -79,7 +80,8 @@ struct LargeValueTests {
         follower.hear(snapshot([1, 2, 3, 4], after: 4), from: 2)
         follower.hear(request(5, commit: 5), from: 2)
         #expect(follower.server.node.commitIndex == LogIndex(5))
-        #expect(follower.tape == [] && !follower.server.peer.hasCaughtUp)
+        #expect(follower.tape == [])
+        #expect(!follower.server.peer.hasCaughtUp)
         #expect(
             follower.server.deadline > follower.now + .milliseconds(1), "the loop does not spin")
         follower.take(follower.jobs.removeFirst())
@@ -112,6 +114,7 @@ struct LargeValueTests {
         var follower = Rig(appliedBytesPerTurn: 3)
         follower.hear(snapshot([255, 2, 3, 4], after: 4), from: 2)
         follower.take(follower.jobs)
-        #expect(follower.tape == nil && follower.messages(of: "snapshotUnreadable").count == 1)
+        #expect(follower.tape == nil)
+        #expect(follower.messages(of: "snapshotUnreadable").count == 1)
     }
 }

@@ -20,7 +20,8 @@ struct LongLeaseTests {
 
     @Test("work in the peer's own process has a sixth of the timeout to return")
     mutating func notice() {
-        var (work, turn) = (LeaderWork(), Turn(at: rig.now, seed: 1))
+        var work = LeaderWork()
+        var turn = Turn(at: rig.now, seed: 1)
         work.wait()
         #expect(
             work.follow(rig.server.node, isWanted: true, mayStart: true, &turn)

@@ -15,7 +15,8 @@ struct MemoryTests {
 
     private func reply(remembering term: UInt64, for span: Duration = .zero) -> Message {
         var reply = Probe.Reply(term: Term(4), isLeader: false, isEmpty: false, lastLog: .zero)
-        (reply.rememberedTerm, reply.rememberedSpan) = (Term(term), span)
+        reply.rememberedTerm = Term(term)
+        reply.rememberedSpan = span
         return .probeReply(reply)
     }
 

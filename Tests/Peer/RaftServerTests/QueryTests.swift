@@ -117,7 +117,8 @@ struct QueryTests {
             return page.changes.first
         }
         let met = first { $0.heartbeat(from: 2) }
-        #expect(met?.beganEarlier == true && met?.cause == "timeout")
+        #expect(met?.beganEarlier == true)
+        #expect(met?.cause == "timeout")
         let asked = first { rig in
             rig.hear(
                 .probeReply(
@@ -125,7 +126,8 @@ struct QueryTests {
                 from: 2, sequence: rig.server.node.sequence(at: rig.now))
             rig.heartbeat(from: 2, term: 4)
         }
-        #expect(asked?.beganEarlier == true && asked?.cause == "timeout")
+        #expect(asked?.beganEarlier == true)
+        #expect(asked?.cause == "timeout")
         let elected = first { rig in
             rig.run(for: .seconds(1))
             rig.hear(
@@ -133,7 +135,8 @@ struct QueryTests {
                 from: 2)
             rig.heartbeat(from: 2, term: 9)
         }
-        #expect(elected?.leader == NodeID(2) && elected?.beganEarlier == false)
+        #expect(elected?.leader == NodeID(2))
+        #expect(elected?.beganEarlier == false)
         #expect(first { $0.lead() }?.beganEarlier == false)
     }
 

@@ -28,9 +28,12 @@ struct QuestionScheduleTests {
     func closed() {
         var schedule = QuestionSchedule()
         let open = [Question(topic: .records, pause: .milliseconds(250), beginsWithPause: true)]
-        #expect(schedule.takeDue(of: open, at: at(0)) == [] && schedule.deadline == at(250))
-        #expect(schedule.takeDue(of: [], at: at(200)) == [] && schedule.deadline == nil)
-        #expect(schedule.takeDue(of: open, at: at(250)) == [] && schedule.deadline == at(500))
+        #expect(schedule.takeDue(of: open, at: at(0)) == [])
+        #expect(schedule.deadline == at(250))
+        #expect(schedule.takeDue(of: [], at: at(200)) == [])
+        #expect(schedule.deadline == nil)
+        #expect(schedule.takeDue(of: open, at: at(250)) == [])
+        #expect(schedule.deadline == at(500))
     }
 
     @Test("a shorter pause brings the next question forward, and a longer one does not delay it")

@@ -17,7 +17,8 @@ struct RepairTests {
     static func reply(_ index: UInt64) -> Probe.Reply {
         var reply = Probe.Reply(
             term: Term(4), isLeader: false, isEmpty: false, lastLog: position(index))
-        (reply.hasWholeLog, reply.rememberedTerm) = (true, Term(4))
+        reply.hasWholeLog = true
+        reply.rememberedTerm = Term(4)
         return reply
     }
 
@@ -63,9 +64,12 @@ struct RepairTests {
         let step =
             ". If that does not end, stop this peer, move its data files away and start it. If "
             + "there is no leader then, run raftctl recover; the last changes may be lost"
-        let (state, ids) = (rig.state(), peers.map(NodeID.init))
-        #expect(state?.awaitedPeers == ids && state?.mayVote == false)
-        #expect(state?.diskFault == .damaged && rig.metric("raft_disk_fault") == "1")
+        let state = rig.state()
+        let ids = peers.map(NodeID.init)
+        #expect(state?.awaitedPeers == ids)
+        #expect(state?.mayVote == false)
+        #expect(state?.diskFault == .damaged)
+        #expect(rig.metric("raft_disk_fault") == "1")
         #expect(
             rig.messages(of: "repairWaits") == [
                 "cannot replace its damaged log yet: waits for \(ids.asPeers) (\(reason.rawValue))"
@@ -83,11 +87,13 @@ struct RepairTests {
         let state = DurableState(term: Term(4), vote: NodeID(3), votingRights: rights)
         let emptied = LogChange(start: LogIndex(1), entries: [])
         #expect(rig.saved == [DurableChange(state: state, log: emptied)])
-        #expect(rig.messages(of: "logReplaced").count == 1 && rig.state()?.diskFault == nil)
+        #expect(rig.messages(of: "logReplaced").count == 1)
+        #expect(rig.state()?.diskFault == nil)
         // Peer 2 has the only other copy of entry 9, and dies.
         let request = RequestVote(term: Term(5), candidate: NodeID(3), lastLog: Self.position(5))
         rig.hear(.requestVote(request), from: 3)
-        #expect(rig.server.node.durable.term == Term(5) && rig.server.node.durable.vote == nil)
+        #expect(rig.server.node.durable.term == Term(5))
+        #expect(rig.server.node.durable.vote == nil)
     }
 
     @Test("its state, its metrics and its log say for which peers it waits, and why")
@@ -102,7 +108,8 @@ struct RepairTests {
 
     @Test("with a record, the reply of a former leader is enough")
     func formerLeader() {
-        var (rig, reply) = (damaged(), Self.reply(9))
+        var rig = damaged()
+        var reply = Self.reply(9)
         reply.ledTerm = Term(4)
         answer([2: reply], to: &rig, seconds: 1)
         #expect(rig.saved.first?.state?.votingRights?.log == Self.position(9))
@@ -111,7 +118,8 @@ struct RepairTests {
     @Test("a peer that has never been in a term has no entries, and waits for no other peer")
     func neverInTerm() {
         let rig = damaged(Rig.settings(), .empty)
-        #expect(rig.messages(of: "logReplaced").count == 1 && rig.saved.first?.state == .empty)
+        #expect(rig.messages(of: "logReplaced").count == 1)
+        #expect(rig.saved.first?.state == .empty)
     }
 
     @Test("a reply counts neither if it is old nor if it answers an earlier incarnation")
@@ -121,7 +129,8 @@ struct RepairTests {
         answer([:], to: &rig)
         answer([3: Self.reply(9)], to: &rig)
         rig.hear(.probeReply(Self.reply(9)), from: 2, sequence: 7)
-        #expect(rig.saved == [] && rig.state()?.awaitedPeers == [NodeID(2)])
+        #expect(rig.saved == [])
+        #expect(rig.state()?.awaitedPeers == [NodeID(2)])
     }
 
     @Test("while it waits, it answers no peer and saves nothing, and can still be stopped")
@@ -168,7 +177,8 @@ struct RepairTests {
         #expect(replyToDamagedPeer(&rig)?.ledTerm == nil)
         rig.lead()
         rig.run(for: .seconds(2))
-        #expect(!rig.server.node.isLeader && replyToDamagedPeer(&rig)?.ledTerm == Term(5))
+        #expect(!rig.server.node.isLeader)
+        #expect(replyToDamagedPeer(&rig)?.ledTerm == Term(5))
         var settings = Rig.settings()
         settings.memory = rig.server.peer.memory.memory
         var restarted = Rig(settings, restoring: rig.server.node.durable)
@@ -186,6 +196,7 @@ struct RepairTests {
         rig.hear(.probeReply(empty), from: 3, sequence: sequence)
         #expect(rig.server.node.mayVote)
         rig.hear(Self.question, from: 2)
-        #expect(!rig.server.node.mayVote && rig.server.node.awaitedPeers == [NodeID(2)])
+        #expect(!rig.server.node.mayVote)
+        #expect(rig.server.node.awaitedPeers == [NodeID(2)])
     }
 }

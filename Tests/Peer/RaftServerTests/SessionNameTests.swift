@@ -25,11 +25,13 @@ struct SessionNameTests {
             isReload
             ? .keysRead(.test(2)) : .datagram(ArrivedDatagram(bytes, from: Rig.endpoint(2)))
         let results = [UInt64(100), 200, 100].map { rest in
-            var (server, generator) = (keyed.rig.server, Counter(rest: rest))
+            var server = keyed.rig.server
+            var generator = Counter(rest: rest)
             _ = server.handle([.peer(input)], at: keyed.rig.now, using: &generator)
             #expect(generator.count > 1, "the shell's generator has advanced")
             return server.peer.trust.authenticator
         }
-        #expect(results[0] != results[1] && results[0] == results[2])
+        #expect(results[0] != results[1])
+        #expect(results[0] == results[2])
     }
 }

@@ -56,7 +56,8 @@ struct CrashTests {
         var generator = SplitMix64(seed: 3)
         let earlier = SimulatedDisk()
         _ = earlier.run(script)
-        let (whole, records) = (SimulatedDisk(earlier.image), [[1], [2, 2]] as [[UInt8]])
+        let whole = SimulatedDisk(earlier.image)
+        let records = [[1], [2, 2]] as [[UInt8]]
         _ = try incarnation(whole, saving: records)
         let memory = try SimulatedDisk(earlier.image).readBack()
         var found: Set<[UInt8]?> = []

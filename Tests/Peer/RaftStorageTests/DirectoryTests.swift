@@ -206,7 +206,8 @@ struct DirectoryTests {
             let log = try #require(image.contents(of: "\(path)/log"))
             return try LogImage(owner: owner).recover(log, of: "log", promised: 0).end
         }
-        let (start, last) = (try end(disk([entries[0]])), try end(image))
+        let start = try end(disk([entries[0]]))
+        let last = try end(image)
         let log = try #require(image.contents(of: "\(path)/log"))
         image.replace("\(path)/log", with: Array(log[..<start]))
         let refusal = StorageError.damaged(file: "\(path)/log", offset: start, .endsBefore(last))

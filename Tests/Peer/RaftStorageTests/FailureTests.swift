@@ -77,8 +77,10 @@ struct FailureTests {
                 do throws(StorageError) {
                     try storage.save(change)
                 } catch {
-                    let (isFull, state) = (storage.isFull, storage.state)
-                    #expect(isFull && state == change.state ?? state)
+                    let isFull = storage.isFull
+                    let state = storage.state
+                    #expect(isFull)
+                    #expect(state == change.state ?? state)
                     let vote = DurableState(
                         term: state.term, vote: state.vote, votingRights: nil)
                     try storage.save(DurableChange(state: vote, log: nil))

@@ -45,7 +45,8 @@ struct FormatTests {
             votingRights: VotingRights(
                 floor: Term(5), log: LogPosition(term: Term(6), index: LogIndex(7))))
         var record = StateRevision(sequence: 2, state: state, logEnd: 0x0809)
-        (record.logSize, record.disk) = (0x0A0B, 0x0C0D)
+        record.logSize = 0x0A0B
+        record.disk = 0x0C0D
         let bytes = record.encoded(for: owner)
         #expect(bytes.count == 184)
         #expect(Array(bytes[172..<180]) == [0x0D, 0x0C, 0, 0, 0, 0, 0, 0])

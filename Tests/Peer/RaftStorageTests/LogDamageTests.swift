@@ -52,7 +52,8 @@ struct LogSample: Sendable, CustomTestStringConvertible {
 
     /// The bounds of the last record, and the log before it.
     var last: (start: Int, end: Int, before: Log) {
-        let (one, other) = (records[records.count - 2], records[records.count - 1])
+        let one = records[records.count - 2]
+        let other = records[records.count - 1]
         return (one.end, other.end, one.log)
     }
 
@@ -84,7 +85,8 @@ struct LogDamageTests {
 
     @Test("a prefix is refused if more of it was known to be on the disk", arguments: LogSample.all)
     func promised(of sample: LogSample) {
-        let (start, end) = (sample.records[1].end, sample.records[2].end)
+        let start = sample.records[1].end
+        let end = sample.records[2].end
         for size in start..<end {
             let refusal = StorageError.damaged(file: "log", offset: start, .endsBefore(end))
             #expect(throws: refusal) {

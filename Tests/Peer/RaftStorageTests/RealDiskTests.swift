@@ -45,7 +45,8 @@ final class RealDiskTests {
             let change = LogChange(start: entries[part.startIndex].index, entries: Array(part))
             try storage.save(DurableChange(state: nil, log: change))
             let size = try LocalFiles().status(of: "\(directory)/log")?.size
-            let (capacity, repairs) = (storage.logCapacity, storage.repairs)
+            let capacity = storage.logCapacity
+            let repairs = storage.repairs
             #expect(size == capacity)
             #expect(repairs == [] || part.startIndex == 0)
             capacities.insert(capacity)

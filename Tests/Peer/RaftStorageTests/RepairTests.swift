@@ -68,7 +68,8 @@ struct RepairTests {
         let disk = SimulatedDisk(try damaged().image)
         var storage = try open(disk)
         storage.inspect()
-        let (damage, memory) = (storage.damage, Memory(storage))
+        let damage = storage.damage
+        let memory = Memory(storage)
         #expect(damage == .damaged(file: "\(path)/log", offset: 132, .snapshot))
         #expect(memory == Memory(state: try #require(Self.vote.state)))
         let writes = ["write", "create", "rename", "truncate", "remove"]

@@ -41,7 +41,8 @@ struct ReplacedLogTests {
             if storage.record == nil { try storage.save(record: [2], settingLogAside: true) }
             try storage.save(replacement)
         }
-        var (generator, whole) = (SplitMix64(seed: 4), SimulatedDisk(image))
+        var generator = SplitMix64(seed: 4)
+        var whole = SimulatedDisk(image)
         try incarnation(whole)
         var records: Set<[UInt8]?> = []
         for call in whole.calls.indices {
@@ -83,7 +84,8 @@ struct ReplacedLogTests {
         var paths = [try storage.copyLog(), try storage.copyLog()]
         try storage.save(replacement)
         paths += [try storage.copyLog(), try storage.copyLog()]
-        let (first, second) = ("\(path)/log.replaced", "\(path)/log.replaced.2")
+        let first = "\(path)/log.replaced"
+        let second = "\(path)/log.replaced.2"
         #expect(paths == [first, first, second, second])
         #expect(try rescue("log.replaced", from: disk.image) == old)
         #expect(try rescue("log.replaced.2", from: disk.image) == Memory(storage))

@@ -33,7 +33,8 @@ struct BurstFrameTests {
         #expect(frame.datagram(with: next, after: first.position, limit: bytes.count - 1) == nil)
         var entries = [first]
         let isRead = frame.read(bytes, into: &entries, in: Term(5))
-        #expect(isRead && entries == [first] + next)
+        #expect(isRead)
+        #expect(entries == [first] + next)
     }
 
     @Test("entries with a gap, an earlier term or a later one than the leader's are left alone")
@@ -48,7 +49,8 @@ struct BurstFrameTests {
         for other in others {
             var entries = [first]
             let isRead = try frame(of: first).read(codec.encode(other), into: &entries, in: Term(5))
-            #expect(!isRead && entries == [first], "\(other)")
+            #expect(!isRead, "\(other)")
+            #expect(entries == [first], "\(other)")
         }
     }
 

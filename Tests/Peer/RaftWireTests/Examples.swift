@@ -22,7 +22,8 @@ extension Example {
     /// A probe reply from a peer that remembers the requester's term.
     private static var remembering: Probe.Reply {
         var reply = Probe.Reply(term: Term(3), isLeader: false, isEmpty: false, lastLog: .zero)
-        (reply.rememberedTerm, reply.rememberedSpan) = (Term(2), .milliseconds(70))
+        reply.rememberedTerm = Term(2)
+        reply.rememberedSpan = .milliseconds(70)
         return reply
     }
 

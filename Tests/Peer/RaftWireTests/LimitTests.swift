@@ -60,8 +60,11 @@ struct LimitTests {
             lastLog: LogPosition(term: Term(greatest), index: LogIndex(greatest)),
             lease: .milliseconds(greatest), mayVote: false,
             configuration: digest)
-        (report.isDrained, report.isDiskFull, report.isDiskHung) = (true, true, true)
-        (report.diskFault, report.isShortened) = (.rewritten, true)
+        report.isDrained = true
+        report.isDiskFull = true
+        report.isDiskHung = true
+        report.diskFault = .rewritten
+        report.isShortened = true
         let bytes = try crowded.encode(
             .reply(.state(report), from: id, sequence: greatest),
             maximumBytes: Limits.queryBytes)
@@ -70,14 +73,16 @@ struct LimitTests {
 
     @Test("the answer to GetState has room for a command, a key and a full store")
     func ordinaryState() throws {
-        let (id, index) = (NodeID(3), LogIndex(100_000_000))
+        let id = NodeID(3)
+        let index = LogIndex(100_000_000)
         var report = StateReport(
             id: id, role: .follower, term: Term(10_000), leader: NodeID(2), votedFor: NodeID(2),
             commitIndex: index, lastLog: LogPosition(term: Term(10_000), index: index),
             cause: "handover", mayVote: true, configuration: digest, key: "0a1b2c3d",
             command: CommandReport(state: .running, process: 1_234_567, since: .seconds(1_000_000)))
         report.electionTimer = .milliseconds(600)
-        (report.version, report.isDiskFull) = ("0.2.0", true)
+        report.version = "0.2.0"
+        report.isDiskFull = true
         report.store = StoreReport(
             revision: index, keys: 10_000, bytes: 4_194_304, logBytes: 4_194_304,
             snapshotIndex: index, snapshotBytes: 4_194_304)

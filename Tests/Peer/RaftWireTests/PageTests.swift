@@ -58,7 +58,8 @@ struct PageTests {
                 Issue.record("no history")
                 return
             }
-            #expect(page.hasMore && page.changes.last?.leader != nil)
+            #expect(page.hasMore)
+            #expect(page.changes.last?.leader != nil)
         }
     }
 
@@ -71,7 +72,8 @@ struct PageTests {
             Issue.record("no history")
             return
         }
-        #expect(page.changes[0].gaps.count < 8 && page.changes[0].gaps.last == change.gaps.last)
+        #expect(page.changes[0].gaps.count < 8)
+        #expect(page.changes[0].gaps.last == change.gaps.last)
     }
 
     @Test("an empty history gives an empty page")

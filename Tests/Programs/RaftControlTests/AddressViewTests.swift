@@ -17,10 +17,12 @@ struct AddressViewTests {
             reports[0].holdsLease = true
             for (index, address) in addresses.enumerated() {
                 var command = CommandReport(state: index == 0 ? .running : .idle, since: .zero)
-                (command.addresses, command.holdsAddresses) = (address, index == 0)
+                command.addresses = address
+                command.holdsAddresses = index == 0
                 command.hasStrayAddress = index + 1 == stray
                 if index >= addresses.count - unfit {
-                    (command.state, command.isUnfit) = (.cannotStart, true)
+                    command.state = .cannotStart
+                    command.isUnfit = true
                     command.reason = "eth0 has no carrier"
                 }
                 reports[index].command = command
@@ -40,7 +42,8 @@ struct AddressViewTests {
     @Test("different addresses fail the check, and hold up no rollout")
     func different() throws {
         let view = try view(["10.0.1.99", nil, "10.0.1.99"])
-        #expect(!view.verdict.passesCheck && view.verdict.isReady)
+        #expect(!view.verdict.passesCheck)
+        #expect(view.verdict.isReady)
         #expect(
             view.verdict.description.contains("differ (10.0.1.99 on peers 1 and 3; none on peer 2)")
         )

@@ -43,7 +43,8 @@ struct BackupTests {
     @Test("an old file keeps its permissions, and a symbolic link to it stays")
     func link() throws {
         try with { peers, folder throws in
-            let (files, file) = (FileManager.default, "\(folder)/file")
+            let files = FileManager.default
+            let file = "\(folder)/file"
             try WholeFile.write("old", to: file)
             try files.setAttributes([.posixPermissions: 0o640], ofItemAtPath: file)
             try files.createSymbolicLink(atPath: "\(folder)/link", withDestinationPath: "file")

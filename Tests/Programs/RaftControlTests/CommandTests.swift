@@ -43,7 +43,8 @@ struct CommandTests {
                     "peer 1 leads term 4; 3 of 3 peers agree; the cluster can lose 1 more peer\n"))
             #expect(peers.asked(of: 1) == [.paths])
             let json = peers.run("state --json")
-            #expect(json.text.contains(#","lease":1"#) && json.text.contains(#""holdsLease":true"#))
+            #expect(json.text.contains(#","lease":1"#))
+            #expect(json.text.contains(#""holdsLease":true"#))
             #expect(json.text.contains(#","lease":null,"holdsLease":false"#))
             #expect(peers.asked(of: 1) == [.paths, .lease])
             peers.change { $0.leader = nil }
@@ -75,7 +76,8 @@ struct CommandTests {
             }
             peers.change { $0.leader = nil }
             let none = peers.run("leader")
-            #expect(none.status == .no && none.text == "")
+            #expect(none.status == .no)
+            #expect(none.text == "")
             #expect(none.error.hasPrefix("no agreed leader: no peer that answers"))
         }
     }
@@ -87,11 +89,13 @@ struct CommandTests {
                 "wait", "wait --not 2", "wait --term-after 3", "wait --here", "wait --here 1",
             ] {
                 let outcome = peers.run(line)
-                #expect(outcome.status == .done && outcome.text.hasPrefix("1 "), "\(line)")
+                #expect(outcome.status == .done, "\(line)")
+                #expect(outcome.text.hasPrefix("1 "), "\(line)")
             }
             for line in ["wait --not 1", "wait --term-after 4"] {
                 let outcome = peers.run("\(line) --timeout 400")
-                #expect(outcome.status == .no && outcome.text == "", "\(line)")
+                #expect(outcome.status == .no, "\(line)")
+                #expect(outcome.text == "", "\(line)")
                 #expect(outcome.error.hasPrefix("no new leader within 400 ms: "))
             }
             let elsewhere = peers.run("wait --here 2 --timeout 400")
@@ -134,12 +138,14 @@ struct CommandTests {
                 """
             let here = peers.run("metrics --here 2 --timeout 20")
             #expect(here.text == heading + "raft_peer_reachable{cluster=\"demo\",peer=\"2\"} 0\n")
-            #expect(here.status == .no && here.error.hasPrefix("peer 2 does not answer"))
+            #expect(here.status == .no)
+            #expect(here.error.hasPrefix("peer 2 does not answer"))
             #expect(peers.asked(of: 1) == [])
             let all = peers.run("metrics --timeout 20")
             #expect(all.text.contains("peer=\"3\"} 0\n"))
             #expect(all.text.contains("\nraft_healthy{cluster=\"demo\"} 0\n"))
-            #expect(all.status == .no && all.error.hasPrefix("none of the 3 peers answer"))
+            #expect(all.status == .no)
+            #expect(all.error.hasPrefix("none of the 3 peers answer"))
             #expect(peers.run("history --timeout 20").error.hasPrefix("none of the 3 peers answer"))
         }
     }
@@ -149,7 +155,8 @@ struct CommandTests {
         try with { peers in
             let good = peers.run("check")
             #expect(good.status == .done)
-            #expect(good.text.contains("answers in ") && good.text.contains(": leader in term 4\n"))
+            #expect(good.text.contains("answers in "))
+            #expect(good.text.contains(": leader in term 4\n"))
             peers.change { $0.silent = [3] }
             let bad = peers.run("check --timeout 400")
             #expect(bad.status == .no)
@@ -185,10 +192,12 @@ struct CommandTests {
             }
             let first = try #require(try lines(1).first)
             #expect(first.hasSuffix(" peer 1 leads term 4"))
-            #expect(first > before && first < after, "\(first) is a minute ago")
+            #expect(first > before, "\(first) is a minute ago")
+            #expect(first < after, "\(first) is a minute ago")
             peers.change { ($0.leader, $0.term, $0.age) = (2, 5, .zero) }
             let second = try #require(try lines(2).last)
-            #expect(second.contains(" peer 2 leads term 5") && second > after, "\(second)")
+            #expect(second.contains(" peer 2 leads term 5"), "\(second)")
+            #expect(second > after, "\(second)")
         }
     }
 

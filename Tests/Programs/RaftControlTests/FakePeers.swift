@@ -43,7 +43,8 @@ final class FakePeers: Sendable {
         var fullDisks: Set<UInt64> = []
         var version: String?
         /// The store, and its last entry in the log.
-        var (store, index) = (Store(), UInt64(0))
+        var store = Store()
+        var index = UInt64(0)
         /// How many of the next replies to changes are lost.
         var lostReplies = 0
         /// Whether all replies to changes are lost.
@@ -200,7 +201,9 @@ extension FakePeers.World {
 
     private mutating func elect(_ target: NodeID?) {
         guard handsOver, let old = leader else { return }
-        (leader, term, age) = (target?.number ?? old % 3 + 1, term + 1, .zero)
+        leader = target?.number ?? old % 3 + 1
+        term = term + 1
+        age = .zero
     }
 
     private mutating func change(_ body: (inout Self) -> Void) -> TransferReport {

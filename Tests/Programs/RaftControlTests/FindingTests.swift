@@ -18,9 +18,11 @@ func servingView(of count: Int = 3, _ change: (inout [StateReport]) -> Void = { 
         reports[index].configuration = file.digest
         reports[index].configuration?.standing = Standing(
             disk: 9, history: 7, version: .init(Term(4), 1))
-        (reports[index].members, reports[index].version) = (file.peers.map(\.id), "0.3.0")
+        reports[index].members = file.peers.map(\.id)
+        reports[index].version = "0.3.0"
         reports[index].command = CommandReport(state: index == 0 ? .running : .idle, since: .zero)
-        (reports[index].mayVote, reports[index].holdsLease) = (true, index == 0)
+        reports[index].mayVote = true
+        reports[index].holdsLease = index == 0
     }
     change(&reports)
     let peers = zip(file.peers, reports).map { PeerView(peer: $0, status: .answered($1)) }
@@ -77,11 +79,14 @@ struct FindingTests {
     @Test("a cut between two followers is named, and costs one spare peer")
     func cutPath() throws {
         let three = try servingView { $0[1].unheard = [NodeID(3)] }
-        #expect(three.spare == 0 && gates(three) == [false, false])
+        #expect(three.spare == 0)
+        #expect(gates(three) == [false, false])
         #expect(
             three.texts.map { $0.prefix(42) } == ["the path between peer 2 and peer 3 is cut:"])
         let five = try servingView(of: 5) { $0[1].unheard = [NodeID(3)] }
-        #expect(five.spare == 1 && gates(five) == [true, true] && five.texts == three.texts)
+        #expect(five.spare == 1)
+        #expect(gates(five) == [true, true])
+        #expect(five.texts == three.texts)
     }
 
     @Test("followers that could not elect a leader for their cut path are not ready")
@@ -125,7 +130,8 @@ struct FindingTests {
             view.texts.map { $0.prefix { $0 != ":" } } == [
                 "the path between peer 3 and peers 1, 2, 4 and 5 is cut"
             ])
-        #expect(view.spare == 1 && gates(view) == [false, false])
+        #expect(view.spare == 1)
+        #expect(gates(view) == [false, false])
         #expect(view.obstacleToReadiness(of: view.peers[2]) == "its path to the leader is cut")
     }
 
@@ -143,7 +149,8 @@ struct FindingTests {
             }
         }
         let reverted = try view(of: 3, unheard: [3], replayed: [3])
-        #expect(reverted.spare == 0 && gates(reverted) == [false, false])
+        #expect(reverted.spare == 0)
+        #expect(gates(reverted) == [false, false])
         #expect(
             reverted.texts == [
                 "peer 3 may have been reverted to a virtual machine's snapshot, because its datagrams "
@@ -195,10 +202,12 @@ struct FindingTests {
     @Test("a peer of an earlier version counts for nothing among recorded members")
     func earlierVersion() throws {
         let view = try servingView { reports in
-            (reports[2].version, reports[2].members) = ("0.2.0", [])
+            reports[2].version = "0.2.0"
+            reports[2].members = []
             reports[2].configuration?.standing = nil
         }
-        #expect(view.spare == 0 && gates(view) == [false, false])
+        #expect(view.spare == 0)
+        #expect(gates(view) == [false, false])
         #expect(
             view.verdict.description.contains("; peer 3 runs an earlier version, which cannot join")
         )
@@ -221,9 +230,8 @@ struct FindingTests {
     @Test("a cold peer does not make up for a standby that is warming")
     func warmingBesideCold() throws {
         let view = try servingView { $0[1].command?.standby = .warming }
-        #expect(
-            view.verdict.first(of: [.standbysWarming])?.peers == [NodeID(2)]
-                && !view.verdict.passesCheck)
+        #expect(view.verdict.first(of: [.standbysWarming])?.peers == [NodeID(2)])
+        #expect(!view.verdict.passesCheck)
     }
 
     @Test("a removed peer, which has ended its standby, is not told to use --standby")
@@ -275,7 +283,8 @@ struct FindingTests {
     func newDisksBesideLeader() throws {
         let view = try servingView { reports in
             for index in 1...2 {
-                (reports[index].leader, reports[index].mayVote) = (nil, false)
+                reports[index].leader = nil
+                reports[index].mayVote = false
                 reports[index].mayBootstrap = false
             }
         }
@@ -331,7 +340,8 @@ struct FindingTests {
         let view = try servingView {
             $0[1].stranger = Stranger(.foreign, id: NodeID(1), at: "10.0.0.9:7001")
         }
-        #expect(gates(view) == [false, false] && view.verdict.hasOneLeader)
+        #expect(gates(view) == [false, false])
+        #expect(view.verdict.hasOneLeader)
         #expect(
             view.texts[0].hasPrefix(
                 "peer 2 hears peer 1 at 10.0.0.9:7001, which has another history"))
@@ -351,12 +361,13 @@ struct FindingTests {
     func restrained(hasRecord: Bool) throws {
         let view = try servingView { reports in
             for index in reports.indices {
-                (reports[index].role, reports[index].leader) = (.follower, nil)
-                (reports[index].mayBootstrap, reports[index].mayVote) = (
-                    false, hasRecord && index == 0
-                )
+                reports[index].role = .follower
+                reports[index].leader = nil
+                reports[index].mayBootstrap = false
+                reports[index].mayVote = hasRecord && index == 0
                 guard !hasRecord else { continue }
-                (reports[index].term, reports[index].members) = (.zero, [])
+                reports[index].term = .zero
+                reports[index].members = []
                 reports[index].configuration?.standing = Standing(disk: 9)
             }
         }

@@ -68,7 +68,8 @@ struct FoundingTests {
     @Test("init says when the service moves to the preferred machine")
     func prefer() throws {
         let founding = try founding("web db1 db2 db3 --prefer db2")
-        #expect(founding.file.isPreempting && founding.file.peers.map(\.priority) == [1, 2, 1])
+        #expect(founding.file.isPreempting)
+        #expect(founding.file.peers.map(\.priority) == [1, 2, 1])
         #expect(founding.move(from: NodeID(1))?.contains("to db2 about 30 s") == true)
         #expect(founding.move(from: NodeID(2)) == nil)
     }

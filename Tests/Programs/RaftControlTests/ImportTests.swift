@@ -81,7 +81,8 @@ struct ImportTests {
         let problem = #expect(throws: StoreProblem.self) {
             try StoreImport(lines: entries(50..<70)).write(to: local)
         }
-        #expect(problem?.kind == .full && local.store.entries.count == 60)
+        #expect(problem?.kind == .full)
+        #expect(local.store.entries.count == 60)
         // The same keys fit if the file empties others, wherever those stand.
         let emptied = try entries(0..<5).map { BackupLine(key: $0.key, value: []) }
         let lines = try entries(50..<73) + emptied
@@ -105,7 +106,8 @@ struct ImportTests {
 
     @Test("an import goes on if another client writes one of its keys with the same value")
     func intrusion() throws {
-        let (local, entries) = (LocalStore(), try entries(0..<5))
+        let local = LocalStore()
+        let entries = try entries(0..<5)
         local.intrusion = [.put(entries[1].key, value: entries[1].value)]
         #expect(try StoreImport(lines: entries).write(to: local) == 4)
         #expect(local.store.keys() == entries.map(\.key))

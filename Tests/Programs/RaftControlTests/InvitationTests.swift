@@ -107,8 +107,11 @@ struct InvitationTests {
 
     @Test("a machine that has not heard the cluster is bound to its invitation until it leaves")
     func withoutRecord() {
-        var (traces, other) = (member(), invitation)
-        (traces.record, other.histories, other.age) = (nil, [9], .init())
+        var traces = member()
+        var other = invitation
+        traces.record = nil
+        other.histories = [9]
+        other.age = .init()
         #expect(traces.objection(to: other)?.contains("another history") == true)
         traces.hasDropIn = false
         #expect(traces.objection(to: other) == nil)
@@ -125,7 +128,8 @@ struct InvitationTests {
 
     @Test("files keep their age until they change, even back, and whatever the clock says")
     func issuing() {
-        var (note, edited) = (SetupNote(taking: invitation), invitation.files)
+        var note = SetupNote(taking: invitation)
+        var edited = invitation.files
         edited.keys = "4567\n"
         #expect(note.issue(invitation.files, at: 300) == .init(changed: 100, issued: 300))
         #expect(note.issue(edited, at: 50) == .init(changed: 101, issued: 201))
@@ -174,7 +178,9 @@ struct InvitationTests {
         #expect(outcome.sentences[1].contains("the leader last"))
         outcome.restartKeys = ["electionTimeoutMilliseconds"]
         #expect(outcome.sentences[1].hasSuffix("raftctl state names the next machine."))
-        (outcome.restartKeys, outcome.isServiceOutdated, outcome.isOverridden) = ([], false, true)
+        outcome.restartKeys = []
+        outcome.isServiceOutdated = false
+        outcome.isOverridden = true
         #expect(!outcome.sentences.contains { $0.contains("restart") })
     }
 }

@@ -124,7 +124,8 @@ struct LeaderGapTests {
         arguments: [5_000, 5_003] as [UInt64])
     func woken(next: UInt64) {
         let cells = cells(history(of: 1, end: 5_000, "lostQuorum", next: next))
-        #expect(cells.first?.hasPrefix("at least ") == true && cells.last == "-", "\(cells)")
+        #expect(cells.first?.hasPrefix("at least ") == true, "\(cells)")
+        #expect(cells.last == "-", "\(cells)")
     }
 
     @Test("a leader that lost its majority knows a lower bound, and a follower confirms it")

@@ -52,14 +52,17 @@ struct PrecedenceTests {
         let new = digest(UInt64(count), timeout: .seconds(1))
         var view = try servingView(of: count) { reports in
             for index in reports.indices where index != 1 {
-                (reports[index].unheard, reports[index].restartKeys) = ([NodeID(2)], "timeouts")
+                reports[index].unheard = [NodeID(2)]
+                reports[index].restartKeys = "timeouts"
             }
-            (reports[1].configuration, reports[1].leader) = (new, nil)
+            reports[1].configuration = new
+            reports[1].leader = nil
             reports[1].stranger = Stranger(.member, id: NodeID(1), at: "127.0.0.1:7001")
         }
         #expect(view.texts == [text])
         view.configuration = new
-        #expect(view.texts == [text] && view.verdict.obstaclesToRollout.count == 1)
+        #expect(view.texts == [text])
+        #expect(view.verdict.obstaclesToRollout.count == 1)
         view.peers[1].status = .unreachable(.refused)
         #expect(view.texts[0].hasSuffix("new timing: first bring back peer 2"))
     }
@@ -71,7 +74,9 @@ struct PrecedenceTests {
                 reports[index].members.removeLast()
                 reports[index].configuration = digest(3)
             }
-            (reports[3].members, reports[3].leader, reports[3].mayVote) = ([], nil, false)
+            reports[3].members = []
+            reports[3].leader = nil
+            reports[3].mayVote = false
             reports[3].stranger = Stranger(.elder, id: NodeID(1), at: "127.0.0.1:7001")
         }
         #expect(view.codes == [.awaitsReload])
@@ -83,11 +88,13 @@ struct PrecedenceTests {
         let view = try servingView {
             ($0[0].distant, $0[0].fittingTimeout) = ([NodeID(3)], .seconds(1))
         }
-        #expect(view.spare == 0 && view.verdict.obstaclesToRollout.map(\.code) == [.tooFar])
+        #expect(view.spare == 0)
+        #expect(view.verdict.obstaclesToRollout.map(\.code) == [.tooFar])
         #expect(view.texts[0].contains("[1000, 2000]"))
         #expect(view.obstacle(toLosing: [NodeID(2)])?.hasSuffix("too far from the leader)") == true)
         let five = try servingView(of: 5) { $0[0].distant = [NodeID(3)] }
-        #expect(five.codes == [.tooFar] && five.verdict.isReady)
+        #expect(five.codes == [.tooFar])
+        #expect(five.verdict.isReady)
     }
 
     @Test("lapsed leases are a warning that names the machine and a timing")
@@ -96,7 +103,8 @@ struct PrecedenceTests {
             $0[0].command?.interruptions = 4
             $0[0].command?.sparingTimeout = .seconds(3)
         }
-        #expect(view.verdict.passesCheck && view.verdict.isReady)
+        #expect(view.verdict.passesCheck)
+        #expect(view.verdict.isReady)
         #expect(
             try placed(view) { "db\($0)" }.texts == [
                 "a lapsed lease has ended the service on db1 4 times within an hour: type raftctl "
@@ -125,13 +133,15 @@ struct PrecedenceTests {
     @Test("a shortened reply is not taken for a peer without a command, nor for a good one")
     func shortened() throws {
         let view = try servingView { ($0[0].isShortened, $0[0].command) = (true, nil) }
-        #expect(view.codes == [.replyShortened] && !view.verdict.isReady)
+        #expect(view.codes == [.replyShortened])
+        #expect(!view.verdict.isReady)
     }
 
     @Test("a failed check has no exit status, and its machine is not called idle")
     func failedCheck() throws {
         var command = CommandReport(state: .backingOff, since: .zero, lastStatus: 0)
-        (command.failedCheck, command.failures) = (true, 3)
+        command.failedCheck = true
+        command.failures = 3
         let view = try servingView { $0[1].command = command }
         #expect(view.peers.map { view.verdict.cell(of: $0).text } == ["running", "failed", "idle"])
         command.state = .running

@@ -22,7 +22,8 @@ struct ReadinessCommandTests {
     func waitUntilReady() throws {
         try with { peers in
             let ready = peers.run("wait --ready")
-            #expect(ready.status == .done && ready.text.hasPrefix("1 127.0.0.1:"))
+            #expect(ready.status == .done)
+            #expect(ready.text.hasPrefix("1 127.0.0.1:"))
             peers.change { $0.fullDisks = [3] }
             let late = peers.run("wait --ready --timeout 2s")
             #expect(late.status == .no)
@@ -40,9 +41,8 @@ struct ReadinessCommandTests {
             standby.standby = .warming
             peers.change { [standby] world in
                 world.catchUp = catchUp
-                (world.command, world.standby) = (
-                    CommandReport(state: .running, since: .zero), standby
-                )
+                world.command = CommandReport(state: .running, since: .zero)
+                world.standby = standby
             }
             let context = try peers.context("drain 1 --timeout 2s", on: Paper())
             let error = #expect(throws: CommandError.self) {

@@ -19,7 +19,8 @@ func faultyViews() throws -> [ClusterView] {
         peer.configuration = ConfigurationDigest(Membership(ids), timing, layout: [])
         peer.configuration?.standing = standing
     }
-    let (one, two) = (NodeID(1), NodeID(2))
+    let one = NodeID(1)
+    let two = NodeID(2)
     let faults: [(inout StateReport) -> Void] = [
         { $0.isDrained = true }, { $0.priority = 0 }, { $0.mayVote = false },
         { $0.isDiskFull = true }, { $0.isDiskHung = true }, { $0.holdsLease = false },
@@ -55,7 +56,8 @@ func faultyViews() throws -> [ClusterView] {
     return (0..<900).map { _ in
         var view = healthy[below(healthy.count)]
         for _ in 0...below(3) {
-            let (fault, first) = (below(faults.count + 2), below(view.peers.count))
+            let fault = below(faults.count + 2)
+            let first = below(view.peers.count)
             for index in first..<(below(3) == 0 ? view.peers.count : first + 1) {
                 guard var report = view.peers[index].report, fault < faults.count else {
                     view.peers[index].status = .unreachable(fault % 2 == 0 ? .refused : .noAnswer)

@@ -58,7 +58,8 @@ struct ServiceViewTests {
         #expect(view.table(Paint(isOn: false))[1].hasSuffix("  failing"))
         #expect(view.verdict.summary.hasPrefix("demo is unstable on peer 1; "))
         #expect(view.verdict.summaryWithCause.hasSuffix("; the service on peer 1 \(words)"))
-        #expect(view.verdict.colour == .bad && view.json.contains(#""failures":4"#))
+        #expect(view.verdict.colour == .bad)
+        #expect(view.json.contains(#""failures":4"#))
     }
 
     @Test("a failed clean-up is in the table, the verdict and the JSON, and fails the check")

@@ -75,7 +75,8 @@ struct ServiceWatchTests {
     func crashes() throws {
         var desk = try Desk()
         let first = desk.look([.leads(.backingOff, exits: 1), .follows, .follows], at: 1)
-        #expect(first.text == "billing on db-1 exited with status 3" && first.tone == .bad)
+        #expect(first.text == "billing on db-1 exited with status 3")
+        #expect(first.tone == .bad)
         #expect(desk.look([.leads(.running, exits: 1), .follows, .follows], at: 2).tone == .good)
         for state in [CommandReport.State.running, .starting] {
             let headline = desk.look([.leads(state, exits: 8), .follows, .follows], at: 3)
@@ -140,7 +141,8 @@ struct ServiceWatchTests {
     func troubles(_ state: CommandReport.State, _ text: String, _ tone: Tone) throws {
         var desk = try Desk()
         let headline = desk.look([.leads(state), .follows, .follows], at: 1)
-        #expect(headline.text == text && headline.tone == tone)
+        #expect(headline.text == text)
+        #expect(headline.tone == tone)
     }
 
     @Test("The advice distinguishes a silent peer from one whose raftd does not run")

@@ -134,8 +134,10 @@ struct ServicesTests {
     func table() throws {
         let service = try with(["a.json": file("mail", port: 1)]) { try Services(in: $0).all[0] }
         func lines(_ third: StateReport?) -> [String] {
-            var (first, second) = (follower(1, of: 2), leader(2))
-            (first.isDrained, first.command) = (true, CommandReport(state: .idle, since: .zero))
+            var first = follower(1, of: 2)
+            var second = leader(2)
+            first.isDrained = true
+            first.command = CommandReport(state: .idle, since: .zero)
             second.command = CommandReport(state: .running, since: .zero)
             var view = heard([first, second, third]).view(of: service.configuration, at: .zero)
             view.configuration = nil
@@ -173,11 +175,13 @@ struct ServicesTests {
         var desk = try WebDesk()
         let hosts = HostNames(["a"])
         desk.service = WebService(desk.configuration, named: "mail", hosts: hosts)
-        let (mail, beat) = (desk.ask("/cluster/mail/events"), desk.ask("/cluster/beat/events"))
+        let mail = desk.ask("/cluster/mail/events")
+        let beat = desk.ask("/cluster/beat/events")
         _ = desk.service.answerAtOnce(at: .zero)
         desk.service.server.beginStream(to: beat, at: .zero)
         let view = heard([leader(1), nil, nil]).view(of: desk.configuration, at: .zero)
         _ = desk.service.answer(view: view, at: .zero)
-        #expect(desk.text(mail).contains("event: state") && !desk.text(beat).contains("event: "))
+        #expect(desk.text(mail).contains("event: state"))
+        #expect(!desk.text(beat).contains("event: "))
     }
 }

@@ -125,7 +125,8 @@ struct SetupPlanTests {
                         throw UsageError("\(step) restores no file")
                     }
                     #expect(file == facts.files[path])
-                    #expect(path != bootLink && !path.hasPrefix(paths.data))
+                    #expect(path != bootLink)
+                    #expect(!path.hasPrefix(paths.data))
                     #expect(path != gate || file != nil)
                 }
                 for path in [paths.configuration, paths.newKey, paths.dropIn, paths.note] {
@@ -141,7 +142,8 @@ struct SetupPlanTests {
         let first = SetupPlan.joining(invitation(to: new), new, on: plainMachine)
         #expect(isOrdered([.commit, .enablePeer, .restartPeer, .commit], in: first))
         let later = SetupPlan.joining(invitation(to: new), new, on: try member())
-        #expect(later.steps.contains(.reloadPeer) && !later.steps.contains(.restartPeer))
+        #expect(later.steps.contains(.reloadPeer))
+        #expect(!later.steps.contains(.restartPeer))
     }
 
     @Test("changed and needsRestart are known before any step, and a preview has no key")

@@ -113,7 +113,8 @@ struct SocketStoreTests {
         let problem = #expect(throws: StoreProblem.self) {
             _ = try store.change(if: [], [.delete(key)])
         }
-        #expect(problem?.kind == .busy && socket.requests.count == 1)
+        #expect(problem?.kind == .busy)
+        #expect(socket.requests.count == 1)
     }
 
     @Test("A listing has the keys with their revisions, and their values if they are wanted")

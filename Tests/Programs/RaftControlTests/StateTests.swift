@@ -139,7 +139,8 @@ struct StateTests {
             case .damaged: ("log damaged", "has a damaged log")
             }
         #expect(lines[2].contains("follower, \(label)"))
-        #expect(lines.count == 7 && lines[5].hasPrefix("✗ peer 2 \(cause): "))
+        #expect(lines.count == 7)
+        #expect(lines[5].hasPrefix("✗ peer 2 \(cause): "))
         #expect(view.json.contains(#""diskFault":"\#(fault.rawValue)""#))
         #expect(view.verdict.severity == .fault)
     }
@@ -240,9 +241,8 @@ struct StateTests {
                     .joined(separator: ",")
             }
         }
-        let (moved, old) = (
-            #""differsFromMost":"layout""#, #""differsFromMost":"safety""#
-        )
+        let moved = #""differsFromMost":"layout""#
+        let old = #""differsFromMost":"safety""#
         #expect(differences(seenBy: nil) == ["", moved + "}", old + "}"])
         #expect(
             differences(seenBy: digest(1...3)) == [

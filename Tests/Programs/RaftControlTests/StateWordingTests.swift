@@ -172,7 +172,8 @@ struct StateWordingTests {
             // So has a member that the file omits.
             guard view.peers.count > 1 else { continue }
             let text = view.table(plain).joined(separator: "\n")
-            #expect(!text.contains(/peers? \d/) && !text.contains("cluster.json"), "\(text)")
+            #expect(!text.contains(/peers? \d/), "\(text)")
+            #expect(!text.contains("cluster.json"), "\(text)")
         }
     }
 

@@ -136,7 +136,8 @@ struct StoreCommandTests {
             #expect(old.error.hasSuffix("if its raftd is an earlier version, upgrade it"))
             peers.change { $0.version = "0.2.0" }
             let slow = peers.run("get a --default 0 --timeout 100")
-            #expect(slow.status == .tryAgain && !slow.error.contains("upgrade"))
+            #expect(slow.status == .tryAgain)
+            #expect(!slow.error.contains("upgrade"))
             peers.change { ($0.hasStore, $0.leader) = (true, nil) }
             #expect(
                 peers.run("put a 1 --timeout 100").error.hasPrefix(
@@ -181,9 +182,8 @@ struct StoreCommandTests {
             #expect(peers.run("keys --json").text.hasPrefix(#"{"revision":4,"#))
             _ = peers.run("put a 3")
             let conflict = peers.run("import \(file)")
-            #expect(
-                conflict.status == .no
-                    && conflict.error.hasPrefix(#"the key "a" has another value"#))
+            #expect(conflict.status == .no)
+            #expect(conflict.error.hasPrefix(#"the key "a" has another value"#))
             #expect(peers.run("import \(file) --overwrite") == outcome())
             #expect(peers.run("get a") == outcome("1"))
             try WholeFile.write("{}\n", to: file)

@@ -13,7 +13,8 @@ import Testing
             $0[0].command?.isUnchecked = true
         }.verdict
         #expect(verdict.findings.map(\.code) == [.paused])
-        #expect(!verdict.isReady && verdict.passesCheck == (state == .running))
+        #expect(!verdict.isReady)
+        #expect(verdict.passesCheck == (state == .running))
     }
 
     @Test func aPlannedStopIsCalledAStop() throws {
@@ -26,7 +27,8 @@ import Testing
             $0[1].command?.state = .stopping
             $0[1].command?.failing = .stuck
         }.verdict
-        #expect(verdict.findings.first?.code == .stillStopping && !verdict.passesCheck)
+        #expect(verdict.findings.first?.code == .stillStopping)
+        #expect(!verdict.passesCheck)
     }
 
     @Test func aGateThatRunsAsRootIsAWarningThatLetsItsRemedyRollOut() throws {
@@ -41,6 +43,7 @@ import Testing
 
     @Test func anUmbrellaUnitFailsTheCheckButLetsItsRemedyRollOut() throws {
         let verdict = try servingView { $0[1].command?.ungatedUnit = "work.service" }.verdict
-        #expect(verdict.isReady && !verdict.passesCheck)
+        #expect(verdict.isReady)
+        #expect(!verdict.passesCheck)
     }
 }

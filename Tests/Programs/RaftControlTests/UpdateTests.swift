@@ -73,7 +73,8 @@ struct UpdateTests {
         ])
     func priorities(_ life: String, _ expected: [Int], _ preempts: Bool) throws {
         let file = try file(files(life).configuration)
-        #expect(file.peers.map(\.priority) == expected && file.isPreempting == preempts)
+        #expect(file.peers.map(\.priority) == expected)
+        #expect(file.isPreempting == preempts)
     }
 
     @Test("settings that were added by hand stay, and so does a missing timing")

@@ -31,7 +31,8 @@ struct WebDesk {
 
     /// All output that is queued for a client.
     func text(_ number: Int) -> String {
-        var (server, bytes) = (service.server, [UInt8]())
+        var server = service.server
+        var bytes: [UInt8] = []
         while case let next = server.output(of: number), !next.isEmpty {
             bytes += next
             server.noteSent(next.count, to: number, at: .zero)

@@ -109,7 +109,8 @@ struct WebEventsTests {
     @Test("a new watcher is noticed even if a HEAD request arrives in the same turn")
     func watcherAndHead() throws {
         var desk = try WebDesk()
-        let (watcher, head) = (desk.ask("/events"), desk.ask("/events", "HEAD"))
+        let watcher = desk.ask("/events")
+        let head = desk.ask("/events", "HEAD")
         let hasWatcher = desk.service.answerAtOnce(at: instant(0))
         #expect(hasWatcher)
         #expect(desk.text(watcher).contains("event: settings"))

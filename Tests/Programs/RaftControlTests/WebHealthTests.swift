@@ -60,7 +60,8 @@ struct WebHealthTests {
 
     @Test("/health is 503 if this machine's peer no longer hears its leader, as after its removal")
     func silentLeader() throws {
-        var (desk, peer) = (try WebDesk(), follower(1, of: 3))
+        var desk = try WebDesk()
+        var peer = follower(1, of: 3)
         peer.unheard = [NodeID(3)]
         let number = desk.ask("/health")
         desk.service.answer(here: heard([peer, nil, nil]), at: instant(0))
@@ -71,7 +72,8 @@ struct WebHealthTests {
     func ready() throws {
         func answer(_ change: (inout StateReport) -> Void) throws -> String {
             var desk = try WebDesk()
-            var (own, other) = (follower(1, of: 2), leader(2))
+            var own = follower(1, of: 2)
+            var other = leader(2)
             other.commitIndex = LogIndex(7)
             own.lastLog = LogPosition(term: Term(4), index: LogIndex(7))
             change(&own)
@@ -94,7 +96,8 @@ struct WebHealthTests {
     @Test("one local peer that leads or knows a leader is enough, even if another is silent")
     func silentNeighbour() throws {
         var desk = try WebDesk(peersHere: [0, 1])
-        let (leads, healthy) = (desk.ask("/leader"), desk.ask("/health"))
+        let leads = desk.ask("/leader")
+        let healthy = desk.ask("/health")
         let follows = heard([nil, follower(2, of: 3), nil])
         #expect(!desk.service.isKnown(here: follows, at: instant(0)), "the silent one may lead")
         desk.service.answerIfHealthy(follows, at: instant(150))

@@ -88,7 +88,8 @@ private final class Site: Sendable {
     }
 
     func read(_ connection: Int32, until text: String?) throws -> String {
-        var (answer, buffer) = ("", [UInt8](repeating: 0, count: 65_536))
+        var answer = ""
+        var buffer = [UInt8](repeating: 0, count: 65_536)
         let end = Instant.now + .seconds(5)
         while Instant.now < end {
             let ready = try Poll.wait(for: [connection], until: end)
@@ -137,7 +138,8 @@ struct WebServerTests {
                 #expect(last.hasPrefix("HTTP/1.1 404 "))
                 site.peers.change { $0.isCutOff = false }
             }
-            #expect(answers[0].contains(#""id":3"#) && answers[0] == answers[1])
+            #expect(answers[0].contains(#""id":3"#))
+            #expect(answers[0] == answers[1])
             #expect(answers[2].contains(#"raft_term{peer="3"} 4"#))
             #expect(answers[2].contains(#"raft_healthy{cluster="demo"} 1"#))
             #expect(site.peers.asked(of: 3).count { $0 == .paths } == 1)
@@ -167,7 +169,8 @@ struct WebServerTests {
             #expect(first.contains("peer 1 leads term 4"))
             let stream = try site.send("GET /events")
             defer { close(stream) }
-            let (before, after) = ("peer 1 leads term 4", "peer 3 leads term 5")
+            let before = "peer 1 leads term 4"
+            let after = "peer 3 leads term 5"
             #expect(try site.read(stream, until: before).contains(before))
             site.peers.change { ($0.leader, $0.term) = (3, 5) }
             #expect(try site.read(stream, until: after).contains(after))

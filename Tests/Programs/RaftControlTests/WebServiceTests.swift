@@ -19,7 +19,9 @@ struct WebServiceTests {
     @Test("the page and a 404 are served without querying any peer")
     func atOnce() throws {
         var desk = try WebDesk()
-        let (page, nothing, state) = (desk.ask("/"), desk.ask("/nothing"), desk.ask("/state"))
+        let page = desk.ask("/")
+        let nothing = desk.ask("/nothing")
+        let state = desk.ask("/state")
         let hasWatcher = desk.service.answerAtOnce(at: instant(0))
         #expect(!hasWatcher)
         #expect(desk.status(page) == 200)
@@ -52,7 +54,9 @@ struct WebServiceTests {
     @Test("/state matches raftctl state --json, and /metrics is 503 if no peer answers")
     func stateAndMetrics() throws {
         var desk = try WebDesk()
-        let (state, none, text) = (desk.ask("/state"), desk.ask("/metrics"), desk.ask("/metrics"))
+        let state = desk.ask("/state")
+        let none = desk.ask("/metrics")
+        let text = desk.ask("/metrics")
         let view = try view([.leads(1), .follows(1, 1), .nothing])
         let isNews = desk.service.answer(view: view, at: instant(0))
         #expect(!isNews, "there is nobody who watches")

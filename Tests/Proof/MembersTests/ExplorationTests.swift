@@ -20,7 +20,8 @@ struct ExplorationTests {
         var explorer = Explorer(change)
         let failure = explorer.explore(faults: Self.faults ?? 1)
         #expect(failure == nil, "\(failure ?? "")")
-        #expect(explorer.states >= 10 && explorer.majorities >= 10)
+        #expect(explorer.states >= 10)
+        #expect(explorer.majorities >= 10)
         print(
             "\(change): \(explorer.states) states, \(explorer.runs) runs,",
             "\(explorer.majorities) of them with a bare majority")

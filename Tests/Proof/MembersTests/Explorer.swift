@@ -197,7 +197,9 @@ private final class Run {
         let newest = world.machines.map { $0.node?.log.last ?? $0.directory.log.last }.max()
         hasher.combine(wanted == first)
         for machine in world.machines {
-            let (node, disk, record) = (machine.node, machine.directory, machine.record)
+            let node = machine.node
+            let disk = machine.directory
+            let record = machine.record
             hasher.combine([node?.durable, disk.state])
             hasher.combine(node?.leader)
             hasher.combine(node?.membership)

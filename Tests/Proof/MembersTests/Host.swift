@@ -21,9 +21,13 @@ final class Host {
     private unowned let stage: Stage
 
     /// Until when it hears nothing, and its datagrams are held up.
-    var (deafUntil, lateUntil) = (Instant.zero, Instant.zero)
+    var deafUntil = Instant.zero
+    var lateUntil = Instant.zero
 
-    init(_ index: Int, on stage: Stage) { (self.index, self.stage) = (index, stage) }
+    init(_ index: Int, on stage: Stage) {
+        self.index = index
+        self.stage = stage
+    }
 
     var peer: SimulatedPeer { stage.cluster.peers[index] }
     var id: Int { Int(stage.cluster.peers[index].id.number) }

@@ -18,7 +18,9 @@ struct RandomChangeTests {
     func replay() {
         let runs = (0..<2).map { _ in
             var settings = Settings.changing(peers: 3, seed: 1)
-            (settings.hasKeys, settings.keepsWholeTrace, settings.mix[.drift]) = (true, true, 8)
+            settings.hasKeys = true
+            settings.keepsWholeTrace = true
+            settings.mix[.drift] = 8
             settings.clientPause = 20_000
             var run = MembersOperator(settings)
             run.settle()
@@ -34,7 +36,8 @@ struct RandomChangeTests {
             run.cluster.checkOperations()
             return run.cluster
         }
-        #expect(runs[0].violations == [] && runs[0].trace.lines == runs[1].trace.lines)
+        #expect(runs[0].violations == [])
+        #expect(runs[0].trace.lines == runs[1].trace.lines)
         let statistics = runs[0].statistics
         #expect(statistics[.commands] > 0)
         #expect(statistics[.operations] - statistics[.unansweredOperations] > 20)

@@ -34,16 +34,23 @@ final class Stage {
         adjust: (inout Settings) -> Void = { _ in }
     ) {
         var settings = Settings(peers: 1, seed: seed)
-        (settings.changesMachines, settings.newcomers, settings.hasSkewedClocks) = (true, 1, false)
-        (settings.latency, settings.flush) = (100...1_000, 1_500)
-        (settings.leastLogBytes, settings.longestCommand) = (2_000, 900)
-        (settings.hasGuards, settings.hasKeys, settings.usesNames) = (true, hasKeys, usesNames)
+        settings.changesMachines = true
+        settings.newcomers = 1
+        settings.hasSkewedClocks = false
+        settings.latency = 100...1_000
+        settings.flush = 1_500
+        settings.leastLogBytes = 2_000
+        settings.longestCommand = 900
+        settings.hasGuards = true
+        settings.hasKeys = hasKeys
+        settings.usesNames = usesNames
         settings.command = CommandSettings(name: "command", exitPolicy: .restart)
         adjust(&settings)
         cluster = SimulatedCluster(settings)
         cluster.isFaulty = false
         cluster.powerOff(0)
-        (keys, self.usesNames) = (cluster.file.keys, usesNames)
+        keys = cluster.file.keys
+        self.usesNames = usesNames
         machines = [Host(0, on: self)]
         keepProposing()
     }
@@ -86,7 +93,8 @@ final class Stage {
     }
 
     private func dispatch(_ flight: Flight) {
-        let (sender, receiver) = (machines[flight.sender], machines[flight.receiver])
+        let sender = machines[flight.sender]
+        let receiver = machines[flight.receiver]
         guard island.contains(sender.host) == island.contains(receiver.host),
             now >= receiver.deafUntil, !drops(sender.host, receiver.host, flight.bytes)
         else { return cluster.noteMiss(between: flight.sender, and: flight.receiver) }
@@ -129,7 +137,9 @@ final class Stage {
 
     private func whole(_ hosts: File) -> SimulatedFile {
         var file = SimulatedFile(ids: [])
-        (file.hosts, file.keys, file.usesNames) = (hosts, keys, usesNames)
+        file.hosts = hosts
+        file.keys = keys
+        file.usesNames = usesNames
         return file
     }
 

@@ -9,7 +9,9 @@ import Testing
 @Suite("Situations in which the members change")
 final class StoryTests {
     var world = Stage(seed: 1)
-    let (one, three, five) = (file([1]), file(1...3), file(1...5))
+    let one = file([1])
+    let three = file(1...3)
+    let five = file(1...5)
 
     deinit {
         #expect(world.violations == [], "\(world.story)")

@@ -20,7 +20,8 @@ struct ExplorerReductionTests {
         let bounds = Explorer.Bounds(peers: 2, terms: 1, crashes: 1)
         var allDates = bounds
         allDates.isThorough = true
-        let (common, thorough) = (Exploration(bounds), Exploration(allDates))
+        let common = Exploration(bounds)
+        let thorough = Exploration(allDates)
         #expect(common.search.progress.states == thorough.search.progress.states)
         #expect(common.minimization.stateClasses == thorough.minimization.stateClasses)
     }

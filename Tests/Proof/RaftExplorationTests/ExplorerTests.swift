@@ -51,7 +51,8 @@ struct ExplorerTests {
     func replyOfAnotherIncarnation() throws {
         let generator = SuccessorGenerator(
             Explorer.Bounds(peers: 2, terms: 1, wipes: 1, isProbing: true), .shipped)
-        let (peer, other) = (NodeID(1), NodeID(2))
+        let peer = NodeID(1)
+        let other = NodeID(2)
         var state = generator.newPeers[0]
         let reply = InFlightMessage(
             from: other, to: peer,
@@ -64,7 +65,8 @@ struct ExplorerTests {
         let lost = try #require(generator.outcomes(of: .wipe, to: state, datedAs: []).first)
         state = lost.state
         let numbers = generator.timeAbstraction.sequences(of: reply, to: state)
-        #expect(!numbers.isEmpty && !numbers.contains(now))
+        #expect(!numbers.isEmpty)
+        #expect(!numbers.contains(now))
     }
 
     @Test("a cluster of one elects itself")

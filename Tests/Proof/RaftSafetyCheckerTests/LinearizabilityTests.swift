@@ -81,7 +81,8 @@ struct LinearizabilityTests {
         return (0..<2 + below(5)).map { _ in
             let start = below(12)
             let end = start + 1 + below(8)
-            let (one, other) = (values[Int(below(4))], values[Int(below(4))])
+            let one = values[Int(below(4))]
+            let other = values[Int(below(4))]
             let answer = below(3) == 0 ? nil : end
             return switch below(6) {
             case 0, 1: .read(one, from: start, to: end)
@@ -110,7 +111,8 @@ struct LinearizabilityTests {
     func unknownOutcomes() {
         var history: [KeyOperation] = []
         for round in 0..<3_000 as Range<Int64> {
-            let (time, last) = (round * 10, "\(round - 1)")
+            let time = round * 10
+            let last = "\(round - 1)"
             // One write in three gets no answer, and some of those are read.
             let isSeen = round % 9 != 0
             history.append(

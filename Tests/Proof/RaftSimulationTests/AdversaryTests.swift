@@ -11,7 +11,8 @@ struct AdversaryTests {
     /// The recorded traffic: a heartbeat from each peer to every other peer.
     private var heard: [Flight] {
         (0..<6).map { number in
-            let (sender, receiver) = (number % 3, (number % 3 + 1 + number / 3) % 3)
+            let sender = number % 3
+            let receiver = (number % 3 + 1 + number / 3) % 3
             let request = AppendEntries(
                 term: Term(3), leader: NodeID(at: sender), previous: .zero, commit: .zero)
             let envelope = Envelope(
@@ -28,13 +29,16 @@ struct AdversaryTests {
     @Test(
         "the adversary replays, misdirects and mutates, and only exact replays count as genuine")
     func attacks() {
-        var (adversary, chance) = (Adversary(), SeededGenerator(seed: 5))
+        var adversary = Adversary()
+        var chance = SeededGenerator(seed: 5)
         let nothing = adversary.attack(addresses, using: &chance)
         #expect(nothing == nil, "he has heard nothing")
         for flight in heard { adversary.heard.keep(flight) }
         let known = Dictionary(
             heard.map { ($0.bytes, ($0.sender, $0.receiver)) }, uniquingKeysWith: { one, _ in one })
-        var (repeated, misdirected, changed) = (0, 0, 0)
+        var repeated = 0
+        var misdirected = 0
+        var changed = 0
         for _ in 0..<900 {
             guard let flight = adversary.attack(addresses, using: &chance) else { continue }
             let isSame = known[flight.bytes].map { $0 == (flight.sender, flight.receiver) }
@@ -46,12 +50,15 @@ struct AdversaryTests {
             }
         }
         // One attack in nine replays. Three misdirect, sometimes to the original receiver.
-        #expect(repeated > 90 && misdirected > 90 && changed > 400)
+        #expect(repeated > 90)
+        #expect(misdirected > 90)
+        #expect(changed > 400)
     }
 
     @Test("a datagram that went to a former address is genuine if it is forwarded to its addressee")
     func forwarded() {
-        var (adversary, chance) = (Adversary(), SeededGenerator(seed: 5))
+        var adversary = Adversary()
+        var chance = SeededGenerator(seed: 5)
         var astray = heard[0]
         astray.receiver = 2
         adversary.heard.keep(astray)

@@ -9,7 +9,8 @@ struct AgingTests {
     @Test("nothing counts as saved while a snapshot that found no room is written again")
     func repeatedSnapshots() {
         var settings = Settings(peers: 3, seed: 1)
-        (settings.proposalsPerSecond, settings.leastLogBytes) = (1, 0)
+        settings.proposalsPerSecond = 1
+        settings.leastLogBytes = 0
         settings.mix[.fullDisk] = FaultMix.greatestStrength
         var run = Operator(settings)
         run.cluster.run(for: .seconds(60))

@@ -22,7 +22,8 @@ struct CheckerTests {
     @Test("a witness or drained peer must not hold a lease, or campaign with an empty log")
     func priorities() throws {
         let (cluster, peer) = try settled()
-        let (leader, now) = (peer.node, peer.clock.instant(at: cluster.now))
+        let leader = peer.node
+        let now = peer.clock.instant(at: cluster.now)
         var checker = PriorityChecker([0, 1])
         let lease = "it has a lease although it was elected as a witness or a drained peer"
         #expect(checker.note(leader, 0, at: now) == [lease])
@@ -63,7 +64,8 @@ struct CheckerTests {
 struct PreVoteCheckerTests {
     @Test("an election begins with the pre-votes of a majority for its term (dissertation §9.6)")
     func preVotes() {
-        let (one, two) = (NodeID(1), NodeID(2))
+        let one = NodeID(1)
+        let two = NodeID(2)
         var checker = PreVoteChecker(peers: 3)
         let members = Membership([one, two, NodeID(3)])
         checker.note(two, grants: one, in: Term(3))
@@ -104,7 +106,8 @@ struct LeaseCheckerTests {
 
     @Test("a lease that begins before another has ended is detected")
     func overlap() throws {
-        let (one, other) = (try settled(seed: 1), try settled(seed: 2))
+        let one = try settled(seed: 1)
+        let other = try settled(seed: 2)
         var checker = LeaseChecker(peers: 2)
         let peers = [one.leader, other.leader]
         #expect(checker.note(0, peers, at: one.cluster.now) == [])
@@ -143,7 +146,8 @@ struct LeaseCheckerTests {
     @Test("a will ends a dead leader's lease, except for the time promised to a client")
     func will() throws {
         let (cluster, leader) = try settled()
-        let (now, term) = (cluster.now, leader.node.durable.term)
+        let now = cluster.now
+        let term = leader.node.durable.term
         var checker = LeaseChecker(peers: 1)
         #expect(checker.note(0, [leader], at: now) == [])
         checker.noteTold(.microseconds(200), of: 0, at: now)

@@ -9,7 +9,8 @@ struct DefectTests {
     @Test("ends up on the third only if the peers report their failures", arguments: [0, 3])
     func third(oldPeers: Int) {
         var settings = Settings(peers: 3, seed: 1)
-        (settings.hasGuards, settings.oldPeers) = (true, oldPeers)
+        settings.hasGuards = true
+        settings.oldPeers = oldPeers
         settings.command = CommandSettings(name: "command", exitPolicy: .resign)
         var run = Operator(settings)
         for index in 0..<2 {

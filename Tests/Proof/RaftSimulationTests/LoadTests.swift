@@ -56,7 +56,8 @@ struct LoadTests {
     @Test("clients propose more than a slow processor can take", .long, arguments: [3, 5])
     func slowProcessors(peers: Int) throws {
         var settings = Settings(peers: peers, seed: 1)
-        (settings.stepCost, settings.longestCommand) = (Self.slowProcessor, 65_536)
+        settings.stepCost = Self.slowProcessor
+        settings.longestCommand = 65_536
         var cluster = SimulatedCluster(settings)
         cluster.run(for: .seconds(2))
         let leader = try #require(cluster.agreedLeader).peer
@@ -72,7 +73,8 @@ struct LoadTests {
         .long, arguments: [1 << 13, .max])
     func longLog(bytesPerTurn: Int) throws {
         var settings = Settings(peers: 3, seed: 1)
-        (settings.leastLogBytes, settings.longestCommand) = (.max, 8_192)
+        settings.leastLogBytes = .max
+        settings.longestCommand = 8_192
         settings.appliedBytesPerTurn = bytesPerTurn
         // Sizes are an eighth of the real ones, so the processor is slower by as much.
         settings.stepCost = StepCost(step: 100, item: 10, kibibyte: 500)

@@ -13,7 +13,8 @@ struct OldStateTests {
     ) -> Operator {
         var settings = Settings(peers: peers, seed: seed)
         settings.timing = Timing(isProbing: isProbing)
-        (settings.hasKeys, settings.recordsMembers) = (hasKeys, !isFixed)
+        settings.hasKeys = hasKeys
+        settings.recordsMembers = !isFixed
         var run = Operator(settings)
         run.cluster.settle()
         return run

@@ -79,7 +79,8 @@ struct RecordingTests {
         simulation.settings.require(.flapping)
         simulation.settings.recordsDatagrams = true
         let cluster = simulation.run()
-        let (json, trace) = (try #require(cluster.recording).json, cluster.trace.text())
+        let json = try #require(cluster.recording).json
+        let trace = cluster.trace.text()
         let link = /"peer":(\d),"because":"linkFault","fault":"flapping","with":(\d)/
         let places = json.matches(of: link).compactMap { Int($0.output.2) }
         let ids = trace.matches(of: /has a flapping to peer (\d)/).compactMap { Int($0.output.1) }
@@ -91,7 +92,8 @@ struct RecordingTests {
     func sameSeed() throws {
         var simulation = Simulation(peers: 3, seed: 9, seconds: 1)
         simulation.settings.recordsDatagrams = true
-        let (one, other) = (simulation.run().recording, simulation.run().recording)
+        let one = simulation.run().recording
+        let other = simulation.run().recording
         #expect(one == other)
         #expect(try #require(one).json == #require(other).json)
     }

@@ -35,9 +35,11 @@ struct SwarmTests {
     @Test("elects a leader although two candidates with slow disks do not hear each other")
     func slowRivals() {
         var simulation = Simulation(peers: 5, seed: 95_017_419, seconds: 5)
-        (simulation.settings.pace, simulation.settings.storeClients) = (4, 0)
+        simulation.settings.pace = 4
+        simulation.settings.storeClients = 0
         let cluster = simulation.run()
-        #expect(cluster.settings.voteFlush > 800_000 && cluster.settings.severedShare > 0)
+        #expect(cluster.settings.voteFlush > 800_000)
+        #expect(cluster.settings.severedShare > 0)
         #expect(cluster.violations == [])
     }
 
@@ -53,10 +55,12 @@ struct SwarmTests {
     @Test("survives the loss of each peer whenever the verdict says so, and says so when healed")
     func verdict() {
         var simulation = Simulation(peers: 3, seed: 1, seconds: 1)
-        (simulation.checksVerdict, simulation.settings.storeClients) = (true, 0)
+        simulation.checksVerdict = true
+        simulation.settings.storeClients = 0
         let cluster = simulation.run()
         #expect(cluster.violations == [])
-        #expect(cluster.statistics[.lossesSurvived] >= 3 && cluster.statistics[.badVerdicts] > 0)
+        #expect(cluster.statistics[.lossesSurvived] >= 3)
+        #expect(cluster.statistics[.badVerdicts] > 0)
     }
 
     @Test("has the same history under the same seed")

@@ -68,7 +68,8 @@ struct ToolTests {
             var simulation = Simulation(peers: 3, seed: seed, seconds: 4)
             let kinds = [FaultKind.adversary, .guardCrash, .staleConfiguration]
             for kind in kinds { simulation.settings.require(kind) }
-            #expect(simulation.settings.hasKeys && simulation.settings.hasGuards)
+            #expect(simulation.settings.hasKeys)
+            #expect(simulation.settings.hasGuards)
             let faults = simulation.run().statistics.faults
             #expect(kinds.allSatisfy { faults[$0] > 0 })
         }

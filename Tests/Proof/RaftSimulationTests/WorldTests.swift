@@ -71,18 +71,25 @@ struct NetworkTests {
     @Test(
         "a cut link drops datagrams, a clogged link delays them, and a flapping link alternates")
     func links() {
-        let (down, end) = (TrueTime(microseconds: 1_500), TrueTime(microseconds: 5_000))
-        var cut = network(), clogged = network(), flapping = network()
+        let down = TrueTime(microseconds: 1_500)
+        let end = TrueTime(microseconds: 5_000)
+        var cut = network()
+        var clogged = network()
+        var flapping = network()
         cut[0, 1].cutUntil = end
         clogged[0, 1].cloggedUntil = end
         flapping[0, 1].flapsUntil = end
         flapping[0, 1].flapSpan = 1_000
-        let (lost, joined) = (cut.arrivals(), cut.arrivals(at: end))
-        #expect(lost.allSatisfy(\.isEmpty) && joined.allSatisfy { $0.count == 1 })
+        let lost = cut.arrivals()
+        let joined = cut.arrivals(at: end)
+        #expect(lost.allSatisfy { $0.isEmpty })
+        #expect(joined.allSatisfy { $0.count == 1 })
         let held = clogged.arrivals()
         #expect(held.allSatisfy { $0[0] > end })
-        let (up, gone) = (flapping.arrivals(), flapping.arrivals(at: down))
-        #expect(up.allSatisfy { $0.count == 1 } && gone.allSatisfy(\.isEmpty))
+        let up = flapping.arrivals()
+        let gone = flapping.arrivals(at: down)
+        #expect(up.allSatisfy { $0.count == 1 })
+        #expect(gone.allSatisfy { $0.isEmpty })
         #expect(flapping[1, 0].isOpen(at: down), "the way back is another link")
     }
 
@@ -95,7 +102,8 @@ struct NetworkTests {
         let before = network.arrivals()
         network.heal()
         let healed = network.arrivals()
-        #expect(!isOrdered(before) && isOrdered(healed))
+        #expect(!isOrdered(before))
+        #expect(isOrdered(healed))
         #expect(healed.allSatisfy { latency.contains($0[0]) })
     }
 
@@ -112,7 +120,8 @@ struct NetworkTests {
             }
         }
         network.joinSevered()
-        #expect(network[0, 1].isOpen(at: .zero) && network[4, 3].isOpen(at: .zero))
+        #expect(network[0, 1].isOpen(at: .zero))
+        #expect(network[4, 3].isOpen(at: .zero))
     }
 }
 
@@ -130,8 +139,10 @@ struct MachineTests {
             return disk
         }
         #expect(disks[0] == SimulatedDisk())
-        #expect(disks[1].state == state && disks[1].log == Log())
-        #expect(disks[2].state == state && disks[2].log == Log([entry]))
+        #expect(disks[1].state == state)
+        #expect(disks[1].log == Log())
+        #expect(disks[2].state == state)
+        #expect(disks[2].log == Log([entry]))
     }
 
     @Test("a reply may be sent only once its state is on disk, but a vote request at any time")
@@ -215,7 +226,8 @@ struct ProcessTests {
         cluster.run(for: .milliseconds(1))
         cluster.ask(.drain, at: 0)
         cluster.run(for: .seconds(5))
-        #expect(cluster.peers[0].disk.isDrained && !cluster.peers[0].isLeading)
+        #expect(cluster.peers[0].disk.isDrained)
+        #expect(!cluster.peers[0].isLeading)
         cluster.peers[0].nextFlush = 10_000_000
         cluster.ask(.undrain, at: 0)
         cluster.run(for: .seconds(5))

@@ -65,7 +65,8 @@ struct DatagramProxyTests {
         #expect(arrived.source == stage.proxy.addresses(seenBy: NodeID(2))[0])
         let captured = stage.proxy.takeCaptured()
         #expect(captured.map(\.message) == [.probe(Probe(term: Term(3)))])
-        #expect(captured.map(\.route) == [Stage.way] && captured.map(\.isForwarded) == [true])
+        #expect(captured.map(\.route) == [Stage.way])
+        #expect(captured.map(\.isForwarded) == [true])
         #expect(stage.proxy.takeCaptured() == [])
     }
 

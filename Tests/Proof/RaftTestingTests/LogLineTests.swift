@@ -17,7 +17,8 @@ struct LogLineTests {
         #expect(line.number("answering") == 2)
         #expect(line.message == "peer 2 does not answer")
         #expect(line.description == text)
-        #expect(line.number("level") == nil && line.text("other") == nil)
+        #expect(line.number("level") == nil)
+        #expect(line.text("other") == nil)
         #expect(line.text("nothing") == nil)
     }
 

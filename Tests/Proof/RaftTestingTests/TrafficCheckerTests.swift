@@ -39,7 +39,8 @@ struct TrafficCheckerTests {
         traffic.note(report(of: two, 3, vote: two, leads: true), askedAt: instant(2))
         traffic.note(report(of: two, 3, vote: two, leads: true), askedAt: instant(3))
         #expect(traffic.violations == ["two leaders in term 3: peers 1 and 2"], "said once")
-        #expect(traffic.voteCount == 2 && traffic.leaderCount == 1)
+        #expect(traffic.voteCount == 2)
+        #expect(traffic.leaderCount == 1)
         #expect(traffic.lastTerm == Term(3))
     }
 
@@ -51,7 +52,8 @@ struct TrafficCheckerTests {
                 term: Term(2), isGranted: isGranted, isPreVote: isPreVote)
             traffic.note(datagram(.requestVoteReply(reply), from: one, to: two, at: 1))
         }
-        #expect(traffic.violations == [] && traffic.vote(of: one, in: Term(2)) == two)
+        #expect(traffic.violations == [])
+        #expect(traffic.vote(of: one, in: Term(2)) == two)
         traffic.note(report(of: one, 2, vote: one), askedAt: instant(2))
         #expect(
             traffic.violations == ["peer 1 votes twice in term 2: for peer 2 and for peer 1"])

@@ -55,7 +55,8 @@ struct LinkedCluster {
         run(for: .seconds(5)) { $0.nodes[0].lease(at: $0.now) != nil }
         propose(1)
         run(for: .seconds(1))
-        (leastLease, dataRequests) = (.seconds(1), 0)
+        leastLease = .seconds(1)
+        dataRequests = 0
     }
 
     /// Proposes commands that fill a datagram each; a value of 64 KiB takes 153.
@@ -81,7 +82,8 @@ struct LinkedCluster {
         while data.count < bytes { data += page }
         let snapshot = Snapshot(last: nodes[0].log.last, data: Array(data[..<bytes]))
         handle(.snapshotTaken(snapshot), at: 0)
-        (deaf, dataRequests) = ([], 0)
+        deaf = []
+        dataRequests = 0
         return snapshot
     }
 
@@ -145,7 +147,8 @@ struct LinkedCluster {
     }
 
     private mutating func plan(_ event: Event, for peer: Int, at time: Instant) {
-        var (low, high) = (0, events.count)
+        var low = 0
+        var high = events.count
         while low < high {
             let middle = (low + high) / 2
             if events[middle].at > time { low = middle + 1 } else { high = middle }

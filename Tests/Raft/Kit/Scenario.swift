@@ -124,7 +124,8 @@ struct Scenario {
 
     /// The raw output that a step would produce.
     func output(_ event: Event) -> Output {
-        var (node, chance) = (node, chance)
+        var node = node
+        var chance = chance
         return node.handle(event, at: now, using: &chance)
     }
 

@@ -91,7 +91,8 @@ struct AddressWatchTests {
             { $0.follow(try Self.configuration("127.0.0.1:7002", Self.other)) },
         ]
         for change in changes {
-            var (watch, now) = (try Self.watch(at: Self.gone), Instant.now)
+            var watch = try Self.watch(at: Self.gone)
+            let now = Instant.now
             try change(&watch)
             let findings = [0, 0, 3].map { watch.look(heard: now, at: now + .seconds($0)) }
             let place = try Self.place(Self.here)

@@ -58,7 +58,8 @@ struct DaemonTests {
         let log = String(decoding: try #require(result).standardErrorContent, as: UTF8.self)
         let events = log.split(separator: "\n").filter { $0.hasPrefix("{") }
         let listening = try #require(events.first { $0.contains("\"listening\"") })
-        #expect(listening.contains("1.2.3") && !listening.contains("127.0.0.1:7001"))
+        #expect(listening.contains("1.2.3"))
+        #expect(!listening.contains("127.0.0.1:7001"))
         #expect(events.last?.contains("\"stopped\"") == true, "\(log)")
     }
 

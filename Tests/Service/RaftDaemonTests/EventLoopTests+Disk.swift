@@ -74,7 +74,8 @@ extension EventLoopTests {
             -> [(ScriptedMachine.Script) -> Void]
         {
             let beat = { (script: ScriptedMachine.Script) in
-                (script.now, script.inbox) = (script.now + .milliseconds(100), [Fixture.heartbeat])
+                script.now = script.now + .milliseconds(100)
+                script.inbox = [Fixture.heartbeat]
             }
             return Array(repeating: beat, count: count) + [
                 { script in
@@ -120,9 +121,8 @@ extension EventLoopTests {
                 ])
             #expect(diary.contains("answers") == !isDiskFull)
             guard !isDiskFull else { continue }
-            let (saved, answered) = (
-                diary.firstIndex(of: "saves drained: true"), diary.firstIndex(of: "answers")
-            )
+            let saved = diary.firstIndex(of: "saves drained: true")
+            let answered = diary.firstIndex(of: "answers")
             #expect(try #require(saved) < #require(answered))
         }
     }

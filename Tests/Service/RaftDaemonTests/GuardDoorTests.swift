@@ -95,8 +95,10 @@ struct GuardDoorTests {
                 before: ScriptedGuard.startCommand, after: "exec sleep 1000")
             let watch = try ProcessWatch(stage.command())
             _ = stage.door.give([.start(Term(1), leaseUntil: .now)], sparing: nil)
-            let (news, descriptor) = (stage.door.advance(sparing: nil), stage.door.descriptor)
-            #expect(news == [] && descriptor != nil)
+            let news = stage.door.advance(sparing: nil)
+            let descriptor = stage.door.descriptor
+            #expect(news == [])
+            #expect(descriptor != nil)
             let limit = Instant.now + .seconds(20)
             #expect(try Poll.wait(for: [watch.descriptor], until: limit) != [[]])
         }
@@ -112,7 +114,8 @@ struct GuardDoorTests {
             }
             let descriptor = stage.door.descriptor
             if news.isEmpty { news = try stage.next() }
-            #expect(descriptor == nil && news == [.guardGone])
+            #expect(descriptor == nil)
+            #expect(news == [.guardGone])
         }
     }
 

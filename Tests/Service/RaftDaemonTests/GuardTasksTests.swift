@@ -29,7 +29,8 @@ struct GuardTasksTests {
         let options = GuardOptions(command: ["./svc"], stopSignal: signal, stopsMainFirst: true)
         let read = try #require(GuardOptions(options.arguments))
         #expect(read == options)
-        #expect(read.plan.stopSignal == signal && read.plan.stopsMainFirst)
+        #expect(read.plan.stopSignal == signal)
+        #expect(read.plan.stopsMainFirst)
     }
 
     /// Collects the events of these tasks until all their processes are gone.
@@ -94,7 +95,8 @@ struct GuardTasksTests {
             }
             let end = Instant.now + .seconds(10)
             while living() != [command], Instant.now < end { Poll.pause(for: .milliseconds(1)) }
-            #expect(living() == [command] && !directory.has("next"))
+            #expect(living() == [command])
+            #expect(!directory.has("next"))
         }
     }
 
@@ -284,7 +286,8 @@ struct GuardTasksTests {
             let leftovers = Leftovers(sparing: [hook])
             let end = Instant.now + .seconds(20)
             while leftovers.clear().isEmpty, Instant.now < end { Poll.pause(for: .milliseconds(1)) }
-            #expect(ProcessID.current.children == [hook] && hook.state != .ended)
+            #expect(ProcessID.current.children == [hook])
+            #expect(hook.state != .ended)
             hook.sendToGroup(.kill)
         }
     }

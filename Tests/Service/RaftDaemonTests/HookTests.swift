@@ -28,8 +28,10 @@ struct HookTests {
     @Test("without a command, a change is handled at once, and there is nothing to reap")
     func withoutCommand() {
         var hook = Hook(command: nil, environment: .inherited)
-        let (input, hasEnded) = (hook.run(notice), hook.reap())
-        #expect(input == .hookEnded && !hasEnded)
+        let input = hook.run(notice)
+        let hasEnded = hook.reap()
+        #expect(input == .hookEnded)
+        #expect(!hasEnded)
     }
 
     @Test("killing a hook also kills its children")

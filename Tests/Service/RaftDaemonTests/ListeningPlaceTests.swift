@@ -46,7 +46,8 @@ struct ListeningPlaceTests {
         let peers = (1...3).map { #"{"id":\#($0),"address":"db\#($0):7"}"# }
         let json = #"{"cluster":"a","peers":[\#(peers.joined(separator: ","))]}"#
         let cluster = try ClusterConfiguration(json: Array(json.utf8), fileName: "test")
-        let (inner, outer) = (Self.address("127.0.1.1:7"), try #require(Self.outer))
+        let inner = Self.address("127.0.1.1:7")
+        let outer = try #require(Self.outer)
         // The route to an address of this machine begins at that address.
         let place = try ListeningPlace(of: NodeID(1), in: cluster, listening: nil) { address in
             [address.host == "db1" ? inner : outer]
@@ -150,7 +151,8 @@ struct ListeningPlaceTests {
         ])
     func shown(addresses: [String], shown: [String], family: SocketAddress.Family) {
         let place = ListeningPlace(addresses.map(Self.address))
-        #expect(place.shown.map(\.description) == shown && place.family == family)
+        #expect(place.shown.map(\.description) == shown)
+        #expect(place.family == family)
     }
 
     @Test("a place is on this machine if its first address is, or if that is a wildcard address")
@@ -198,17 +200,21 @@ struct PeerOriginsTests {
 
     @Test("each local address is tried in turn, until the peer is heard at one")
     func turns() throws {
-        let (one, other) = (try address("10.0.0.1"), try address("10.1.0.1"))
+        let one = try address("10.0.0.1")
+        let other = try address("10.1.0.1")
         let peer = try address("10.1.0.2")
         var origins = PeerOrigins([one, other, try address("127.0.1.1")])
         #expect(origins.origin(for: peer) == one)
         var hasNext = origins.tryNext(for: peer)
-        #expect(hasNext && origins.origin(for: peer) == other)
+        #expect(hasNext)
+        #expect(origins.origin(for: peer) == other)
         hasNext = origins.tryNext(for: peer)
-        #expect(hasNext && origins.origin(for: peer) == one)
+        #expect(hasNext)
+        #expect(origins.origin(for: peer) == one)
         origins.prove(other, for: peer)
         hasNext = origins.tryNext(for: peer)
-        #expect(!hasNext && origins.origin(for: peer) == other)
+        #expect(!hasNext)
+        #expect(origins.origin(for: peer) == other)
     }
 
     @Test("with only a wildcard address, the system chooses the source")
@@ -218,6 +224,7 @@ struct PeerOriginsTests {
         let known = try address("10.0.0.1")
         var origins = PeerOrigins([known, .wildcard(.ipv4, port: 7)])
         let hasNext = origins.tryNext(for: peer)
-        #expect(!hasNext && origins.origin(for: peer) == known)
+        #expect(!hasNext)
+        #expect(origins.origin(for: peer) == known)
     }
 }

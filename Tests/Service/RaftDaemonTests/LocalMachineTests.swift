@@ -147,7 +147,8 @@ struct LocalMachineTests {
             if !inputs.contains(.hookEnded) { _ = try Self.wait(for: .hookEnded, on: &machine) }
 
             var lookup = ServiceActions()
-            (lookup.peer.lookups, lookup.peer.names) = ([NodeID(1)], [NodeID(1): "localhost:1"])
+            lookup.peer.lookups = [NodeID(1)]
+            lookup.peer.names = [NodeID(1): "localhost:1"]
             #expect(machine.perform(lookup) == [])
             _ = try Self.wait(on: &machine) {
                 if case .peer(.resolved(NodeID(1), _)) = $0 { true } else { false }
@@ -170,7 +171,8 @@ struct LocalMachineTests {
             let end = Instant.now + .seconds(20)
             _ = try Poll.wait(for: [peer.descriptor], until: end)
             let sent = try #require(try peer.receive(maximumBytes: 9))
-            #expect(sent.bytes == [7] && peer.send([8], to: sent.source) == .sent)
+            #expect(sent.bytes == [7])
+            #expect(peer.send([8], to: sent.source) == .sent)
             try machine.wait(until: end)
             guard case .datagram(let answer)? = try machine.nextFromNetwork() else {
                 throw Unexpected()
@@ -204,7 +206,8 @@ struct LocalMachineTests {
         guard case .resolved(NodeID(4), let endpoints)? = answers.first else {
             return #expect(Bool(false), "\(answers)")
         }
-        #expect(endpoints.allSatisfy { $0.isLoopback && $0.port == 7_001 } && !endpoints.isEmpty)
+        #expect(endpoints.allSatisfy { $0.isLoopback && $0.port == 7_001 })
+        #expect(!endpoints.isEmpty)
         #expect(lookups.descriptors.isEmpty)
     }
 
@@ -217,7 +220,8 @@ struct LocalMachineTests {
             var actions = ServiceActions()
             let source = try StoreDoorTests.applier(1)
             actions.peer.snapshotJobs = [.take(source)]
-            (actions.peer.lookups, actions.peer.names) = ([NodeID(1)], [NodeID(1): "db1:1"])
+            actions.peer.lookups = [NodeID(1)]
+            actions.peer.names = [NodeID(1): "db1:1"]
             let inputs = withoutDescriptors { machine.perform(actions) }
             #expect(inputs.first == .peer(.event(.snapshotTaken(source.snapshot()))))
             guard case .peer(.lookupFailed(NodeID(1), _))? = inputs.last else { throw Unexpected() }
@@ -274,7 +278,8 @@ struct LocalMachineTests {
                 for _ in 1...3 { _ = machine.perform(actions) }
                 try Self.waitForDisk(&machine)
             }
-            #expect(lines.count == 1 && lines[0].contains("cannot save what this peer remembers"))
+            #expect(lines.count == 1)
+            #expect(lines[0].contains("cannot save what this peer remembers"))
         }
     }
 }

@@ -107,7 +107,8 @@ struct LogWriterTests {
                 throw Unexpected()
             }
             let rest = String(decoding: bytes, as: UTF8.self)
-            #expect(rest.hasPrefix("\n2") && rest.split(separator: "\n").count == 2)
+            #expect(rest.hasPrefix("\n2"))
+            #expect(rest.split(separator: "\n").count == 2)
         }
     }
 

@@ -72,7 +72,8 @@ extension PeerSocketsTests {
             Issue.record("nothing came in")
             return
         }
-        #expect(datagram.source == stranger.localAddress && !datagram.isLocal)
+        #expect(datagram.source == stranger.localAddress)
+        #expect(!datagram.isLocal)
     }
 
     @Test("a peer that sends to another local address gets its datagrams from that address")
@@ -145,7 +146,8 @@ extension PeerSocketsTests {
         #expect(throws: SystemError.self) {
             try sockets.listen(at: [taken.localAddress], keepingOrigins: true)
         }
-        #expect(sockets.addresses == [first] && taken.localAddress.port == first.port)
+        #expect(sockets.addresses == [first])
+        #expect(taken.localAddress.port == first.port)
     }
 
     @Test("a client that has asked nothing gets its datagram from the first address")
@@ -164,10 +166,8 @@ extension PeerSocketsTests {
     func addresses() throws {
         let common = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let first = common.localAddress
-        let (taken, free) = (
-            try #require(SocketAddress(host: "127.0.0.2", port: first.port)),
-            try #require(SocketAddress(host: "127.0.0.3", port: first.port))
-        )
+        let taken = try #require(SocketAddress(host: "127.0.0.2", port: first.port))
+        let free = try #require(SocketAddress(host: "127.0.0.3", port: first.port))
         let holder = try UDPSocket(boundTo: taken)
         let addresses = PeerSockets(common, and: [holder.localAddress, free]).addresses
         #expect(addresses == [first, free])

@@ -85,7 +85,8 @@ final class PeerSocketsTests {
         var sockets = PeerSockets(common)
         let outcome = sockets.send(datagram(to: other.localAddress))
         let count = sockets.descriptors.count
-        #expect(outcome == .sent && count == 2)
+        #expect(outcome == .sent)
+        #expect(count == 2)
         let long = [UInt8](repeating: 0, count: 60_000)
         for _ in 1...100 { _ = stranger.send(long, to: address) }
         _ = other.send([3], to: address)
@@ -187,7 +188,8 @@ final class PeerSocketsTests {
         try breakConnection(of: &sockets)
         let ports = try sources(&sockets, atMost: 1)
         let count = sockets.descriptors.count
-        #expect(ports == [] && count == 1)
+        #expect(ports == [])
+        #expect(count == 1)
         let source = try origin(of: &sockets)
         #expect(source == address)
     }
@@ -221,10 +223,12 @@ final class PeerSocketsTests {
         await #expect(processExitsWith: .success) {
             let test = try PeerSocketsTests()
             var sockets = PeerSockets(try UDPSocket(boundTo: .loopback(.ipv4, port: 0)))
-            let (datagram, before) = (test.datagram(to: test.other.localAddress), Instant.now)
+            let datagram = test.datagram(to: test.other.localAddress)
+            let before = Instant.now
             let outcomes = [withoutDescriptors { sockets.send(datagram) }, sockets.send(datagram)]
             let count = sockets.descriptors.count
-            #expect(outcomes == [.sent, .sent] && (count == 1 || .now >= before + .seconds(1)))
+            #expect(outcomes == [.sent, .sent])
+            #expect((count == 1 || .now >= before + .seconds(1)))
         }
     }
 
@@ -236,7 +240,8 @@ final class PeerSocketsTests {
         let outcome = sockets.send(
             OutgoingDatagram(bytes: bytes, destination: other.localAddress, envelope: nil))
         let count = sockets.descriptors.count
-        #expect(outcome == .tooLong && count == 2)
+        #expect(outcome == .tooLong)
+        #expect(count == 2)
     }
 
     @Test("Only a datagram from another peer shows that the others can reach this one")

@@ -27,7 +27,8 @@ struct SegmentWatchTests {
     private func givesUp(_ batches: [Range<UInt64>], bytes: Int = 1_200, isHeard: Bool = true)
         -> Bool
     {
-        var (watch, now) = (SegmentWatch(), Instant.zero)
+        var watch = SegmentWatch()
+        var now = Instant.zero
         for indexes in batches {
             now = now + .milliseconds(10)
             let batch = Self.batch(indexes, bytes: bytes, to: .loopback(.ipv4, port: 0))

@@ -48,7 +48,8 @@ struct StoreDoorTests {
                 for: GuardOptions(command: ["true"]), lock: STDERR_FILENO, in: "/no/such")
             let path = try #require(door.announced(in: Environment())["RAFT_SOCKET"])
             #expect(path.hasPrefix("\(directory.path)/"))
-            let (leader, term) = (Self.leader(), Self.leader().node.durable.term)
+            let leader = Self.leader()
+            let term = Self.leader().node.durable.term
 
             #expect(door.open(for: Self.start(term), at: .now) == [])
             let client = try StoreSocketTests.ask("GET /store/a", at: "\(path)/\(term)")
@@ -89,7 +90,8 @@ struct StoreDoorTests {
             func look(at second: Int) -> [ServiceInput] {
                 door.open(for: [], at: .zero + .seconds(second))
             }
-            #expect(door.problems == [] && door.open(for: Self.start(Term(1)), at: .zero) == [])
+            #expect(door.problems == [])
+            #expect(door.open(for: Self.start(Term(1)), at: .zero) == [])
             #expect(look(at: 1) == [])
             _ = unsafe unlink("\(path)/1")
             #expect(look(at: 2) == [.socketRestored])
@@ -123,7 +125,8 @@ struct StoreDoorTests {
         var door = StoreDoor(for: GuardOptions(), lock: STDERR_FILENO, in: "/no/such")
         #expect(door.announced(in: Environment(["RAFT_SOCKET": "/a"]))["RAFT_SOCKET"] == nil)
         #expect(door.open(for: Self.start(Term(1)), at: .now) == [])
-        #expect(door.descriptor == nil && door.problems.isEmpty)
+        #expect(door.descriptor == nil)
+        #expect(door.problems.isEmpty)
     }
 
     /// A store after this many entries.

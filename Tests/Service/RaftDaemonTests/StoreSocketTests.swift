@@ -139,7 +139,8 @@ struct StoreSocketTests {
             #expect(connected() == Array(4..<20))
             #expect(socket.deadline == now + .seconds(5))
             _ = try socket.receive(from: { _ in false }, at: now + .seconds(5))
-            #expect(connected() == [] && socket.deadline == nil)
+            #expect(connected() == [])
+            #expect(socket.deadline == nil)
         }
     }
 
@@ -178,7 +179,8 @@ struct StoreSocketTests {
         let listing = try Self.allow(ticket, on: socket, from: store)
         _ = socket.take([], [listing], from: store, at: .now)
         let answer = String(decoding: try Self.everything(for: client, from: socket), as: UTF8.self)
-        #expect(answer.hasPrefix("HTTP/1.1 200 OK") && answer.hasSuffix("}\n"))
+        #expect(answer.hasPrefix("HTTP/1.1 200 OK"))
+        #expect(answer.hasSuffix("}\n"))
         #expect(answer.count { $0 == "x" } >= 1_000_000)
     }
 

@@ -121,7 +121,8 @@ import Testing
         status.isSpared = true
         story.happens(.unit(.answered([status])))
         story.passes(to: 5_000)
-        #expect(story.subject.isBusy && story.time(of: .report(.lingers(Term(7)))) == nil)
+        #expect(story.subject.isBusy)
+        #expect(story.time(of: .report(.lingers(Term(7)))) == nil)
     }
 
     @Test mutating func aRestartWhoseJobIsQueuedCountsOnce() {

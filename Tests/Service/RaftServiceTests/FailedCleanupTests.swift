@@ -31,7 +31,8 @@ struct FailedCleanupTests {
 
     /// Lets time pass until the next order, for at most 20 s; returns the milliseconds.
     private func awaitOrder(_ rig: inout Rig) -> Int64? {
-        let (start, count) = (rig.now, rig.orders.count)
+        let start = rig.now
+        let count = rig.orders.count
         var ordered: Instant?
         while ordered == nil, rig.now - start < .seconds(20) {
             rig.run(for: .milliseconds(100)) { rig in
@@ -54,7 +55,8 @@ struct FailedCleanupTests {
         #expect(rig.messages(of: "cleanupFailed") == ["the clean-up took too long"])
         _ = awaitOrder(&rig)
         rig.take(succeeded)
-        #expect(rig.state()?.command?.cleanup == nil && rig.metric("raft_cleanup_failed") == "0")
+        #expect(rig.state()?.command?.cleanup == nil)
+        #expect(rig.metric("raft_cleanup_failed") == "0")
         #expect(rig.messages(of: "cleanupSucceeded").count == 1)
         #expect(awaitOrder(&rig) == nil)
     }
@@ -64,7 +66,8 @@ struct FailedCleanupTests {
         var rig = Rig.commanding(hasCleanup: true)
         rig.take(.prepared(commandProblem: nil, cleanupProblem: "exited with status 3"))
         rig.run(for: .seconds(1))
-        #expect(rig.orders == [] && rig.state()?.command?.cleanup == "exited with status 3")
+        #expect(rig.orders == [])
+        #expect(rig.state()?.command?.cleanup == "exited with status 3")
         rig.take(.guardReport(.ready))
         #expect(rig.orders == [.cleanUp(after: .zero)])
     }
@@ -89,7 +92,8 @@ struct FailedCleanupTests {
         rig.take([failure, failed])
         rig.take(.guardReport(.cannotStart(Term(5), errno: 2)))
         rig.heartbeat(from: 2, term: 6)
-        #expect(awaitOrder(&rig) == 200 && rig.orders.last == repetition)
+        #expect(awaitOrder(&rig) == 200)
+        #expect(rig.orders.last == repetition)
     }
 
     @Test("is repeated by the next guard if the guard dies during a repeat")
@@ -117,7 +121,8 @@ struct FailedCleanupTests {
         var rig = Rig.running(hasCleanup: true)
         rig.take(.signal(.terminate))
         rig.take([failure, .commandEnded()])
-        #expect(rig.orders.last == repetition && rig.messages(of: "transferStarted").count == 1)
+        #expect(rig.orders.last == repetition)
+        #expect(rig.messages(of: "transferStarted").count == 1)
         rig.heartbeat(from: 2, term: 6)
         #expect(rig.actions.exitStatus == nil)
         rig.take(isHurried ? .signal(.terminate) : failed)

@@ -139,7 +139,8 @@ struct GuardReportTests {
             rig.take(.guardGone)
             rig.take(.guardReport(.ready))
             rig.leadOn(for: .milliseconds(200))
-            #expect(rig.server.node.isLeader && rig.actions.exitStatus == nil)
+            #expect(rig.server.node.isLeader)
+            #expect(rig.actions.exitStatus == nil)
             #expect(rig.state()?.command?.state == .starting)
         }
     }
@@ -151,12 +152,14 @@ struct GuardReportTests {
         for _ in 1...4 {
             rig.take(.guardGone)
             rig.take(.guardReport(.ready))
-            let (lost, before) = (rig.now, rig.orders.count)
+            let lost = rig.now
+            let before = rig.orders.count
             while rig.orders.count == before { rig.leadOn(for: .milliseconds(50)) }
             pauses.append((rig.now - lost).milliseconds)
             rig.take(.guardReport(.started(Term(5), process: 813)))
         }
-        #expect(pauses == pauses.sorted() && pauses[3] >= 800, "\(pauses)")
+        #expect(pauses == pauses.sorted(), "\(pauses)")
+        #expect(pauses[3] >= 800, "\(pauses)")
     }
 
     @Test("a leader without a guard hands over once a new guard has cleaned up or failed to start")

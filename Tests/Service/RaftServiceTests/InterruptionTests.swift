@@ -53,10 +53,12 @@ struct InterruptionTests {
 
     @Test("neither a crash nor a start that came too late is an interruption")
     func others() {
-        var (crashed, late) = (Rig.running(), Rig.commanding())
+        var crashed = Rig.running()
+        var late = Rig.commanding()
         crashed.take(.guardReport(.ended(Term(5), CommandEnd(.signal(9), because: .itself))))
         late.lead()
         late.take(.guardReport(.ended(Term(5), CommandEnd(nil, because: .lease))))
-        #expect(crashed.metric(metric) == "0" && late.metric(metric) == "0")
+        #expect(crashed.metric(metric) == "0")
+        #expect(late.metric(metric) == "0")
     }
 }

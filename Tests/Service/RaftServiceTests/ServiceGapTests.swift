@@ -37,7 +37,8 @@ struct ServiceGapTests {
         rig.now = rig.now + .seconds(5)
         rig.take(.commandEnded(1, .lease))
         let gap = try #require(gaps(&rig).first)
-        #expect(gap.from < .seconds(1) && gap.until == nil)
+        #expect(gap.from < .seconds(1))
+        #expect(gap.until == nil)
     }
 
     @Test("only the last gaps are kept, so that the reply fits into a datagram")

@@ -46,7 +46,8 @@ struct ServiceServerTests {
             return try #require(shorter)
         }
         let withoutTimer = try shortened(report)
-        #expect(!report.isShortened && withoutTimer.electionTimer == nil)
+        #expect(!report.isShortened)
+        #expect(withoutTimer.electionTimer == nil)
         #expect(withoutTimer.configuration == Rig.settings().introduction(of: 1))
         let withoutStanding = try shortened(withoutTimer)
         #expect(withoutStanding.configuration == Rig.settings().digest)
@@ -54,7 +55,8 @@ struct ServiceServerTests {
         let least = try shortened(withoutStanding)
         #expect(least.command == nil)
         for reply in [withoutTimer, withoutStanding, least] {
-            #expect(reply.isShortened && reply.members.count == 3)
+            #expect(reply.isShortened)
+            #expect(reply.members.count == 3)
         }
         #expect(rig.ask(.state, bytes: 100) == nil)
         #expect(rig.dropped(.shortQuery) == "1")
@@ -67,8 +69,10 @@ struct ServiceServerTests {
         output.actions.lookups = [NodeID(2)]
         output.actions.guardOrders = [.stop(by: .zero)]
         let first = commit.take(output)
-        #expect(first?.guardOrders == [.stop(by: .zero)] && first?.lookups == [])
-        (output.durableChange, output.actions.guardOrders) = (nil, [.extend(until: .zero)])
+        #expect(first?.guardOrders == [.stop(by: .zero)])
+        #expect(first?.lookups == [])
+        output.durableChange = nil
+        output.actions.guardOrders = [.extend(until: .zero)]
         #expect(commit.take(output)?.guardOrders == [.extend(until: .zero)])
         _ = commit.beginWrite()
         let released = commit.endWrite().actions

@@ -313,7 +313,8 @@ struct ShutdownTests {
             [.peer(.datagram(ArrivedDatagram(bytes, from: Rig.endpoint(3))))], at: rig.now,
             using: &rig.generator)
         var commit = GroupCommit<ServiceActions>()
-        #expect(!output.actions.datagrams.isEmpty && commit.take(output) == nil)
+        #expect(!output.actions.datagrams.isEmpty)
+        #expect(commit.take(output) == nil)
         #expect(commit.beginWrite()?.state?.vote == NodeID(3))
     }
 

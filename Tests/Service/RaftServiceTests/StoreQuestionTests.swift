@@ -143,7 +143,8 @@ struct StoreQuestionTests {
 
     @Test("mutated questions never trap, hold bounded memory, and leave the leader able to answer")
     func fuzz() {
-        var (leader, chance) = (peer(), SplitMix64(seed: 1))
+        var leader = peer()
+        var chance = SplitMix64(seed: 1)
         let questions = [
             put(), put([UInt8](repeating: 3, count: 1_500)), .position,
             .value(Self.key, unless: LogIndex(1)), .keys(withPrefix: "a", hasValues: true),
@@ -168,7 +169,8 @@ struct StoreQuestionTests {
         }
         #expect(kinds.isSuperset(of: ["answer", "incomplete", "pending", "unknownQuestion"]))
         leader.leadOn(for: StoreDesk.patience)
-        #expect(leader.server.front.desk.deadline == nil && leader.server.peer.requests.bytes == 0)
+        #expect(leader.server.front.desk.deadline == nil)
+        #expect(leader.server.peer.requests.bytes == 0)
         guard case .answer? = ask(.position, &leader, 1 << 40) else {
             return #expect(Bool(false), "the leader answers")
         }
@@ -259,7 +261,8 @@ struct StoreQuestionTests {
         for number in 1...UInt64(100) {
             let question = client.sign(query(number))
             let answer = keyed.ask(question).first ?? []
-            #expect(client.receive(answer) == .reply && answer.count <= question.count)
+            #expect(client.receive(answer) == .reply)
+            #expect(answer.count <= question.count)
             let replayed = keyed.ask(question).first ?? []
             #expect(replayed.isEmpty || client.receive(replayed) == .challenged)
         }

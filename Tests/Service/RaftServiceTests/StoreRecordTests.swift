@@ -70,7 +70,8 @@ struct StoreRecordTests {
 
     @Test("a leader says once that no majority saves its entries, and says when that is over")
     func stalled() throws {
-        var (leader, alarm) = (leader(), StoreAlarm())
+        var leader = leader()
+        var alarm = StoreAlarm()
         func watch(at seconds: Int) -> String? {
             alarm.watch(leader.server.node, at: .zero + .seconds(seconds))?.event
         }

@@ -158,7 +158,8 @@ struct WillTests {
         #expect(messages.count == 2)
         let first = try #require(messages.last?.delays.first)
         // The leader sees a reply at its next tick, within half a heartbeat interval.
-        #expect(first >= roundTrip * 2 && first <= (roundTrip + .milliseconds(51 + 20)) * 2)
+        #expect(first >= roundTrip * 2)
+        #expect(first <= (roundTrip + .milliseconds(51 + 20)) * 2)
         #expect(messages.last?.delays == [first, first + .milliseconds(10)])
     }
 

@@ -89,7 +89,8 @@ struct StoreExchangeTests {
         exchange.handle(answer(.position(LogIndex(20)), to: again[2]), at: instant(502))
         let second = exchange.requests(at: instant(502))
         #expect(second.map(\.peerIndex) == [2])
-        #expect(first != nil && change(in: second[0]) == first)
+        #expect(first != nil)
+        #expect(change(in: second[0]) == first)
         #expect(exchange.requests(at: instant(2_100)).isEmpty)
         #expect(exchange.end == .failure(.noAnswer(isUndecided: true)))
     }

@@ -109,9 +109,8 @@ struct KeyTests {
     @Test("the longest key and value fit, and one more byte gets a 413 with the limit")
     func limits() {
         var desk = StoreDesk()
-        let (key, value) = (
-            String(repeating: "k", count: 256), String(repeating: "v", count: 65_536)
-        )
+        let key = String(repeating: "k", count: 256)
+        let value = String(repeating: "v", count: 65_536)
         #expect(desk.ask("PUT /store/\(key)", content: value)?.status == 204)
         #expect(desk.ask("GET /store/\(key)")?.body == value)
         let tooLong = [

@@ -38,7 +38,8 @@ struct LeadTests {
 
     @Test("a question is withdrawn when the last connection that asks is closed")
     mutating func withdrawn() {
-        let (first, second) = (desk.send("POST /lead"), desk.send("POST /lead"))
+        let first = desk.send("POST /lead")
+        let second = desk.send("POST /lead")
         desk.service.answerQuestions(with: .notYet, at: desk.now)
         desk.service.forget(first)
         #expect(desk.service.takeRequests(at: desk.now) == [])
@@ -62,7 +63,8 @@ struct LeadTests {
         let number = desk.send("POST /lead")
         desk.service.answerQuestions(with: answer, at: desk.now)
         let response = desk.response(number)
-        #expect(response?.status == 409 && response?.error == "fenced")
+        #expect(response?.status == 409)
+        #expect(response?.error == "fenced")
     }
 
     @Test("other methods, parameters and other processes are refused")
@@ -77,7 +79,8 @@ struct LeadTests {
     @Test("before the answer, changes are refused and reads are marked as stale")
     mutating func before() {
         let change = desk.ask("PUT /store/a", content: "1")
-        #expect(change?.status == 409 && change?.error == "standby")
+        #expect(change?.status == 409)
+        #expect(change?.error == "standby")
         let reads = [desk.send("GET /store/a"), desk.send("GET /store")]
         desk.answer()
         #expect(reads.map(isStale) == [true, true])

@@ -198,7 +198,8 @@ struct StoreTests {
             #expect((StoreTransaction(request.encoded) == nil) == (limit != nil))
         }
         let twice = request([put("a", "1"), .delete("a")])
-        #expect(twice.repeatedKey == "a" && StoreTransaction(twice.encoded) == nil)
+        #expect(twice.repeatedKey == "a")
+        #expect(StoreTransaction(twice.encoded) == nil)
     }
 
     @Test("questions and answers are read back as they were written")

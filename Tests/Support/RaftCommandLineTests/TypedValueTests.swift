@@ -91,7 +91,8 @@ struct PrintableTextTests {
         ])
     func keys(_ text: String, _ printed: String) {
         for key in [Self.key, Self.key.uppercased(), String(Self.key.dropLast(16))] {
-            let (text, printed) = (text.with(key), printed.with(key))
+            let text = text.with(key)
+            let printed = printed.with(key)
             #expect(text.printable == printed)
         }
         #expect(String(Self.key.dropLast(17)).printable == Self.key.dropLast(17), "a hash, say")

@@ -89,7 +89,8 @@ struct HTTPSocketsTests {
         let clients = try [get, "", ""].map(stage.connect)
         #expect(try stage.turn() == [1, 2])
         try stage.turn()
-        #expect(stage.server.numbers == [1, 2, 3] && stage.server.waitingNumbers == [])
+        #expect(stage.server.numbers == [1, 2, 3])
+        #expect(stage.server.waitingNumbers == [])
         #expect(try stage.turn() == [1])
         #expect(stage.server.waitingNumbers == [1])
         #expect(try !stage.wakes())
@@ -161,16 +162,19 @@ struct HTTPSocketsTests {
         let second = try stage.connect()
         stage.isFull = true
         try stage.turn()
-        #expect(stage.server.numbers == [] && stage.sockets.deadline == nil)
+        #expect(stage.server.numbers == [])
+        #expect(stage.sockets.deadline == nil)
         try stage.turn()
         let deadline = Instant.zero + .milliseconds(100)
         #expect(stage.sockets.deadline == deadline)
-        (stage.isFull, stage.now) = (false, deadline - .microseconds(1))
+        stage.isFull = false
+        stage.now = deadline - .microseconds(1)
         try stage.turn()
         #expect(stage.server.numbers == [])
         stage.now = deadline
         try stage.turn()
-        #expect(stage.server.numbers == [2] && stage.sockets.deadline == nil)
+        #expect(stage.server.numbers == [2])
+        #expect(stage.sockets.deadline == nil)
         withExtendedLifetime((first, second)) {}
     }
 }

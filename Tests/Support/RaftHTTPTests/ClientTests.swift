@@ -11,7 +11,9 @@ struct ClientTests {
         parser.append(
             Request.Method.put.request("/a?b", fields: ["If-Match: *"], content: [0, 255]))
         var expected = Request(.put, path: "/a", host: "raft")
-        (expected.query, expected.ifMatch, expected.content) = ("b", "*", [0, 255])
+        expected.query = "b"
+        expected.ifMatch = "*"
+        expected.content = [0, 255]
         #expect(parser.next() == .request(expected))
         #expect(!parser.hasBegun)
     }
@@ -22,7 +24,8 @@ struct ClientTests {
         let bytes = Array(text.utf8)
         #expect(bytes.indices.allSatisfy { ReceivedResponse(Array(bytes[..<$0])) == nil })
         let response = try #require(ReceivedResponse(bytes + [1]))
-        #expect(response.status == 200 && response.tag == "7")
+        #expect(response.status == 200)
+        #expect(response.tag == "7")
         #expect(response.body == Array("a\r\n\r\nb".utf8))
     }
 
@@ -34,7 +37,8 @@ struct ClientTests {
     func enormous(field: String) throws {
         let text = "HTTP/1.1 200 OK\r\n" + field + String(repeating: "x", count: 1 << 16)
         let response = try #require(ReceivedResponse(Array(text.utf8)))
-        #expect(response.status == 0 && response.body == [])
+        #expect(response.status == 0)
+        #expect(response.body == [])
     }
 
     @Test(
@@ -42,6 +46,8 @@ struct ClientTests {
         arguments: ["", "Content-Length: -1\r\n", "Content-Length: x\r\n"])
     func noLength(field: String) throws {
         let response = try #require(ReceivedResponse(Array("nonsense\r\n\(field)\r\nx".utf8)))
-        #expect(response.status == 0 && response.tag == nil && response.body == [])
+        #expect(response.status == 0)
+        #expect(response.tag == nil)
+        #expect(response.body == [])
     }
 }

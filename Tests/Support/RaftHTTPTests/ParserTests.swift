@@ -148,7 +148,8 @@ struct ParserTests {
     @Test("an oversized head gets 414 if the request line exceeds the limit, and 431 otherwise")
     func refusesTooMuch() {
         var limits = Limits()
-        (limits.headBytes, limits.fields) = (100, 4)
+        limits.headBytes = 100
+        limits.fields = 4
         let tooLarge = RequestParser.Outcome.refused(.headerFieldsTooLarge)
         func head(_ count: Int) -> String {
             "GET / HTTP/1.1\r\nHost: a\r\nB: \(String(repeating: "c", count: count))\r\n\r\n"
@@ -159,7 +160,8 @@ struct ParserTests {
         #expect(parse("GET /\(path)", limits) == .incomplete)
         #expect(parse("GET /\(path)a", limits) == .refused(.uriTooLong))
         #expect(parse("\r\nGET /\(path)", limits) == .refused(.uriTooLong))
-        let (start, field) = ("GET / HTTP/1.1\r\nHost: a\r\n", "A: b\r\n")
+        let start = "GET / HTTP/1.1\r\nHost: a\r\n"
+        let field = "A: b\r\n"
         #expect(parse("\(start)\(field)\(field)\(field)\r\n", limits) == .request(asked("/")))
         #expect(parse("\(start)\(field)\(field)\(field)\(field)\r\n", limits) == tooLarge)
     }

@@ -131,7 +131,8 @@ struct RoomTests {
         "a request that would exceed the shared buffer limit is rejected, and the others continue")
     func receivedBytes() {
         var limits = Limits()
-        (limits.contentBytes, limits.receivedBytes) = (1 << 20, 1 << 20)
+        limits.contentBytes = 1 << 20
+        limits.receivedBytes = 1 << 20
         limits.refusal = { status, _ in Response(status, .json, "{}") }
         var server = HTTPServer(limits)
         let head = Array("PUT /a HTTP/1.1\r\nHost: a\r\nContent-Length: 600000\r\n\r\n".utf8)

@@ -14,7 +14,8 @@ enum Wish: CaseIterable {
 extension HTTPServer {
     static func limited(to connections: Int, streams: Int = 128) -> HTTPServer {
         var limits = Limits()
-        (limits.connections, limits.streams) = (connections, streams)
+        limits.connections = connections
+        limits.streams = streams
         return HTTPServer(limits)
     }
 

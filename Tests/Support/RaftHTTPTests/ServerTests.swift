@@ -124,7 +124,8 @@ struct ServerTests {
         server.respond(Response(.notFound), to: 1, at: .zero)
         #expect(server.text(1).contains("\r\nConnection: close\r\n"))
         server.drain(1, at: .zero)
-        #expect(server.isEnding(1) && !server.isClosed(1))
+        #expect(server.isEnding(1))
+        #expect(!server.isClosed(1))
         server.end(1)
         #expect(server.isClosed(1))
     }
@@ -137,7 +138,8 @@ struct ServerTests {
             server.receive(Array("nonsense\n".utf8), from: number, at: .zero)
             #expect(!server.isEnding(number), "it has not been sent all yet")
             server.drain(number, at: .seconds(1))
-            #expect(server.isEnding(number) && !server.isClosed(number))
+            #expect(server.isEnding(number))
+            #expect(!server.isClosed(number))
         }
         let rest = Array(repeating: get[0], count: Limits().endingBytes)
         server.receive(rest, from: 1, at: .seconds(1))
@@ -187,7 +189,8 @@ struct ServerTests {
         #expect(server.waiting.isEmpty)
         server.drain(1, at: .zero)
         server.receive(get, from: 1, at: .zero)
-        #expect(server.waiting.isEmpty && server.isEnding(1))
+        #expect(server.waiting.isEmpty)
+        #expect(server.isEnding(1))
     }
 
     @Test("events go to all streams, and so does a comment every 10 s")
@@ -225,7 +228,8 @@ struct ServerTests {
         for number in 1...2 { server.end(number) }
         #expect(server.isClosed(2))
         for _ in 1...2 {
-            #expect(!server.wantsBytes(from: 1) && !server.isClosed(1))
+            #expect(!server.wantsBytes(from: 1))
+            #expect(!server.isClosed(1))
             server.respond(Response(.ok), to: 1, at: .zero)
             #expect(server.statusLine(1) == "HTTP/1.1 200 OK")
             server.drain(1, at: .zero)

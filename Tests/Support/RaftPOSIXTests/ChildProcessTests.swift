@@ -120,7 +120,8 @@ struct ChildProcessTests {
         let (output, _) = try Self.shell("exec ls /proc/self/fd")
         // The fourth is the directory itself, which ls reads.
         #expect(output == "0\n1\n2\n3\n")
-        #expect(careless.rawValue > 2 && socket.descriptor > 2)
+        #expect(careless.rawValue > 2)
+        #expect(socket.descriptor > 2)
     }
 
     @Test("a program finds the descriptor that it was given as number 3")

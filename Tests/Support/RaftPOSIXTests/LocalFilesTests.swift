@@ -34,7 +34,8 @@ struct LocalFilesTests {
             try WholeFile.install([3], at: path, permissions: 0o600, group: "no such group")
         }
         let content = try WholeFile.content(of: path, atMost: 9)
-        #expect(content.bytes == [1, 2] && content.permissions == 0o660)
+        #expect(content.bytes == [1, 2])
+        #expect(content.permissions == 0o660)
         try WholeFile.remove(path)
         WholeFile.removeIfEmpty(directory)
         #expect(!WholeFile.exists(directory))

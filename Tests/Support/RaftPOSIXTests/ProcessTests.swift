@@ -77,7 +77,8 @@ struct ProcessTests {
     @Test("without the kernel's lists of children, descendants are found by their parent IDs")
     func searched() throws {
         let family = try Family()
-        let (shell, program) = (family.shell, family.program)
+        let shell = family.shell
+        let program = family.program
         let table = ProcessID.childrenOfAll()
         #expect(table[shell] == [program])
         #expect(table[.current, default: []].contains(shell))
@@ -86,7 +87,8 @@ struct ProcessTests {
         #expect(try #require(places[0]) < #require(places[1]), "parents come first")
         #expect(ProcessID.current.descendants().contains(program))
         let others = ProcessID.current.descendants(except: [shell])
-        #expect(!others.contains(shell) && !others.contains(program))
+        #expect(!others.contains(shell))
+        #expect(!others.contains(program))
     }
 
     @Test("a process that is reparented during the search is still found")
@@ -105,16 +107,20 @@ struct ProcessTests {
     @Test("a process descends from its parent and grandparent, but not from itself or its child")
     func ancestors() throws {
         let family = try Family()
-        let (shell, program) = (family.shell, family.program)
+        let shell = family.shell
+        let program = family.program
         #expect(program.parent == shell)
-        #expect(program.descends(from: shell) && program.descends(from: .current))
-        #expect(!shell.descends(from: program) && !program.descends(from: program))
+        #expect(program.descends(from: shell))
+        #expect(program.descends(from: .current))
+        #expect(!shell.descends(from: program))
+        #expect(!program.descends(from: program))
     }
 
     @Test("a stopped process is distinguished from a sleeping one, even behind a shell")
     func stopped() throws {
         let family = try Family()
-        let (shell, program) = (family.shell, family.program)
+        let shell = family.shell
+        let program = family.program
         #expect(shell.firstStopped == nil)
         try program.send(.stop)
         let limit = patience()

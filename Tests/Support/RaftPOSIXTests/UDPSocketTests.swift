@@ -61,7 +61,8 @@ struct UDPSocketTests {
             SocketAddress(host: "127.0.0.2", port: everywhere.localAddress.port))
         #expect(client.send([1], to: second) == .sent)
         let question = try #require(try everywhere.receive(maximumBytes: 9))
-        #expect(question.source == client.localAddress && question.destination == second.host)
+        #expect(question.source == client.localAddress)
+        #expect(question.destination == second.host)
         // By default, the system chooses a different source address.
         #expect(everywhere.send([2], to: question.source) == .sent)
         #expect(try client.receive(maximumBytes: 9)?.source != second)
@@ -78,7 +79,8 @@ struct UDPSocketTests {
             let special = try UDPSocket(beside: everywhere, [], at: own, connectedTo: nil)
             let client = try UDPSocket.local(.ipv4)
             let other = try #require(SocketAddress(host: "127.0.0.2", port: own.port))
-            #expect(client.send([1], to: own) == .sent && client.send([2], to: other) == .sent)
+            #expect(client.send([1], to: own) == .sent)
+            #expect(client.send([2], to: other) == .sent)
             #expect(try special.receive(maximumBytes: 9)?.bytes == [1])
             #expect(try everywhere.receive(maximumBytes: 9)?.bytes == [2])
         }
@@ -180,7 +182,8 @@ struct UDPSocketTests {
         let ofOne = try UDPSocket(beside: first, [], connectedTo: one.localAddress)
         let ofOther = try UDPSocket(
             beside: first, [ofOne.descriptor], connectedTo: other.localAddress)
-        #expect(ofOne.localAddress == address && ofOther.localAddress == address)
+        #expect(ofOne.localAddress == address)
+        #expect(ofOther.localAddress == address)
         #expect(one.send([1], to: address) == .sent)
         #expect(other.send([2], to: address) == .sent)
         #expect(stranger.send([3], to: address) == .sent)
@@ -237,6 +240,7 @@ struct UDPSocketTests {
         #expect(ofGone.send([7], to: gone) == .sent)
         _ = try Poll.wait(for: [ofGone.descriptor], until: patience())
         #expect(ofGone.nextDeliveryFailure() == .refused(gone))
-        #expect(ofOne.nextDeliveryFailure() == nil && first.nextDeliveryFailure() == nil)
+        #expect(ofOne.nextDeliveryFailure() == nil)
+        #expect(first.nextDeliveryFailure() == nil)
     }
 }

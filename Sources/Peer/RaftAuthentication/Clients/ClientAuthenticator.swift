@@ -64,7 +64,8 @@ struct ClientAuthenticator: Hashable, Sendable {
     /// Switches to other keys, and forgets all challenges and sessions.
     mutating func replaceKeys(_ keys: PairKeys) {
         self.keys = keys
-        (open, sessions) = ([], [])
+        open = []
+        sessions = []
     }
 
     mutating func receive(_ query: [UInt8], at now: Duration) -> QueryVerdict {

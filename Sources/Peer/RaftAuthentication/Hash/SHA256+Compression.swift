@@ -24,8 +24,14 @@ extension SHA256 {
     static func compressPortably(_ block: Span<UInt8>, _ state: inout SIMD8<UInt32>) {
         var schedule = InlineArray<16, UInt32>(repeating: 0)
         for index in 0..<16 { schedule[index] = word(block, index * 4) }
-        var (a, b, c, d) = (state[0], state[1], state[2], state[3])
-        var (e, f, g, h) = (state[4], state[5], state[6], state[7])
+        var a = state[0]
+        var b = state[1]
+        var c = state[2]
+        var d = state[3]
+        var e = state[4]
+        var f = state[5]
+        var g = state[6]
+        var h = state[7]
         var start = 0
         while start < 64 {
             round(a, b, c, &d, e, f, g, &h, next(start, 0, &schedule))

@@ -154,7 +154,8 @@ struct Connections {
 
     private mutating func noteHeard(_ connection: Connection) {
         lastHeard = .now
-        (connection.heard, connection.isAnswered) = (lastHeard, true)
+        connection.heard = lastHeard
+        connection.isAnswered = true
         guard !connection.isCertain, let origin = connection.origin else { return }
         connection.isCertain = true
         origins.prove(origin, for: connection.address)

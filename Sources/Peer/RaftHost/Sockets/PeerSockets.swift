@@ -57,7 +57,8 @@ package struct PeerSockets: ~Copyable {
 
     /// Sends datagrams in order, those to one peer together, and returns what went wrong.
     mutating func send(_ datagrams: [OutgoingDatagram]) -> [SendOutcome] {
-        var (rest, failures) = (datagrams[...], [SendOutcome]())
+        var rest = datagrams[...]
+        var failures: [SendOutcome] = []
         while let first = rest.first {
             let end = rest.indices.first { rest[$0].destination != first.destination }
             var batch = rest[..<(end ?? rest.endIndex)]

@@ -17,7 +17,8 @@ struct SegmentWatch {
             guard case .appendEntries(let request)? = datagram.envelope?.message,
                 !request.entries.isEmpty || request.snapshot?.bytes.isEmpty == false
             else { return nil }
-            (term, index) = (request.term, request.previous.index)
+            term = request.term
+            index = request.previous.index
             offset = request.snapshot?.offset ?? 0
         }
 

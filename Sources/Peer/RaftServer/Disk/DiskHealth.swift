@@ -62,7 +62,8 @@ struct DiskHealth: Hashable, Sendable {
             return advance(to: now)
         case .unwritable(let reason, let isReadOnly):
             let old = obstacle
-            (obstacle, isHung) = (isReadOnly ? .readOnly : .unwritable, false)
+            obstacle = isReadOnly ? .readOnly : .unwritable
+            isHung = false
             return obstacle == old ? nil : .diskUnwritable(reason)
         case .writable:
             writingSince = writingSince.map { _ in now }

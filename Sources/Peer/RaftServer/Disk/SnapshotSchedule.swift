@@ -9,7 +9,10 @@ package struct DiskRoom: Hashable, Sendable {
     /// What the file `log` holds; the next file needs room beside it until it replaces it.
     package let log: Int
 
-    package init(free: Int, log: Int) { (self.free, self.log) = (free, log) }
+    package init(free: Int, log: Int) {
+        self.free = free
+        self.log = log
+    }
 }
 
 /// Decides when a snapshot replaces the log: when the log is long, or before the room is gone.

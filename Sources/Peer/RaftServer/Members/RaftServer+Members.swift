@@ -27,7 +27,8 @@ extension RaftServer {
 
     func circumstances(at now: Instant) -> Circumstances {
         var circumstances = Circumstances(settings.file, digest, at: now)
-        (circumstances.refusal, circumstances.misplaced) = (reloads.refusal, peers.misplaced)
+        circumstances.refusal = reloads.refusal
+        circumstances.misplaced = peers.misplaced
         circumstances.mistimed = mismatches.configurations
         circumstances.isStateTooLarge = isSnapshotTooLarge
         circumstances.secondsSince2026 =
@@ -101,7 +102,8 @@ extension RaftServer {
         guard let record = node.record, record != old else { return }
         members.noteRecord(of: node, after: old)
         if record.history != old?.history {
-            (exchange.strangers, historyQuestions) = (Sightings(), [:])
+            exchange.strangers = Sightings()
+            historyQuestions = [:]
             if let old, !record.ancestors.isEmpty { turn.note(.recovered(record, after: old)) }
         }
         if record.members != old?.members {

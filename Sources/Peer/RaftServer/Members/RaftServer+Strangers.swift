@@ -30,7 +30,8 @@ extension RaftServer {
                 link.session
                 ?? authenticator.session(withStranger: from.number, using: &turn.secrets)
             guard session.hasSigned(datagram.bytes) else { return }
-            (link.session, isFresh) = (session, false)
+            link.session = session
+            isFresh = false
         }
         if MembersPolicy.isLeftBehind(from, standing, by: node) {
             link.credit = min(link.credit + datagram.bytes.count, 1 << 20)
@@ -74,7 +75,8 @@ extension RaftServer {
         let signatures = trust.hasKeys ? pieces.count * Authenticator.signatureBytes : 0
         let cost = pieces.reduce(signatures) { $0 + $1.count }
         guard cost <= link.credit else { return }
-        (link.credit, link.nextOffer) = (link.credit - cost, turn.now + .milliseconds(200))
+        link.credit = link.credit - cost
+        link.nextOffer = turn.now + .milliseconds(200)
         let isAtOwnAddress = peers.peer(at: source) == id
         for piece in pieces {
             let signed =

@@ -49,7 +49,9 @@ extension RaftServer {
     mutating func reload(_ change: ConfigurationChange, _ turn: inout Turn) {
         turn.output.actions.logLevel = change.logLevel
         guard let file = change.file else { return accept(change, &turn) }
-        (reloads.nextFile, reloads.unwanted, reloads.held) = (nil, nil, nil)
+        reloads.nextFile = nil
+        reloads.unwanted = nil
+        reloads.held = nil
         let displaced =
             file == settings.file
             ? [] : members.displacements(by: file, node, address: address).map(\.owner)
@@ -84,7 +86,8 @@ extension RaftServer {
         switch members.outcome(of: file, node, address: address, at: turn.now) {
         case .applied: use(file, &turn)
         case .postponed:
-            (reloads.nextFile, change.file) = (file, nil)
+            reloads.nextFile = file
+            change.file = nil
             if !change.restartKeys.contains("peers") { change.restartKeys.append("peers") }
             settings.mayBootstrap = file.mayBootstrap
         case .refused(let mistake, let keepsNoMember):
@@ -104,7 +107,8 @@ extension RaftServer {
     }
 
     private mutating func accept(_ change: ConfigurationChange, _ turn: inout Turn) {
-        (reloads.fileRefusal, reloads.restartKeys) = (nil, change.restartKeys)
+        reloads.fileRefusal = nil
+        reloads.restartKeys = change.restartKeys
         turn.note(.configurationRead(change))
     }
 

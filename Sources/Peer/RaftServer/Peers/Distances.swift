@@ -22,7 +22,8 @@ struct Distances: Hashable, Sendable {
         guard case .appendEntriesReply(let reply) = message, reply.term == node.durable.term,
             case let sent = node.instant(of: sequence), sent <= now
         else { return }
-        let (old, roundTrip) = (followers[peer] ?? Distance(), now - sent - reply.held)
+        let old = followers[peer] ?? Distance()
+        let roundTrip = now - sent - reply.held
         if node.timing.fits(roundTrip: roundTrip) {
             followers[peer] = Distance(credit: RaftNode.lateRounds)
         } else if sent >= old.counted {

@@ -24,11 +24,15 @@ struct LookupSchedule: Hashable, Sendable {
     /// Ends a look-up; each pause is twice as long as the last.
     mutating func end(at now: Instant) {
         guard pausedAt == nil else { return }
-        (pausedAt, pause) = (now, min(max(pause * 2, PeerDirectory.patience), Self.longestPause))
+        pausedAt = now
+        pause = min(max(pause * 2, PeerDirectory.patience), Self.longestPause)
     }
 
     /// Replaces the pause, unless a look-up is under way.
     mutating func pause(for span: Duration, from now: Instant) {
-        if pausedAt != nil { (pausedAt, pause) = (now, span) }
+        if pausedAt != nil {
+            pausedAt = now
+            pause = span
+        }
     }
 }

@@ -116,7 +116,8 @@ struct PeerDirectory: Hashable, Sendable {
             }
             let peer = ClusterFile.Peer(id: member.id, address: member.address, endpoint: nil)
             var entry = known ?? entry(of: peer, nil, at: now)
-            (entry.isFormer, entry.outdated) = (!member.votes, nil)
+            entry.isFormer = !member.votes
+            entry.outdated = nil
             if entry.isFormer { entry.spare = [] }
             next.append(entry)
         }
@@ -132,9 +133,8 @@ struct PeerDirectory: Hashable, Sendable {
         of peer: ClusterFile.Peer, _ member: MembershipRecord.Member?, at now: Instant
     ) -> Entry {
         let moved = member?.formerAddress == peer.address && member?.votes == true ? member : nil
-        let (address, endpoint) = (
-            moved?.address ?? peer.address, moved == nil ? peer.endpoint : nil
-        )
+        let address = moved?.address ?? peer.address
+        let endpoint = moved == nil ? peer.endpoint : nil
         let old = self[peer.id]
         var entry = Entry(
             id: peer.id, address: address, isName: endpoint == nil,
@@ -143,11 +143,13 @@ struct PeerDirectory: Hashable, Sendable {
             entry = old
         } else if let old {
             entry.spare = old.endpoints.filter { $0 != endpoint }
-            (entry.heard, entry.disk) = (old.heard, old.disk)
+            entry.heard = old.heard
+            entry.disk = old.disk
             let last = old.detour ?? old.endpoints.first(where: reaches)
             entry.detour = last == endpoint ? nil : last
         }
-        (entry.outdated, entry.isFormer) = (moved.map { _ in peer }, false)
+        entry.outdated = moved.map { _ in peer }
+        entry.isFormer = false
         if let spare = entry.outdated?.endpoint { entry.spare = [spare] }
         return entry
     }
@@ -254,7 +256,9 @@ struct PeerDirectory: Hashable, Sendable {
 
 extension PeerDirectory.Entry {
     fileprivate mutating func hear(from source: SocketAddress, at now: Instant) {
-        (heard, refused, isRenamed) = (now, nil, false)
+        heard = now
+        refused = nil
+        isRenamed = false
         detour = endpoints.contains(source) ? nil : source
         if detour == nil, outdated == nil { spare = [] }
     }

@@ -10,7 +10,8 @@ extension RaftServer {
     ///
     /// An empty peer asks without a signature, because the cluster there may have other keys.
     mutating func askForHistories(at places: [Place], _ turn: inout Turn) {
-        let (pause, now) = (node.isEmpty || !node.isMember ? Duration.zero : .seconds(1), turn.now)
+        let pause = node.isEmpty || !node.isMember ? Duration.zero : .seconds(1)
+        let now = turn.now
         historyQuestions = historyQuestions.filter {
             now < $1.asked + MembersPolicy.sightingSpan
         }

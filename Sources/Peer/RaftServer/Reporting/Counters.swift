@@ -68,7 +68,10 @@ struct HeartbeatDelay: Hashable, Sendable {
         let delay = now - due
         guard delay >= Self.harmless else { return nil }
         total += delay
-        if now >= recentSince + Self.window { (recentSince, recent) = (now, .zero) }
+        if now >= recentSince + Self.window {
+            recentSince = now
+            recent = .zero
+        }
         recent += delay
         guard recent >= Self.limit, now >= silentUntil else { return nil }
         silentUntil = now + Self.pause

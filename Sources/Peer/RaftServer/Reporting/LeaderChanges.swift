@@ -143,7 +143,8 @@ struct LeaderChanges: Hashable, Sendable {
     {
         let index = changes.lastIndex { $0.change.leader == id && $0.change.term == term }
         guard let index else { return }
-        var (gaps, from) = (changes[index].change.gaps, max(.zero, end - changes[index].at))
+        var gaps = changes[index].change.gaps
+        var from = max(.zero, end - changes[index].at)
         if let last = gaps.last {
             guard let start = last.until else { return }
             if cause == last.cause, from - start < ServiceGap.leastRun {

@@ -35,7 +35,8 @@ extension LogLine {
     }
 
     private static func membersChange(_ record: MembershipRecord) -> LogLine {
-        let (old, new) = (record.ids.listed, record.nextIDs.listed)
+        let old = record.ids.listed
+        let new = record.nextIDs.listed
         let replaced = record.members.filter { $0.part == .replacing }.map(\.id)
         return LogLine(
             .info, "membersChange", [.text("members", old), .text("wanted", new)],

@@ -17,7 +17,8 @@ package struct LogLine: Hashable, Sendable {
     }
 
     init(_ observation: Observation) {
-        (level, content) = (observation.level, .observed(observation))
+        level = observation.level
+        content = .observed(observation)
     }
 
     /// Adds the reasons for which the public enums have no case.
@@ -39,7 +40,8 @@ package struct LogLine: Hashable, Sendable {
     }
 
     package init(_ level: LogLevel, _ event: String, _ fields: [LogField], _ message: String) {
-        (self.level, content) = (level, .words(event: event, fields: fields, message: message))
+        self.level = level
+        content = .words(event: event, fields: fields, message: message)
     }
 
     /// The kind of event, in one word.

@@ -7,7 +7,8 @@ package struct ClientAnswer: Hashable, Sendable {
     package let outcome: Outcome
 
     package init(ticket: UInt64, outcome: Outcome) {
-        (self.ticket, self.outcome) = (ticket, outcome)
+        self.ticket = ticket
+        self.outcome = outcome
     }
 
     package enum Outcome: Hashable, Sendable {
@@ -94,7 +95,10 @@ struct ClientRequests: Hashable, Sendable {
         lookedAt = now
         guard !commands.isEmpty || !reads.isEmpty else { return [] }
         guard let leaseFreeFrom = node.leaseFreeFrom, node.durable.term == term else {
-            defer { (commands, reads) = ([], []) }
+            defer {
+                commands = []
+                reads = []
+            }
             let refusal = ClientAnswer.Outcome.refused(.notLeader(node.leader))
             return commands.map { answer($0, .unknown, at: now) }
                 + reads.map { ClientAnswer(ticket: $0.ticket, outcome: refusal) }

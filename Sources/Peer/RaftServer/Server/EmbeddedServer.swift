@@ -96,7 +96,8 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
     private func end(_ turn: inout Turn, with order: LeaseOrder?) -> ServerOutput<Actions> {
         var actions = Actions()
         if let order { actions.orders = [order] }
-        (actions.jobs, actions.answers) = (turn.machineJobs, turn.answers)
+        actions.jobs = turn.machineJobs
+        actions.answers = turn.answers
         actions.hasStopped = peer.hasLeft
         return turn.end(adding: actions)
     }

@@ -67,7 +67,10 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
         guard isRetrying || postponed == nil || gathered?.holdsActions == true,
             let change = gathered.map({ postponed?.followed(by: $0) ?? $0 }) ?? postponed
         else { return nil }
-        (written, gathered, postponed, covered) = (change, nil, nil, waiting.count)
+        written = change
+        gathered = nil
+        postponed = nil
+        covered = waiting.count
         return change
     }
 
@@ -75,7 +78,10 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
     @inlinable
     mutating func endWrite() -> (actions: [Actions], persisted: DurableChange) {
         guard let change = written else { preconditionFailure("a write is under way") }
-        defer { (written, covered) = (nil, 0) }
+        defer {
+            written = nil
+            covered = 0
+        }
         return (waiting.isEmpty ? [] : release(), change)
     }
 

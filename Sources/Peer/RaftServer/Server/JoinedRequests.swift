@@ -21,20 +21,27 @@ struct JoinedRequests {
     private var frame: BurstFrame?
 
     init(_ request: AppendEntries, _ standing: Standing?, sequence: UInt64, input: Int) {
-        (previous, entries, self.standing) = (request.previous, request.entries, standing)
-        (last, self.sequence, self.input) = (request, sequence, input)
+        previous = request.previous
+        entries = request.entries
+        self.standing = standing
+        last = request
+        self.sequence = sequence
+        self.input = input
     }
 
     /// Adds a request of the same leader and term; false if it does not continue the others.
     mutating func add(_ request: AppendEntries, sequence: UInt64, input: Int) -> Bool {
         guard request.previous == entries.last?.position else { return false }
         entries += request.entries
-        (last, self.sequence, self.input) = (request, sequence, input)
+        last = request
+        self.sequence = sequence
+        self.input = input
         return true
     }
 
     mutating func noteOrigin(_ datagram: ArrivedDatagram, _ proof: Proof) {
-        (origin, frame) = ((datagram, proof), nil)
+        origin = (datagram, proof)
+        frame = nil
     }
 
     /// Adds a datagram that differs from the last one only in its entries, which continue the others.

@@ -66,11 +66,13 @@ extension Replica {
     {
         guard var queue else { return [] }
         defer { self.queue = queue }
-        var (machine, queued) = (DetachedMachine(), [AppliedCommand]())
+        var machine = DetachedMachine()
+        var queued: [AppliedCommand] = []
         func add(_ job: MachineJob?) { if let job { turn.machineJobs.append(job) } }
         var restoredBytes = 0
         if queue.hasRoom, let snapshot = restoring.take() {
-            (cursor, restoredBytes) = (ApplyCursor(after: snapshot.last), snapshot.data.count)
+            cursor = ApplyCursor(after: snapshot.last)
+            restoredBytes = snapshot.data.count
             add(.restore(snapshot))
         }
         add(queue.advance(to: cursor.lastApplied, by: restoredBytes))

@@ -127,13 +127,15 @@ extension RaftServer {
         _ reply: (TransferReport) -> Reply, _ isAllowed: Bool, _ client: Correspondent,
         _ turn: inout Turn, _ change: (inout RaftServer, inout Turn) -> String?
     ) -> [UInt8]? {
-        var (changed, changedTurn) = (self, turn)
+        var changed = self
+        var changedTurn = turn
         let refusal = isAllowed ? change(&changed, &changedTurn) : TransferReport.notLocal
         let report = TransferReport(
             isAccepted: refusal == nil, leader: changed.node.leader,
             term: changed.node.durable.term, reason: refusal)
         guard let answer = encode(reply(report), for: client) else { return nil }
-        (self, turn) = (changed, changedTurn)
+        self = changed
+        turn = changedTurn
         return answer
     }
 
@@ -225,13 +227,13 @@ extension RaftServer {
         report.members = node.record?.ids ?? []
         report.moved = movedPeers(at: now)
         report.otherHistory = members.otherHistory(node, at: now)
-        (report.stranger, report.mayBootstrap) = (
-            members.strangers(node, at: now).first, settings.mayBootstrap
-        )
+        report.stranger = members.strangers(node, at: now).first
+        report.mayBootstrap = settings.mayBootstrap
         report.isDrained = node.isDrained
         report.isPaused = isPaused
         report.catchUp = node.catchUp
-        (report.isDiskFull, report.isDiskHung) = (disk.isFull, disk.isHung)
+        report.isDiskFull = disk.isFull
+        report.isDiskHung = disk.isHung
         report.diskFault = diskFault
         report.priority = priority
         report.version = settings.version

@@ -27,7 +27,8 @@ extension RaftServer {
     /// Proposes the clients' commands, each in as many entries as it takes.
     mutating func proposeCommands(_ turn: inout Turn) {
         guard !turn.commands.isEmpty else { return }
-        var (entries, ends) = ([[UInt8]](), [(ticket: UInt64, count: Int, bytes: Int)]())
+        var entries: [[UInt8]] = []
+        var ends: [(ticket: UInt64, count: Int, bytes: Int)] = []
         var room = settings.waitingBytes - requests.bytes
         for (command, ticket) in turn.commands {
             if command.count > Applier.longestCommand {
@@ -121,9 +122,11 @@ extension RaftServer {
     /// Takes a decoded snapshot, unless a later one has replaced it; `nil` if it was unreadable.
     mutating func endRestoring(_ last: LogPosition, with machine: Machine?, _ turn: inout Turn) {
         guard let snapshot = replica?.restoring, snapshot.last == last else { return }
-        (turn.output.actions.installed, turn.output.actions.applied) = (snapshot, [])
+        turn.output.actions.installed = snapshot
+        turn.output.actions.applied = []
         guard let machine else {
-            (replica, machines) = (nil, [])
+            replica = nil
+            machines = []
             return turn.note(.snapshotUnreadable)
         }
         machines = [machine]

@@ -97,7 +97,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         if let record = settings.record {
             peers.update(listed: settings.peers, record, without: settings.id, at: now)
         }
-        (members, exchange) = (MembersPolicy(for: node, at: now), RecordExchange(at: now))
+        members = MembersPolicy(for: node, at: now)
+        exchange = RecordExchange(at: now)
         wallClock = WallClock(seconds: 0, read: now)
         trust = PeerTrust(settings, others: peers.ids, at: now, using: &generator)
         strangerBudget = StrangerBudget(at: now)

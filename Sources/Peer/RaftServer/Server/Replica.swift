@@ -54,7 +54,8 @@ struct Replica: Hashable, Sendable {
             turn.appliedBytes += cursor.bytes - before
         }
         if backlog.isEmpty {
-            (backlog, backlogSince) = ([], .zero)
+            backlog = []
+            backlogSince = .zero
         } else {
             backlogSince = turn.now
         }

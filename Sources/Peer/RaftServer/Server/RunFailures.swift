@@ -113,7 +113,8 @@ package struct RunFailures: Hashable, Sendable {
     }
 
     package mutating func note(_ failure: Fitness.Failure, unpreferredUntil end: Instant = .zero) {
-        (last, unpreferredUntil) = (failure, max(unpreferredUntil, end))
+        last = failure
+        unpreferredUntil = max(unpreferredUntil, end)
     }
 
     package mutating func endPause() {

@@ -113,7 +113,10 @@ package struct ChangeNotice: Hashable, Sendable {
     package let reason: String
 
     package init(term: Term, leader: NodeID?, address: String?, reason: String) {
-        (self.term, self.leader, self.address, self.reason) = (term, leader, address, reason)
+        self.term = term
+        self.leader = leader
+        self.address = address
+        self.reason = reason
     }
 }
 

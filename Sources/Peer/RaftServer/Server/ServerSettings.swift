@@ -95,8 +95,10 @@ package struct ServerSettings: Hashable, Sendable {
                 mayBootstrap: mayBootstrap)
         }
         set {
-            (peers, isPreempting) = (newValue.peers, newValue.isPreempting)
-            (timing.isProbing, mayBootstrap) = (newValue.isProbing, newValue.mayBootstrap)
+            peers = newValue.peers
+            isPreempting = newValue.isPreempting
+            timing.isProbing = newValue.isProbing
+            mayBootstrap = newValue.mayBootstrap
         }
     }
 

@@ -26,7 +26,10 @@ struct StateMachineHealth: Hashable, Sendable {
 
     /// Takes a sample, which is `nil` if the thread is idle.
     mutating func note(_ activity: MachineActivity?, committed: LogIndex, _ turn: inout Turn) {
-        if activity?.call != call { (call, callSince) = (activity?.call, turn.now) }
+        if activity?.call != call {
+            call = activity?.call
+            callSince = turn.now
+        }
         if isBlocked != (call != nil && turn.now >= callSince + .seconds(10)) {
             isBlocked.toggle()
             turn.note(isBlocked ? .stateMachineBlocked : .stateMachineResumed)
@@ -36,6 +39,8 @@ struct StateMachineHealth: Hashable, Sendable {
         }
         let isLate = goal != nil && turn.now >= goalSince + .seconds(1)
         guard applied >= goal ?? applied else { return isLagging = isLagging || isLate }
-        (isLagging, goal, goalSince) = (isLate, committed, turn.now)
+        isLagging = isLate
+        goal = committed
+        goalSince = turn.now
     }
 }

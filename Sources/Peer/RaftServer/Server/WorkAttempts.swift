@@ -38,12 +38,15 @@ struct WorkAttempts: Hashable, Sendable {
             failures.reset(afterRunOf: now - since)
             failures.count(runOf: now - since, hasFailed: state == .backingOff)
         }
-        (report.state, report.reason, since) = (state, nil, now)
+        report.state = state
+        report.reason = nil
+        since = now
     }
 
     func report(_ fitness: Fitness, at now: Instant) -> CommandReport {
         var report = report
-        (report.since, report.failing) = (now - since, fitness.reason)
+        report.since = now - since
+        report.failing = fitness.reason
         if report.state == .running {
             report.failures = failures.inRow(despiteRunOf: now - since, at: now)
         }

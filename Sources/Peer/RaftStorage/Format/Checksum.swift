@@ -30,14 +30,16 @@ enum Checksum {
     /// It takes eight bytes at a time, because a peer that starts reads its whole log.
     static func portable(of bytes: ArraySlice<UInt8>, after earlier: UInt32 = 0) -> UInt32 {
         let tables = tables
-        var (remainder, index) = (~earlier, bytes.startIndex)
+        var remainder = ~earlier
+        var index = bytes.startIndex
         while index + 8 <= bytes.endIndex {
             var next: UInt32 = 0
             for place in 0..<8 {
                 let before = place < 4 ? UInt8(truncatingIfNeeded: remainder >> (8 * place)) : 0
                 next ^= tables[(7 - place) << 8 | Int(bytes[index + place] ^ before)]
             }
-            (remainder, index) = (next, index + 8)
+            remainder = next
+            index = index + 8
         }
         for byte in bytes[index...] {
             remainder = tables[Int(UInt8(truncatingIfNeeded: remainder) ^ byte)] ^ remainder >> 8

@@ -56,7 +56,8 @@ struct LogImage {
         let (layout, snapshot) = try LogLayout.decode(bytes, of: file, for: owner)
         // The last byte of a batch is never zero, so the zeros after it are spare room.
         let writtenSize = layout.hasRoom ? (bytes.lastIndex { $0 != 0 } ?? 0) + 1 : bytes.count
-        let (fileSize, leastSize) = (bytes.count, size - layout.precedingBytes)
+        let fileSize = bytes.count
+        let leastSize = size - layout.precedingBytes
         let bytes = Array(bytes.prefix(max(writtenSize, layout.start)))
         var recovery = Recovery(layout, snapshot, writtenSize: bytes.count)
         while recovery.end < bytes.count, let batch = try next(after: recovery, bytes, file) {

@@ -37,7 +37,8 @@ extension DirectoryOpener {
 
     /// Reads the state, and writes nothing.
     func recoverState() throws(StorageError) -> (file: StateFile<OpenFile>, repairs: [RepairNote]) {
-        let (state, image) = (try existing(.state), StateImage(owner: owner))
+        let state = try existing(.state)
+        let image = StateImage(owner: owner)
         let (newest, unreadable) = try image.recover(state.bytes, of: path(of: .state))
         return (
             StateFile(handle: state.file, image: image, newest: newest),

@@ -12,7 +12,8 @@ struct FieldReader {
         guard document.isObject(object) else {
             throw object == .root ? .notJSON : .malformed(field: document.path(to: object))
         }
-        (self.document, self.object) = (document, object)
+        self.document = document
+        self.object = object
     }
 
     private subscript(field: String) -> JSONDocument.Place? { document.field(field, of: object) }

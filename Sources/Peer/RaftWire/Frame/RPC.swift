@@ -37,8 +37,11 @@ struct RPC: Sendable {
         name: String, request: @escaping @Sendable (FieldReader) throws(WireError) -> Body,
         reply: @escaping @Sendable (FieldReader) throws(WireError) -> Body
     ) {
-        (self.name, self.request, self.reply) = (name, request, reply)
-        (changesSomething, queryBytes) = (false, 0)
+        self.name = name
+        self.request = request
+        self.reply = reply
+        changesSomething = false
+        queryBytes = 0
     }
 
     init<Request: WireObject, Response: WireObject>(

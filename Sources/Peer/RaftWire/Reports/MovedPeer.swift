@@ -10,7 +10,10 @@ package struct MovedPeer: Hashable, Sendable {
     /// The most that one report names: the others of seven peers.
     package static let greatestCount = 6
 
-    package init(_ id: NodeID, at address: String) { (self.id, self.address) = (id, address) }
+    package init(_ id: NodeID, at address: String) {
+        self.id = id
+        self.address = address
+    }
 }
 
 extension FieldReader {

@@ -14,7 +14,9 @@ package struct ServiceGap: Hashable, Sendable {
     package var until: Duration?
 
     package init(_ cause: Cause, from: Duration, until: Duration? = nil) {
-        (self.cause, self.from, self.until) = (cause, from, until)
+        self.cause = cause
+        self.from = from
+        self.until = until
     }
 }
 

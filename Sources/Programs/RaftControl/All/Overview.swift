@@ -37,7 +37,8 @@ struct Overview {
 
     /// What each of the ``machines`` does for a service.
     func cells(of row: Row) -> [Table.Cell] {
-        let (places, verdict) = (row.places, row.view.verdict)
+        let places = row.places
+        let verdict = row.view.verdict
         return machines.map { machine in
             places.first { $0.machine == machine }.map { verdict.cell(of: $0.peer) }
                 ?? .init("-", .faint)

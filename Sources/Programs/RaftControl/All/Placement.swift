@@ -10,7 +10,8 @@ struct Placement {
 
         /// `resolved` has the address of each peer's host, as far as it is known.
         init(_ service: Services.Service, resolved: [String?] = []) {
-            let (machines, peers) = (Machines(service.configuration), service.configuration.peers)
+            let machines = Machines(service.configuration)
+            let peers = service.configuration.peers
             self.service = service
             seats = peers.enumerated().map { index, peer in
                 let name = machines.name(of: peer.id).lowercased()
@@ -64,9 +65,8 @@ struct Placement {
     }
 
     private func clashes(between one: Cluster, and other: Cluster) -> [Line] {
-        let (files, name) = (
-            "\(one.service.path) and \(other.service.path)", one.service.configuration.cluster
-        )
+        let files = "\(one.service.path) and \(other.service.path)"
+        let name = one.service.configuration.cluster
         var found: [Line] = []
         if name == other.service.configuration.cluster {
             found.append((.bad, "\(files) both have the name \(name); rename one cluster"))

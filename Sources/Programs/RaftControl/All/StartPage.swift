@@ -16,7 +16,8 @@ struct StartPage {
     private var metrics: [String?]
 
     init(_ services: [Services.Service], problems: [String]) {
-        (self.services, self.problems) = (services, problems)
+        self.services = services
+        self.problems = problems
         views = services.map { _ in nil }
         metrics = services.map { _ in nil }
     }

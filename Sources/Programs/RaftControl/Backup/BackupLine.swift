@@ -66,7 +66,8 @@ extension BackupLine {
 extension BackupLine.Mistake {
     /// Explains why a line is not JSON.
     fileprivate init(_ error: JSONProblem, in line: LineReader.Line) {
-        let (bytes, offset) = (line.bytes, error.offset)
+        let bytes = line.bytes
+        let offset = error.offset
         let words = bytes.filter { $0 != 0x20 && $0 != 0x09 }
         let valid = zip(bytes, String(decoding: bytes, as: UTF8.self).utf8).prefix { $0 == $1 }
             .count

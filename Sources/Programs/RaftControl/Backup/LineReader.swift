@@ -67,13 +67,16 @@ struct LineReader {
             defer { undecoded = [] }
             return undecoded
         }
-        let (bytes, high) = (undecoded, encoding == .bigEndian ? 0 : 1)
+        let bytes = undecoded
+        let high = encoding == .bigEndian ? 0 : 1
         var units = stride(from: 0, to: bytes.count - 1, by: 2).map {
             UInt16(bytes[$0 + high]) << 8 | UInt16(bytes[$0 + 1 - high])
         }
         if !isLast, let last = units.last, UTF16.isLeadSurrogate(last) { units.removeLast() }
         undecoded.removeFirst(2 * units.count)
-        var (text, decoder, rest) = ([UInt8](), UTF16(), units.makeIterator())
+        var text: [UInt8] = []
+        var decoder = UTF16()
+        var rest = units.makeIterator()
         while true {
             switch decoder.decode(&rest) {
             case .scalarValue(let scalar): UTF8.encode(scalar) { text.append($0) }
@@ -84,7 +87,8 @@ struct LineReader {
     }
 
     private mutating func split(_ text: [UInt8]) throws(Failure) -> [Line] {
-        var (lines, start) = ([Line](), 0)
+        var lines: [Line] = []
+        var start = 0
         while start < text.count {
             var end = start
             while end < text.count, text[end] != 0x0A, text[end] != 0x0D { end += 1 }
@@ -98,12 +102,16 @@ struct LineReader {
             guard end < text.count else { break }
             if !line.bytes.isEmpty { endLine(into: &lines) }
             // Takes the line ends that follow in one step, because there may be millions.
-            var (number, isReturn) = (line.number, isAfterReturn)
+            var number = line.number
+            var isReturn = isAfterReturn
             while end < text.count, text[end] == 0x0A || text[end] == 0x0D {
                 if !isReturn || text[end] == 0x0D { number += 1 }
-                (isReturn, end) = (text[end] == 0x0D, end + 1)
+                isReturn = text[end] == 0x0D
+                end = end + 1
             }
-            (line.number, isAfterReturn, start) = (number, isReturn, end)
+            line.number = number
+            isAfterReturn = isReturn
+            start = end
         }
         return lines
     }

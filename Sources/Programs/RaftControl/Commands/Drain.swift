@@ -63,9 +63,8 @@ extension Command {
     ) { context in
         let client = try context.connect()
         let id = try context.peer(client)
-        let (report, machines) = (
-            try context.demand(.undrain, of: id, client), Machines(client.configuration)
-        )
+        let report = try context.demand(.undrain, of: id, client)
+        let machines = Machines(client.configuration)
         return try context.say("\(machines.names([id])) may lead", report, machines)
     }
 }

@@ -43,7 +43,8 @@ extension Installation {
     }
 
     fileprivate func invitation() throws -> Invitation {
-        let (files, traces) = (try sharedFiles(), traces)
+        let files = try sharedFiles()
+        let traces = traces
         var note = traces.note ?? SetupNote()
         let age = note.issue(files, at: WallClock.millisecondsSince1970)
         if note != traces.note { try write(note) }

@@ -46,7 +46,8 @@ extension Command {
             throw CommandError(complaint)
         }
         let span = (.now - begun).inWords
-        let (leader, former) = (view.machines.describe(new), view.machines.names([old.leader]))
+        let leader = view.machines.describe(new)
+        let former = view.machines.names([old.leader])
         try context.write(new, client, as: "\(leader); \(former) handed over in \(span)")
         context.warnOfPreemption(of: new.leader, after: old.leader, client)
         return .done

@@ -127,8 +127,10 @@ extension CommandContext {
     fileprivate func update(_ old: SharedFiles, on machine: Installation, _ view: ClusterView)
         throws -> ExitStatus
     {
-        let (traces, before) = (machine.traces, try configuration())
-        var (files, layout) = (old, Layout(old.configuration))
+        let traces = machine.traces
+        let before = try configuration()
+        var files = old
+        var layout = Layout(old.configuration)
         layout.areOneMachine = { !$0.places.isDisjoint(with: $1.places) }
         files.configuration = try layout.text(after: arguments, traces.record) ?? old.configuration
         files.service = try old.service.changed(by: arguments)
@@ -162,7 +164,8 @@ extension CommandContext {
         try SetupExecutor(machine: machine, context: self).run(plan)
         let isServiceNew = service != old.service.withRealNames || pending.isServiceOutdated
         let outdated = file.peers.filter { peer in
-            let (report, runs) = (view.report(of: peer.id), peer.priority != 0)
+            let report = view.report(of: peer.id)
+            let runs = peer.priority != 0
             guard peer.id != outcome.id else { return outcome.needsRestart }
             return runs && isServiceNew || runs != (report?.priority != 0)
                 || report?.restartKeys != nil

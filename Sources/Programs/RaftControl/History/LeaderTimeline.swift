@@ -103,7 +103,8 @@ struct LeaderTimeline: Equatable {
                         bound: Bound(after: end, of: last, isOwn: false))
                     tenures[index].measuredGaps.append(gap)
                 }
-                (last, end) = (leadership, nil)
+                last = leadership
+                end = nil
             } else {
                 end = end ?? change
             }
@@ -144,7 +145,8 @@ struct LeaderTimeline: Equatable {
     /// later.
     private mutating func noteGaps() {
         for index in tenures.indices.dropFirst() {
-            var (old, new) = (tenures[index - 1], tenures[index])
+            var old = tenures[index - 1]
+            var new = tenures[index]
             old.correctEnd(before: new)
             if old.endBound == .atLeast, let end = old.until, new.since - end < Self.leastBound {
                 old.until = nil
@@ -156,12 +158,15 @@ struct LeaderTimeline: Equatable {
             {
                 new.failedLeader = old.leadership.leader
             }
-            (new.serviceEnd, new.serviceBound) = (serviceEnd, serviceBound)
+            new.serviceEnd = serviceEnd
+            new.serviceBound = serviceBound
             if let end = old.until, !new.beganEarlier {
-                (new.gap, new.gapBound) = (max(.zero, new.since - end), old.endBound)
+                new.gap = max(.zero, new.since - end)
+                new.gapBound = old.endBound
             }
             old.until = min(old.until ?? new.since, new.since)
-            (tenures[index - 1], tenures[index]) = (old, new)
+            tenures[index - 1] = old
+            tenures[index] = new
         }
         guard var last = tenures.last else { return }
         noteServiceEnd(after: &last, by: last.until)
@@ -177,7 +182,8 @@ struct LeaderTimeline: Equatable {
         let loss = tenure.until.map { Outage(since: min($0, limit ?? $0), bound: tenure.endBound) }
         tenure.lastOutage = [tenure.openOutage, loss].compactMap(\.self).min { $0.since < $1.since }
         guard !tenure.hadNoService, hasCommand else { return }
-        (serviceEnd, serviceBound) = (tenure.lastOutage?.since, tenure.lastOutage?.bound)
+        serviceEnd = tenure.lastOutage?.since
+        serviceBound = tenure.lastOutage?.bound
     }
 
     /// How long the service has been down, if there is no leader.

@@ -34,7 +34,10 @@ struct CommandContext {
     /// The same context with another default for `--timeout`.
     func waitingByDefault(_ span: Duration) -> CommandContext {
         var context = self
-        if !arguments.has(.timeout) { (context.timeout, context.deadline) = (span, .now + span) }
+        if !arguments.has(.timeout) {
+            context.timeout = span
+            context.deadline = .now + span
+        }
         return context
     }
 

@@ -36,7 +36,9 @@ struct Console {
         },
         warn: @escaping @Sendable (String) -> Void = { StandardStream.error.write($0) }
     ) {
-        (self.isTerminal, self.print, self.warn) = (isTerminal, print, warn)
+        self.isTerminal = isTerminal
+        self.print = print
+        self.warn = warn
         self.width = width
         isScreen = isTerminal && environment["TERM"] != "dumb"
         paint = Paint(isOn: isScreen && (environment["NO_COLOR"] ?? "").isEmpty)

@@ -24,7 +24,9 @@ struct Patience {
     private static let margin = Duration.seconds(2)
 
     init(_ context: CommandContext, while states: [CommandReport.State] = [.stopping, .starting]) {
-        (self.context, self.states, deadline) = (context, states, context.deadline)
+        self.context = context
+        self.states = states
+        deadline = context.deadline
     }
 
     /// The length of the whole wait: the timeout, and the time by which it was postponed.

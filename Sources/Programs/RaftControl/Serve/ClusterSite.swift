@@ -176,9 +176,9 @@ final class ClusterSite {
 
     /// Ends all queries, because the client has other peers or keys.
     private func beginAnew() {
-        (service.configuration, service.peersHere, foundPeersHereAt) = (
-            client.configuration, [], nil
-        )
+        service.configuration = client.configuration
+        service.peersHere = []
+        foundPeersHereAt = nil
         for kind in Questions.Kind.allCases { questions.end(kind) }
         isHistoryOld = true
     }

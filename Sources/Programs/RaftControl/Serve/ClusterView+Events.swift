@@ -25,7 +25,8 @@ extension ClusterView {
     /// The last line of `raftctl check`, its tone, the leader and the lease.
     var toldVerdict: String {
         JSONWriter.line { json in
-            let (leadership, verdict) = (agreement.leadership, verdict)
+            let leadership = agreement.leadership
+            let verdict = verdict
             json.write(verdict.summaryWithCause, "text")
             json.write(verdict.colour.tone.rawValue, "tone")
             json.write(leadership?.leader.number, "leader")

@@ -65,7 +65,9 @@ extension Command {
     /// Serves all clusters that can be asked; the start page names the others.
     static func serveAll(_ services: Services, _ context: CommandContext) throws -> ExitStatus {
         let hosts = try hosts(context, services.all.map(\.configuration))
-        var (sites, served, problems) = ([ClusterSite](), [Services.Service](), [String]())
+        var sites: [ClusterSite] = []
+        var served: [Services.Service] = []
+        var problems: [String] = []
         for service in services.all {
             var own = context
             own.configurationPath = service.path

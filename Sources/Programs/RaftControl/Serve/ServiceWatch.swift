@@ -67,9 +67,8 @@ struct ServiceWatch {
         if verdict.leaderService == .failing {
             headline.text = "\(service) on \(machine) \(leader.command?.predicate ?? "fails")"
         } else if verdict.leaderService == .warming {
-            (headline.text, headline.since) = (
-                "\(service) has been warming up on \(machine) for {for}", since
-            )
+            headline.text = "\(service) has been warming up on \(machine) for {for}"
+            headline.since = since
         } else if isMoving(verdict, at: now) {
             headline.text = "\(service) moves to \(machine)"
         } else if verdict.leaderService == .stopped {
@@ -77,7 +76,8 @@ struct ServiceWatch {
                 verdict,
                 "\(machine) \(leader.isPaused ? "is paused" : "leads, and does not run it")")
         } else {
-            (lastSeen, headline.since) = (now, since)
+            lastSeen = now
+            headline.since = since
             if since != nil {
                 headline.text = "\(service) runs on \(machines.place(of: leader.id)) since {since}"
             }
@@ -90,7 +90,8 @@ struct ServiceWatch {
     }
 
     private func withoutLeader(_ verdict: Verdict, at now: Instant) -> Headline {
-        let (view, tone) = (verdict.view, verdict.colour.tone)
+        let view = verdict.view
+        let tone = verdict.colour.tone
         if verdict.first(of: [.twoLeaders]) != nil {
             return Headline(text: "Two leaders at once", tone: tone)
         }

@@ -63,7 +63,8 @@ struct WebServer: ~Copyable {
     /// Sends the queries that are needed, and waits for peers, clients and the descriptor, unless
     /// there is something to do at once.
     private mutating func ask(waiting: Bool, wakingOn descriptor: CInt) throws(SystemError) {
-        let (now, paths) = (Instant.now, commonRequests.map(\.request.path))
+        let now = Instant.now
+        let paths = commonRequests.map(\.request.path)
         for (index, site) in sites.enumerated() {
             let others = startPage?.needs(of: index, for: paths) ?? []
             site.beginQuestions(for: &server, and: others, at: now)
@@ -93,7 +94,8 @@ struct WebServer: ~Copyable {
 
     /// The requests that are about no single cluster.
     private var commonRequests: [(number: Int, request: Request)] {
-        let (hosts, sites) = (hosts, sites)
+        let hosts = hosts
+        let sites = sites
         return server.waiting.filter { _, request in
             hosts.contains(request.host)
                 && sites.allSatisfy { $0.service.ownPath(of: request) == nil }

@@ -13,7 +13,10 @@ struct WebService {
     var peersHere: [Int] = []
 
     var configuration: ClusterConfiguration {
-        didSet { (watch.machines, confirmed) = (Machines(configuration), []) }
+        didSet {
+            watch.machines = Machines(configuration)
+            confirmed = []
+        }
     }
     /// The cluster's name in paths; `nil` if the server has only this cluster.
     private let name: String?
@@ -144,7 +147,9 @@ extension WebService {
         }
         let isRemembered = view.withoutSpans.withoutLog != lastView?.withoutLog
         publishAnswers(confirmed, at: now)
-        (lastView, lastVerdict, timersSentAt) = (view.withoutSpans, view.toldVerdict, now)
+        lastView = view.withoutSpans
+        lastVerdict = view.toldVerdict
+        timersSentAt = now
         publish(view, to: watchers, at: now)
         return isRemembered
     }

@@ -116,9 +116,11 @@ extension Invitation {
 
     /// The object between a greeting and a last line; if it was reformatted, they must lack braces.
     private static func object(in text: [UInt8]) -> JSONValue? {
-        let (open, close) = (UInt8(ascii: "{"), UInt8(ascii: "}"))
+        let open = UInt8(ascii: "{")
+        let close = UInt8(ascii: "}")
         // Each value and each escape costs memory, and no real invitation has nearly so many.
-        let (list, comma) = (UInt8(ascii: "["), UInt8(ascii: ","))
+        let list = UInt8(ascii: "[")
+        let comma = UInt8(ascii: ",")
         let costs = text.count { $0 == open || $0 == list || $0 == comma || $0 >= 0x7f }
         guard costs < 1 << 18 else { return nil }
         let starts = text.indices.filter {

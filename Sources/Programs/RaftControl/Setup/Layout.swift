@@ -70,7 +70,8 @@ struct Layout {
             try arguments.number(.port, in: 1...65_535).map { UInt16($0) }
             ?? (arguments.removes(.port) ? Self.usualPort : nil)
         let named = try arguments.operands.dropFirst().map(arguments.machine)
-        var (known, new) = (everyPeer(with: record), named.isEmpty ? peers : [])
+        var known = everyPeer(with: record)
+        var new = named.isEmpty ? peers : []
         for (place, machine) in try (named + arguments.values(.witness).map(arguments.machine))
             .enumerated()
         {
@@ -166,7 +167,8 @@ struct Layout {
 extension JSONValue {
     fileprivate init(id: UInt64, address: String) {
         self = .object([])
-        (self["id"], self["address"]) = (.number("\(id)"), .string(address))
+        self["id"] = .number("\(id)")
+        self["address"] = .string(address)
     }
 
     fileprivate var id: UInt64? { self["id"]?.number }

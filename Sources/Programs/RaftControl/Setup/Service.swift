@@ -67,7 +67,8 @@ struct Service: Equatable {
             throw UsageError("these arguments start no service")
         }
         options = try ServiceOptions(arguments)
-        (self.arguments, self.words) = (arguments, arguments.serviceWords)
+        self.arguments = arguments
+        self.words = arguments.serviceWords
     }
 
     /// The service in a unit's `ExecStart=`.

@@ -44,7 +44,8 @@ struct SetupNote: Equatable {
     /// An invitation is never older than one that this machine took, even if its clock is behind.
     mutating func issue(_ files: SharedFiles, at now: UInt64) -> Invitation.Age {
         if files.digest != digest {
-            (age.changed, digest) = (max(now, age.changed + 1), files.digest)
+            age.changed = max(now, age.changed + 1)
+            digest = files.digest
             service = files.service.words
         }
         return Invitation.Age(changed: age.changed, issued: max(now, age.issued + 1))

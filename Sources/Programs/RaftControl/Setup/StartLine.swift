@@ -60,7 +60,8 @@ struct StartLine: Equatable {
     }
 
     private static func words(in line: [UInt8]) -> [Word] {
-        var (words, rest) = ([Word](), line.drop(while: \.isBlank))
+        var words: [Word] = []
+        var rest = line.drop(while: \.isBlank)
         while !rest.isEmpty {
             let start = rest.startIndex
             let text = rest.takeWord().withoutDoubled("%")?.withoutDoubled("$")
@@ -92,7 +93,8 @@ extension String {
 
     /// The settings of a unit, each with its continuation lines.
     fileprivate var settings: [(key: String, value: [UInt8])] {
-        var (settings, begun) = ([(key: String, value: [UInt8])](), [UInt8]())
+        var settings = [(key: String, value: [UInt8])]()
+        var begun = [UInt8]()
         for line in systemBytes.split(separator: 0x0a, omittingEmptySubsequences: false) {
             if let first = line.first(where: { !$0.isBlank }), "#;".utf8.contains(first) {
                 continue
@@ -115,7 +117,8 @@ extension String {
 extension ArraySlice<UInt8> {
     /// Takes the bytes up to the next blank outside quotation marks, and resolves their escapes.
     fileprivate mutating func takeWord() -> [UInt8] {
-        var (word, quote) = ([UInt8](), UInt8?.none)
+        var word: [UInt8] = []
+        var quote = UInt8?.none
         while let byte = first, quote != nil || !byte.isBlank {
             removeFirst()
             if byte == .backslash {

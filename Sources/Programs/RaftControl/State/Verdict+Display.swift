@@ -111,7 +111,8 @@ extension Verdict {
 
     /// Both in one cell.
     func cell(of peer: PeerView) -> Table.Cell {
-        let (activity, condition) = (peer.report.map(activity), condition(of: peer.id))
+        let activity = peer.report.map(activity)
+        let condition = condition(of: peer.id)
         guard let activity, let condition, activity.colour != .faint else {
             return condition ?? activity ?? "-"
         }

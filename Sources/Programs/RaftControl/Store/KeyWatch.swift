@@ -26,11 +26,15 @@ struct KeyWatch {
     private var answeredAt = Instant.zero
     private var isBlind = false
 
-    init(_ key: StoreKey, patience: Duration) { (self.key, self.patience) = (key, patience) }
+    init(_ key: StoreKey, patience: Duration) {
+        self.key = key
+        self.patience = patience
+    }
 
     mutating func take(_ answer: StoreAnswer, at now: Instant) -> [News] {
         var news: [News] = isBlind ? [.note("the store answers again")] : []
-        (answeredAt, isBlind) = (now, false)
+        answeredAt = now
+        isBlind = false
         guard case .value(let entry) = answer else { return news }
         if entry == nil, known != nil {
             news.append(.note("the key \("\(key)".quoted) was deleted"))

@@ -100,7 +100,8 @@ struct SocketStore: StoreAccess {
     /// Waits for the socket's directory, because `raftd` makes it again if it was removed.
     private func awaitDirectory() throws {
         guard let slash = path.lastIndex(of: "/") else { return }
-        let (directory, limit) = (String(path[...slash]), Instant.now + min(patience, .seconds(1)))
+        let directory = String(path[...slash])
+        let limit = Instant.now + min(patience, .seconds(1))
         while !WholeFile.exists(directory) {
             guard .now < limit else {
                 throw StoreProblem(

@@ -7,7 +7,8 @@ struct Table {
         let colour: Colour
 
         init(_ text: String, _ colour: Colour = .plain) {
-            (self.text, self.colour) = (text, colour)
+            self.text = text
+            self.colour = colour
         }
 
         init(stringLiteral text: String) { self.init(text) }

@@ -71,7 +71,8 @@ extension LeaderTimeline.Tenure {
     fileprivate func rows(_ machines: Machines, at now: Instant, clock: (Instant) -> String)
         -> [[Table.Cell]]
     {
-        let (term, leader) = (leadership.term, leadership.leader)
+        let term = leadership.term
+        let leader = leadership.leader
         let name = machines.areShared ? "\(leader)" : machines.name(of: leader)
         let first: [Table.Cell] = [
             "\(clock(since))", "\(term)", .init(name, until == nil ? .good : .plain),

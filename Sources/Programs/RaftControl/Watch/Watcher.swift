@@ -34,7 +34,10 @@ struct Watcher {
     /// The change that this view shows, if it shows one.
     mutating func look(at view: ClusterView, _ now: Instant) -> LeaderChangeNotice? {
         guard let leadership = view.agreement.leadership else { return miss(view, now) }
-        defer { (last, lost) = (leadership, nil) }
+        defer {
+            last = leadership
+            lost = nil
+        }
         guard leadership != last || lost?.isReported == true else { return nil }
         let gap =
             last == nil ? nil : lost.map { now - $0.at }.flatMap { $0 < Self.blink ? nil : $0 }
@@ -71,7 +74,8 @@ struct LeaderChangeNotice: Equatable {
     let text: String
 
     init(leadership: Leadership, address: PeerAddress?, cause: String?, gap: Duration?) {
-        (leader, term) = (leadership.leader, leadership.term)
+        leader = leadership.leader
+        term = leadership.term
         self.address = address
         self.cause = cause
         let reason = cause.map { ": \($0.causeInWords)" } ?? ""
@@ -80,7 +84,10 @@ struct LeaderChangeNotice: Equatable {
     }
 
     init(lost leadership: Leadership?, verdict: String) {
-        (leader, address, term, cause) = (nil, nil, leadership?.term, nil)
+        leader = nil
+        address = nil
+        term = leadership?.term
+        cause = nil
         text = verdict
     }
 

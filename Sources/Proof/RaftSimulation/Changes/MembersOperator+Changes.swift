@@ -28,7 +28,8 @@ extension MembersOperator {
 
     /// Changes the ids; without a fault, a leader that stays keeps its command running.
     mutating func changeIDs(to file: SimulatedFile) {
-        let (old, leader) = (wanted, leader)
+        let old = wanted
+        let leader = leader
         let run = cluster.peers[leader].command?.run
         // A fault of the last change may still cost a leader its lease, unless that was just renewed,
         // and every member has heard a leader since its start.
@@ -120,7 +121,8 @@ extension MembersOperator {
     }
 
     private mutating func move() {
-        let (index, host) = (pick(members), newHost())
+        let index = pick(members)
+        let host = newHost()
         cluster.powerOff(index)
         cluster.network.addresses.move(index, to: host)
         cluster.record(.told(.move, "moves to \(cluster.network.addresses[index])"), at: index)
@@ -145,7 +147,8 @@ extension MembersOperator {
 
     /// Starts new machines for a majority beside the old ones, which stop later, or stay after all.
     private mutating func replaceMajority() {
-        let (old, names) = (wanted, cluster.network.addresses.names)
+        let old = wanted
+        let names = cluster.network.addresses.names
         let count = members.count / 2 + 1
         let replaced = shuffled(members).prefix(count + chance.below(members.count - count + 1))
         let isEveryone = replaced.count == members.count
@@ -170,7 +173,8 @@ extension MembersOperator {
     }
 
     private mutating func shrinkToDrained() {
-        let (old, leader) = (wanted, leader)
+        let old = wanted
+        let leader = leader
         let successor = pick(members.filter { $0 != leader })
         guard wanted.priorities[id(of: successor)] != 0 else { return }
         cluster.ask(.drain, at: successor)
@@ -182,7 +186,8 @@ extension MembersOperator {
     }
 
     private mutating func renumber() {
-        let (old, starts) = (wanted, cluster.statistics[.commands])
+        let old = wanted
+        let starts = cluster.statistics[.commands]
         var file = old
         file.hosts = Dictionary(
             uniqueKeysWithValues: zip(old.ids, old.ids.dropFirst().compactMap { old.hosts[$0] }))

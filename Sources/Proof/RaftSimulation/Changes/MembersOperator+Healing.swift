@@ -8,7 +8,8 @@ extension MembersOperator {
     /// Heals all faults, gives every machine the wanted file, and expects the cluster to settle.
     mutating func settle(undraining: Bool = true) {
         dropAgenda()
-        (isRough, cluster.isFaulty) = (false, false)
+        isRough = false
+        cluster.isFaulty = false
         cluster.network.heal()
         cluster.record(.told(.healing, "is healed"))
         let members = members
@@ -39,7 +40,8 @@ extension MembersOperator {
     /// Stops the machines that were replaced, empties those of another history, and recovers if a
     /// majority of the disks is really gone.
     private mutating func intervene() {
-        let (members, checker) = (members, cluster.checker)
+        let members = members
+        let checker = cluster.checker
         for index in cluster.peers.indices
         where !members.contains(index) && cluster.peers[index].isUp
             && (wanted.lists(cluster.peers[index].id) || !involved.contains(index))

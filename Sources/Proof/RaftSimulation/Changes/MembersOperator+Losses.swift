@@ -9,7 +9,8 @@ extension MembersOperator {
     mutating func loseMajority() {
         let all = shuffled(members)
         let lost = Array(all.prefix((all.count + 1) / 2 + chance.below(all.count / 2)))
-        let (old, isCutOff) = (wanted, chance.oneIn(2))
+        let old = wanted
+        let isCutOff = chance.oneIn(2)
         var rest = old.keeping(all.dropFirst(lost.count).map(id(of:)))
         rest.priorities = [:]
         involved.removeAll(where: lost.contains)
@@ -35,7 +36,8 @@ extension MembersOperator {
 
     /// Expects that machines of an earlier history stop leading within 3 s of reaching a member.
     private mutating func awaitYield(of lost: [Int]) {
-        let (members, checker) = (members, cluster.checker)
+        let members = members
+        let checker = cluster.checker
         let ancestry = checker.ancestry(of: checker.lineage(of: members[0]))
         // A lost machine that has recovered by itself has a history of its own, which nothing ends.
         let outdated = lost.filter { index in
@@ -80,7 +82,8 @@ extension MembersOperator {
 
     /// Lets one survivor go on alone, loses it too, and goes on with another.
     mutating func goOnInTurn() {
-        let (old, all) = (wanted, shuffled(members))
+        let old = wanted
+        let all = shuffled(members)
         for index in all.dropFirst() { cluster.powerOff(index) }
         for survivor in all.prefix(2) {
             var file = old.keeping([id(of: survivor)])
@@ -97,7 +100,8 @@ extension MembersOperator {
 
     /// Damages a log, and stops the other members when it is dropped; the file may omit them then.
     mutating func damageLog() {
-        let (old, victim) = (wanted, pick(members))
+        let old = wanted
+        let victim = pick(members)
         cluster.powerOff(victim)
         cluster.damageLog(of: victim)
         cluster.start(victim)

@@ -15,7 +15,8 @@ extension MembersOperator {
 
     /// Lets a replaced machine and its successor stand in the same term, on two sides of a split.
     mutating func raceTwins(replacing old: Int) {
-        let (leader, id) = (leader, id(of: old))
+        let leader = leader
+        let id = id(of: old)
         cluster.areClientsIdle = true
         pass(100...200)
         split(off: [old])
@@ -43,7 +44,8 @@ extension MembersOperator {
     mutating func outliveCampaign() {
         let leader = leader
         let others = shuffled(members.filter { $0 != leader })
-        let (loser, victim) = (others[0], others[others.count - 1])
+        let loser = others[0]
+        let victim = others[others.count - 1]
         cut(loser, victim)
         cluster.crash(loser, .process)
         cluster.start(loser)
@@ -67,7 +69,8 @@ extension MembersOperator {
 
     /// Pauses a leader whose joint record only the newcomers have, until the others end the change.
     mutating func pauseInJointConsensus(towards file: SimulatedFile) {
-        let (leader, old) = (leader, members)
+        let leader = leader
+        let old = members
         roll(file)
         guard awaitRecord(.joint, among: [leader]) else { return }
         split(off: [leader] + members.filter { !old.contains($0) })

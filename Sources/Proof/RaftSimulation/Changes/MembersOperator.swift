@@ -30,7 +30,9 @@ struct MembersOperator: Sendable {
 
     init(_ settings: Settings) {
         cluster = SimulatedCluster(settings)
-        (cluster.isFaulty, cluster.network.isFaulty, cluster.keepsClients) = (false, false, true)
+        cluster.isFaulty = false
+        cluster.network.isFaulty = false
+        cluster.keepsClients = true
     }
 
     var now: TrueTime { cluster.now }
@@ -135,7 +137,8 @@ struct MembersOperator: Sendable {
     {
         let words = "sees a change: \(kind.rawValue)" + (isRough ? ", among faults" : "")
         cluster.record(.told(.members, words))
-        (involved, self.isRough) = (members, isRough)
+        involved = members
+        self.isRough = isRough
         ambushes = 1 + chance.below(3)
         // While clients write, a machine that was cut off has an old log and wins no election.
         cluster.areClientsIdle = chance.oneIn(3)
@@ -190,7 +193,8 @@ struct MembersOperator: Sendable {
             }
         }
         let before = cluster.peers[members[0]].disk.record?.members.map(\.disk)
-        let (node, now) = (cluster.peers[leader].node, cluster.clock(leader))
+        let node = cluster.peers[leader].node
+        let now = cluster.clock(leader)
         let hearsAll = node.vacancies.isEmpty && node.others.allSatisfy { node.hears($0, at: now) }
         pass(0...400)
         guard isSound, cluster.peers[members[0]].disk.record?.members.map(\.disk) != before else {

@@ -59,7 +59,8 @@ struct BeliefChecker: Sendable {
     private mutating func noteSigned(_ flight: Flight, of index: Int, in incarnation: Int)
         -> [String]
     {
-        let (sender, latest) = (flight.sender, incarnations[index]?[flight.sender] ?? 0)
+        let sender = flight.sender
+        let latest = incarnations[index]?[flight.sender] ?? 0
         var broken: [String] = []
         if !believed.insert(flight.serial).inserted { broken.append("it accepts a datagram twice") }
         if flight.receiverIncarnation != incarnation {

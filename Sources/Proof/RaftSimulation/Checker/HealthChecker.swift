@@ -58,7 +58,10 @@ struct HealthChecker: Sendable {
     private mutating func take(_ input: GuardInput, at now: Instant, _ plan: CheckPlan) -> [String]
     {
         switch input {
-        case .spawned(.command, _): (run, check, hasFailed) = ((now, 0), nil, false)
+        case .spawned(.command, _):
+            run = (now, 0)
+            check = nil
+            hasFailed = false
         case .spawned(.check, _) where run != nil: check = (now, false, false)
         case .spawnFailed(.check, _): fail(at: now, plan)
         case .taskEnded(.check, let end, _):
@@ -93,7 +96,10 @@ struct HealthChecker: Sendable {
             fail(at: now, plan)
             return lateness(at: now, plan)
         case .terminateMain, .terminateAll, .killAll, .unit(.shutGate):
-            defer { (run, check) = (nil, nil) }
+            defer {
+                run = nil
+                check = nil
+            }
             return lateness(at: now, plan)
         case .report(.ended(_, let end)) where end.reason == .check && !hasFailed:
             return ["its command is stopped before enough checks in a row have failed"]

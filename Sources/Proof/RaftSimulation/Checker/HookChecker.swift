@@ -81,7 +81,10 @@ struct HookChecker: Sendable {
 
     /// A hook is started.
     mutating func noteRun(at now: Instant) -> [String] {
-        defer { (runsSince, isExcused) = (now, false) }
+        defer {
+            runsSince = now
+            isExcused = false
+        }
         return runsSince != nil ? ["its hook starts while another hook is running"] : []
     }
 

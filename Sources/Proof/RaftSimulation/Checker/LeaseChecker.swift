@@ -36,7 +36,10 @@ struct LeaseChecker: Sendable {
     }
 
     mutating func assign(_ index: Int, to service: Int) {
-        if services[index] != service { (services[index], ends[index]) = (service, .zero) }
+        if services[index] != service {
+            services[index] = service
+            ends[index] = .zero
+        }
     }
 
     /// Checks one peer's lease, and returns any violations.
@@ -95,7 +98,8 @@ struct LeaseChecker: Sendable {
     private func firstMoment(
         after without: TrueTime, until with: TrueTime, of peer: SimulatedPeer
     ) -> TrueTime {
-        var (without, with) = (without, with)
+        var without = without
+        var with = with
         while with - without > 1 {
             let middle = without + (with - without) / 2
             if peer.lease(at: middle) == nil { without = middle } else { with = middle }

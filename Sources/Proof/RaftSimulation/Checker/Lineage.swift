@@ -33,7 +33,8 @@ struct Lineage: Sendable {
     var beginning: (term: Term, last: LogPosition)?
 
     init(service: Int, parent: Int? = nil) {
-        (self.service, self.parent) = (service, parent)
+        self.service = service
+        self.parent = parent
         entries = EntryChecker(isContinuation: parent != nil)
     }
 }

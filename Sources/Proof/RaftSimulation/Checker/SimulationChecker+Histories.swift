@@ -42,7 +42,8 @@ extension SimulationChecker {
         let lineage = settings.changesMachines ? open ?? lineages.count : 0
         if lineage == lineages.count { lineages.append(Lineage(service: lineage)) }
         lineages[lineage].founders = ids
-        (machines[index].lineage, machines[index].founded) = (lineage, lineage)
+        machines[index].lineage = lineage
+        machines[index].founded = lineage
         lineages[lineage].entries.noteStart(of: index)
         machines[index].objection =
             lineage > 0 && node.durable.vote == node.id
@@ -53,7 +54,8 @@ extension SimulationChecker {
     private func objectionToFounding(
         by index: Int, _ peers: [SimulatedPeer], _ addresses: SimulatedAddresses, at now: TrueTime
     ) -> String? {
-        let (own, file) = (machines[index], peers[index].file)
+        let own = machines[index]
+        let file = peers[index].file
         if own.heard.values.contains(where: { $0.time < now && now - $0.time < Self.foundingPause })
         {
             return "a member of another one has just spoken to it"
@@ -89,7 +91,8 @@ extension SimulationChecker {
         if lineage != machines[index].lineage {
             lineages[lineage].entries.noteStart(of: index, after: applied)
         }
-        (machines[index].lineage, machines[index].history) = (lineage, record.history)
+        machines[index].lineage = lineage
+        machines[index].history = record.history
         lineages[lineage].isRecorded = true
         return broken
     }

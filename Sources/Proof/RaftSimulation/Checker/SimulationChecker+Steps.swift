@@ -14,7 +14,8 @@ extension SimulationChecker {
         _ step: NodeStep, of index: Int, _ peers: [SimulatedPeer], at instant: Instant,
         _ now: TrueTime
     ) -> [String] {
-        let (node, promises) = (step.new, step.output.release { _ in })
+        let node = step.new
+        let promises = step.output.release { _ in }
         var invariants = Invariants()
         invariants.check(node)
         if let event = step.event {
@@ -93,8 +94,10 @@ extension SimulationChecker {
 
     /// Records a candidate's own vote once it is on the disk, and checks a leader's knowledge.
     mutating func noteSaved(_ index: Int, _ peers: [SimulatedPeer], at now: TrueTime) -> [String] {
-        let (state, node) = (peers[index].disk.state, peers[index].node)
-        let (own, voter) = (lineage(of: index), NodeID(at: index))
+        let state = peers[index].disk.state
+        let node = peers[index].node
+        let own = lineage(of: index)
+        let voter = NodeID(at: index)
         var broken =
             state.vote == node.id && state.term == node.durable.term
             ? lineages[own].elections.note(vote: voter, of: voter, in: state.term) : []

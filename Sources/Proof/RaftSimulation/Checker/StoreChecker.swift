@@ -31,7 +31,8 @@ struct StoreChecker: Sendable {
     mutating func note(
         _ outcome: Outcome, of operation: SimulatedClient.Operation, at now: TrueTime
     ) -> [String] {
-        let (start, end) = (operation.start.microseconds, now.microseconds)
+        let start = operation.start.microseconds
+        let end = now.microseconds
         let condition =
             operation.expected.map { KeyOperation.Condition.value($0.value) } ?? .anything
         let written: String? = if case .value(let value) = operation.effect { value } else { nil }

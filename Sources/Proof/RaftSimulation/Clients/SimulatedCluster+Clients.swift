@@ -67,7 +67,8 @@ extension SimulatedCluster {
         guard let operation = clients[client].operation else { return }
         let service = index.map { checker.commands.services[$0] ?? 0 } ?? operation.service
         let outcome = service == operation.service ? outcome : .unknown
-        (clients[client].operation, clients[client].connection) = (nil, nil)
+        clients[client].operation = nil
+        clients[client].connection = nil
         clients[client].exchange = nil
         switch (outcome, operation.effect) {
         case (.found(let known), _): clients[client].known[operation.key] = known

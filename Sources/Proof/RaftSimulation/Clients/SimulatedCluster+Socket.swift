@@ -64,7 +64,8 @@ extension SimulatedCluster {
         else {
             return
         }
-        let (node, time) = (peers[index].node, clock(index))
+        let node = peers[index].node
+        let time = clock(index)
         _ = peers[index].storeService?.take(answers, from: store, at: time)
         let isOver = !node.isLeader || peers[index].storeService?.term != node.durable.term
         if isOver { peers[index].storeService?.end(at: time) }

@@ -8,7 +8,8 @@ internal import RaftStore
 extension SimulatedCluster {
     /// Adds the next of the machines that the settings name; it runs unless it is late or a newcomer.
     mutating func addFirstMachine() {
-        let (index, first) = (peers.count, 0..<settings.peers - settings.newcomers)
+        let index = peers.count
+        let first = 0..<settings.peers - settings.newcomers
         var file = settings.file(of: index)
         if first.contains(index) { file = file.keeping(first.map { $0 + 1 }) }
         append(NodeID(at: index), with: file)
@@ -26,13 +27,15 @@ extension SimulatedCluster {
         network.addHost(host, latency: settings.latency)
         keyFiles.add()
         append(NodeID(UInt64(id)), with: file)
-        (peers[index].process, peers[index].hasStarted) = (.down(isHostUp: false), false)
+        peers[index].process = .down(isHostUp: false)
+        peers[index].hasStarted = false
         record(.told(.members, "is a new machine at \(network.addresses[index])"), at: index)
         return index
     }
 
     private mutating func append(_ id: NodeID, with file: SimulatedFile) {
-        let (index, clock) = (peers.count, newClock())
+        let index = peers.count
+        let clock = newClock()
         var disk = SimulatedDisk()
         disk.id = newDiskID(at: index)
         let loop = EventLoop(newServer(id, at: index, clock, disk, file))
@@ -68,7 +71,8 @@ extension SimulatedCluster {
     /// Cuts a machine's power; nothing starts it again by itself.
     mutating func powerOff(_ index: Int) {
         crash(index, .host)
-        (peers[index].guardian, peers[index].awaitsGuard) = (nil, false)
+        peers[index].guardian = nil
+        peers[index].awaitsGuard = false
         removeCommand(of: index)
         clearResources(at: index)
         peers[index].process = .down(isHostUp: false)
@@ -86,8 +90,10 @@ extension SimulatedCluster {
         var server = ServerSettings(
             cluster: Wire.cluster, id: id, peers: [file.peer(Int(id.number))], timing: file.timing,
             isPreempting: settings.preempts, isDrained: disk.isDrained, keys: keys)
-        (server.peers, server.mayBootstrap) = (file.peers, file.mayBootstrap)
-        (server.disk, server.record) = (disk.id, disk.record)
+        server.peers = file.peers
+        server.mayBootstrap = file.mayBootstrap
+        server.disk = disk.id
+        server.record = disk.record
         server.isPaused = disk.isPaused
         server.memory = disk.memory
         server.promiseSpan = disk.promiseSpan

@@ -73,7 +73,9 @@ extension SimulatedCluster {
     /// Puts a datagram on the network, which may take this many microseconds longer than usual.
     mutating func dispatch(_ flight: Flight, delay: Int64 = 0) {
         var flight = flight
-        let (sender, receiver, bytes) = (flight.sender, flight.receiver, flight.bytes)
+        let sender = flight.sender
+        let receiver = flight.receiver
+        let bytes = flight.bytes
         if suffers(.adversary), settings.hasKeys { network.adversary.heard.keep(flight) }
         let isReply = flight.envelope?.message.isReplyAboutVotes == true
         if suffers(.staleReply), isReply { network.replies[receiver].keep(flight) }
@@ -152,7 +154,8 @@ extension SimulatedCluster {
     /// Sends a refusal from a host on which no process listens; the refusal can be lost.
     private mutating func refuse(_ flight: Flight) {
         guard case .datagram = flight.input, flight.sender >= 0 else { return }
-        let (host, sender) = (flight.receiver, flight.sender)
+        let host = flight.receiver
+        let sender = flight.sender
         let times = network.arrivals(
             from: host, to: sender, isReply: false, at: now, &statistics.faults)
         guard times.count == 1 else { return }

@@ -74,9 +74,13 @@ extension SimulatedCluster {
         if peers[index].node.isLeader { statistics.noteVacancy(at: now) }
         if let change = peers[index].written { peers[index].disk.write(change, randomExtent()) }
         checker.noteDeath(of: index, peers[index])
-        (peers[index].inbox, peers[index].reading, peers[index].isInTurn) = ([], [], false)
-        (peers[index].written, peers[index].writeOutcome) = (nil, nil)
-        (peers[index].unwrittenMemory, peers[index].isRepeatingWrite) = (nil, false)
+        peers[index].inbox = []
+        peers[index].reading = []
+        peers[index].isInTurn = false
+        peers[index].written = nil
+        peers[index].writeOutcome = nil
+        peers[index].unwrittenMemory = nil
+        peers[index].isRepeatingWrite = false
         peers[index].hook = nil
         peers[index].crashPoint = nil
         closeSocket(of: index)

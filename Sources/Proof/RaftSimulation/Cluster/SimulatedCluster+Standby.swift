@@ -60,7 +60,8 @@ extension SimulatedCluster {
 
     private mutating func send(_ request: [UInt8], byStandbyOf index: Int) -> Int {
         serial += 1
-        let (connection, time) = (serial, clock(index))
+        let connection = serial
+        let time = clock(index)
         peers[index].standbySocket?.service.server.open(connection, at: time)
         peers[index].standbySocket?.service.server.receive(request, from: connection, at: time)
         return connection
@@ -94,7 +95,8 @@ extension SimulatedCluster {
     /// Answers a standby's question and closes its socket, as the daemon does.
     mutating func serveStandby(at index: Int) {
         guard let socket = peers[index].standbySocket else { return }
-        let (server, time) = (peers[index].server, clock(index))
+        let server = peers[index].server
+        let time = clock(index)
         let isDeposed = socket.service.term.map {
             !server.node.isLeader || server.node.durable.term != $0
         }

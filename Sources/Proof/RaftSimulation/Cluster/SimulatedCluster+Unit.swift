@@ -33,9 +33,8 @@ extension SimulatedCluster {
             killUnit(at: index)
             return [.killed(isEmpty: isEmpty)]
         case .ask(let request):
-            let (incarnation, guardian) = (
-                peers[index].incarnation, peers[index].guardian?.incarnation
-            )
+            let incarnation = peers[index].incarnation
+            let guardian = peers[index].guardian?.incarnation
             let connection = peers[index].unit.connections
             plan(after: systemdDelay()) { cluster in
                 let present = cluster.peers[index]
@@ -156,7 +155,8 @@ extension SimulatedCluster {
     mutating func clearResources(at index: Int) {
         removeAddress(at: index)
         endProcesses(at: index)
-        (peers[index].unit.gate, peers[index].unit.state) = (nil, .inactive)
+        peers[index].unit.gate = nil
+        peers[index].unit.state = .inactive
         peers[index].unit.job += 1
     }
 

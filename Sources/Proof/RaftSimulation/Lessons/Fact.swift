@@ -35,7 +35,8 @@ struct Fact: Sendable {
 
     /// A peer asks for votes or pre-votes, and has exactly these answers so far.
     static func votes(for peer: Int, by voters: [Int], against refusers: [Int] = []) -> Fact {
-        let (yes, no) = (voters.sorted(), refusers.sorted())
+        let yes = voters.sorted()
+        let no = refusers.sorted()
         let answers = yes.map { "yes of peer \($0)" } + no.map { "no of peer \($0)" }
         return state(of: peer, "has the " + answers.joined(separator: ", ")) {
             $0.votes?.granted.map { Int($0.number) } == yes

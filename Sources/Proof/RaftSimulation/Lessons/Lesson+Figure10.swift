@@ -8,7 +8,9 @@ extension Lesson {
             Three peers become five. Why the change needs a majority of the old members, and also \
             one of the new members.
             """)
-        let (old, joint, new) = ("1, 2, 3", "1, 2, 3 and also 1, 2, 3, 4, 5", "1, 2, 3, 4, 5")
+        let old = "1, 2, 3"
+        let joint = "1, 2, 3 and also 1, 2, 3, 4, 5"
+        let new = "1, 2, 3, 4, 5"
         let sides: KeyValuePairs<Int, Note> = [
             1: "old and new", 2: "old members", 3: "old members", 4: "old and new",
             5: "old and new",

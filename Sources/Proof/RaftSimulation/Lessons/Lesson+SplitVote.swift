@@ -6,7 +6,8 @@ extension Lesson {
             "split-vote", "A split vote",
             "Two peers stand for election at the same time, and neither gets a majority.")
         let race = Race()
-        let (one, other) = (race.first, race.second)
+        let one = race.first
+        let other = race.second
         lesson.play(race.split(), as: "Timers alone, as in the paper")
         lesson.say(
             .world(.lostPower, to: 1),
@@ -109,8 +110,11 @@ private struct Race {
             let timers = (2...5).sorted { cluster.timeLeft(of: $0) < cluster.timeLeft(of: $1) }
             let lead = cluster.timeLeft(of: timers[1]) - cluster.timeLeft(of: timers[0])
             guard lead < .microseconds(900) else { continue }
-            (self.cluster, self.seed) = (cluster, seed)
-            (first, second, voters) = (timers[0], timers[1], Array(timers[2...]).sorted())
+            self.cluster = cluster
+            self.seed = seed
+            first = timers[0]
+            second = timers[1]
+            voters = Array(timers[2...]).sorted()
             return
         }
     }

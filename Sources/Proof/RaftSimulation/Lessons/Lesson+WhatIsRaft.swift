@@ -155,11 +155,13 @@ private struct TwoElections {
         guard wait > .milliseconds(40), rival > wait + .milliseconds(20) else { return nil }
         cluster.run(for: wait + .milliseconds(78))
         cluster.powerOff(2)
-        let (one, other) = (cluster.timeLeft(of: 1), cluster.timeLeft(of: 3))
+        let one = cluster.timeLeft(of: 1)
+        let other = cluster.timeLeft(of: 3)
         guard min(one, other) > .milliseconds(62),
             max(one, other) > min(one, other) + .milliseconds(20)
         else { return nil }
         cluster.run(for: min(one, other) + .milliseconds(30))
-        (self.cluster, successor) = (cluster, one < other ? 1 : 3)
+        self.cluster = cluster
+        successor = one < other ? 1 : 3
     }
 }

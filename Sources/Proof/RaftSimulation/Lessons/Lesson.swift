@@ -84,7 +84,9 @@ package struct Lesson: Sendable, CustomStringConvertible {
     }()
 
     init(_ name: String, _ title: String, _ introduction: String) {
-        (self.name, self.title, self.introduction) = (name, title, introduction)
+        self.name = name
+        self.title = title
+        self.introduction = introduction
     }
 
     package var description: String { name }
@@ -148,7 +150,8 @@ extension ScriptedCluster {
         seed: UInt64? = nil
     ) {
         self.init(peers: peers, seed: seed) { settings in
-            (settings.newcomers, settings.recordsMembers) = (newcomers, newcomers > 0)
+            settings.newcomers = newcomers
+            settings.recordsMembers = newcomers > 0
             settings.timing = Timing(isProbing: isProbing)
             settings.hasStateMachine = hasService
             settings.hasGuards = hasService

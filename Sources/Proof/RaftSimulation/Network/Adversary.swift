@@ -20,7 +20,9 @@ struct Adversary: Sendable {
         guard let flight = pick(&chance), let other = pick(&chance), flight.bytes.count > size,
             other.bytes.count > size
         else { return nil }
-        var (bytes, sender, receiver) = (flight.bytes, flight.sender, flight.receiver)
+        var bytes = flight.bytes
+        var sender = flight.sender
+        var receiver = flight.receiver
         switch chance.pick(Attack.allCases) {
         case .replay: return flight
         case .redirection: receiver = other.receiver
@@ -75,7 +77,8 @@ struct Adversary: Sendable {
             $0.sender == sender && $0.addressee == receiver && $0.bytes == bytes
         }
         guard var original else { return Flight(sender: sender, receiver: receiver, input: input) }
-        (original.receiver, original.input) = (receiver, input)
+        original.receiver = receiver
+        original.input = input
         return original
     }
 }

@@ -12,7 +12,8 @@ struct Uplink: Hashable, Sendable {
     private static let headerBytes = 42
 
     init(kilobitsPerSecond: Int64, longestQueue: Int64) {
-        (self.kilobitsPerSecond, self.longestQueue) = (kilobitsPerSecond, longestQueue)
+        self.kilobitsPerSecond = kilobitsPerSecond
+        self.longestQueue = longestQueue
     }
 
     /// Queues a datagram, and returns when it has left; `nil` if the queue is full.

@@ -51,7 +51,8 @@ extension Operator {
 
     /// Each machine gets one try; if all run the check, its three failures and one election must do.
     private mutating func awaitService(at good: Int) {
-        let (tries, won) = (settings.checksMachines ? 1 : peers.count, cluster.statistics[.won])
+        let tries = settings.checksMachines ? 1 : peers.count
+        let won = cluster.statistics[.won]
         let limit = settings.checksMachines ? 4_500_000 : Self.longestTry * Int64(tries)
         let works = cluster.run(within: limit) { $0.hasWorkingService(good) }
         let moves = cluster.statistics[.won] - won

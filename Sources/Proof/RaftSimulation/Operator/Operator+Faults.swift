@@ -20,7 +20,8 @@ extension Operator {
 
     /// Injects a fault, and returns whether it hit anything.
     mutating func cause(_ kind: FaultKind, _ victim: Int) -> Bool {
-        let (isUp, isRunning) = (peers[victim].isUp, peers[victim].isRunning)
+        let isUp = peers[victim].isUp
+        let isRunning = peers[victim].isRunning
         switch kind {
         case .cut, .oneWayCut, .clog, .flapping: return strikeLink(kind, victim)
         case .partition where peers.count > 1: strikePartition()

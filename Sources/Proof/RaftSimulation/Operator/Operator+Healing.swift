@@ -87,8 +87,10 @@ extension Operator {
     private mutating func awaitLeader(
         among healed: [Int], _ leader: (SimulatedCluster) -> Leadership?
     ) -> Int64? {
-        let (start, bound) = (now, bound)
-        var (current, since) = (nil as Leadership?, now)
+        let start = now
+        let bound = bound
+        var current = nil as Leadership?
+        var since = now
         while isSound, current == nil || now - since < Self.tenure {
             guard current != nil && since - start <= bound || now - start <= bound else {
                 cluster.report(
@@ -98,7 +100,10 @@ extension Operator {
             }
             cluster.advance()
             let next = leader(cluster).flatMap { peers[$0.peer].lease(at: now) == nil ? nil : $0 }
-            if next != current { (current, since) = (next, now) }
+            if next != current {
+                current = next
+                since = now
+            }
         }
         return since - start
     }

@@ -22,7 +22,8 @@ extension Operator {
 
     /// Lets a cluster without faults start its service.
     mutating func startInPeace() {
-        (cluster.isFaulty, cluster.keepsClients) = (false, true)
+        cluster.isFaulty = false
+        cluster.keepsClients = true
         cluster.network.heal()
         cluster.settle()
         cluster.run(for: settings.timing.electionTimeout.lowerBound)
@@ -49,7 +50,8 @@ extension Operator {
     /// Checks that the same run of the service works after a hiccup and a calm, in the same term.
     mutating func survive(_ hiccup: Hiccup) {
         guard isSound, let holder else { return }
-        let (term, starts) = (cluster.highestTerm, starts)
+        let term = cluster.highestTerm
+        let starts = starts
         let limit = settings.timing.survivedPause.microseconds
         let pause = chance.oneIn(2) ? limit : chance.number(in: 0...limit >> chance.below(5))
         let span = hiccup == .narrowPath ? 2 * settings.longestTimeout : pause

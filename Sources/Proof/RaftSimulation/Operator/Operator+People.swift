@@ -8,7 +8,8 @@ internal import RaftWire
 // Actions of operators, clients and strangers.
 extension Operator {
     mutating func strikeWithAdversary() {
-        let (adversary, addresses) = (cluster.network.adversary, cluster.network.addresses)
+        let adversary = cluster.network.adversary
+        let addresses = cluster.network.addresses
         for _ in 0..<(1 << chance.below(6)) {
             guard let flight = adversary.attack(addresses, using: &chance) else { continue }
             cluster.plan(flight, at: now + chance.longTailed(from: 10, doublings: 10))
@@ -148,7 +149,8 @@ extension Operator {
         guard settings.timing.electionTimeout.lowerBound <= Timing.longestPromise else {
             return false
         }
-        let (wanted, leader) = (cluster.file, cluster.leader)
+        let wanted = cluster.file
+        let leader = cluster.leader
         var rest = peers.indices.filter { peers[$0].file != wanted }.shuffled(
             using: &chance)
         let isUsual = wanted.timing == settings.timing

@@ -16,7 +16,8 @@ extension Operator {
             settings.isPreempting, levelLogs(), var leader = cluster.agreedLeader?.peer
         else { return }
         let term = cluster.highestTerm
-        var (moves, end) = (0, now + patience)
+        var moves = 0
+        var end = now + patience
         while isSound, now < end {
             cluster.advance()
             guard let next = cluster.agreedLeader?.peer, next != leader else { continue }
@@ -25,7 +26,9 @@ extension Operator {
                     "the leadership moved from \(name(leader)) to \(name(next)) in a healthy cluster"
                 )
             }
-            (leader, moves, end) = (next, moves + 1, now + patience)
+            leader = next
+            moves = moves + 1
+            end = now + patience
         }
         guard isSound else { return }
         let terms = Int(cluster.highestTerm.number - term.number)

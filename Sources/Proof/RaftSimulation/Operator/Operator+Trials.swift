@@ -16,7 +16,8 @@ extension Operator {
     /// One peer must lead, unless the trial is ``Trial/firstStart``. The result has the microseconds
     /// without a leader, the elections (one for each candidate and term), and the terms they took.
     mutating func run(_ trial: Trial) -> (vacancy: Int64?, elections: Int, terms: Int) {
-        let (elections, term) = (cluster.statistics[.elections], cluster.highestTerm.number)
+        let elections = cluster.statistics[.elections]
+        let term = cluster.highestTerm.number
         begin(trial, cluster.leader ?? 0)
         let vacancy = awaitElection()
         return (
@@ -99,7 +100,8 @@ extension Operator {
 
     /// How long the next election takes: 0 if the leader stays, `nil` if there is no leader in time.
     private mutating func awaitElection() -> Int64? {
-        let (start, won) = (now, cluster.statistics[.won])
+        let start = now
+        let won = cluster.statistics[.won]
         while isSound, now - start < Self.patience {
             cluster.advance()
             if cluster.statistics[.won] > won { return now - start }
@@ -125,7 +127,8 @@ extension Operator {
     ///
     /// The followers of a deposed leader wait for that round trip before they stand for election.
     private mutating func forgetSlowRoundTrips() {
-        let (end, usual) = (now + Self.patience, settings.longestRoundTrip + 10_000)
+        let end = now + Self.patience
+        let usual = settings.longestRoundTrip + 10_000
         while isSound, now < end, let leader = peers.first(where: \.isLeading)?.node,
             leader.others.contains(where: { leader.roundTrip(to: $0)?.microseconds ?? 0 > usual })
         {

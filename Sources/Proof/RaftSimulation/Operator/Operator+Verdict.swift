@@ -64,7 +64,8 @@ extension Operator {
     }
 
     private mutating func strikeForGood() {
-        let (victim, fault) = (randomVictim(), chance.pick(StandingFault.allCases))
+        let victim = randomVictim()
+        let fault = chance.pick(StandingFault.allCases)
         let other = (victim + 1 + chance.below(max(1, peers.count - 1))) % peers.count
         cluster.record(.told(.trial, fault.rawValue), at: victim)
         switch fault {

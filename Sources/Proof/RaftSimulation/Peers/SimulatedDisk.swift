@@ -45,7 +45,11 @@ struct SimulatedDisk: Hashable, Sendable {
         isPaused = change.isPaused ?? isPaused
         promiseSpan = change.promiseSpan ?? promiseSpan
         guard extent == .everything else { return }
-        if isLogDamaged, change.log != nil { (snapshot, log, isLogDamaged) = (nil, Log(), false) }
+        if isLogDamaged, change.log != nil {
+            snapshot = nil
+            log = Log()
+            isLogDamaged = false
+        }
         snapshot = change.snapshot ?? snapshot
         if change.snapshot == nil, let change = change.log { return log.make(change) }
         log = log.saving(change)
@@ -105,7 +109,8 @@ struct SimulatedKeyFiles: Sendable {
 
     /// The keys that a process has read.
     func ring(of index: Int) -> KeyRing {
-        let (old, new) = (Self.key(read[index] / 3), Self.key(read[index] / 3 + 1))
+        let old = Self.key(read[index] / 3)
+        let new = Self.key(read[index] / 3 + 1)
         return KeyRing([[old], [old, new], [new, old]][read[index] % 3])
     }
 

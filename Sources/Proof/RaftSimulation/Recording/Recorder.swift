@@ -40,7 +40,8 @@ struct Recorder: Sendable {
         let cause = cause(of: input, steps)
         arriving = nil
         var state = Recording.State(of: node, clock, at: now)
-        (state.runsCommand, state.store) = (states[index]?.runsCommand, states[index]?.store)
+        state.runsCommand = states[index]?.runsCommand
+        state.store = states[index]?.store
         states[index] = state
         add(Recording.Event(time: now, peer: index, cause: cause, state: state))
     }

@@ -29,10 +29,14 @@ extension Recording {
     /// A peer's name and its line.
     private func lane(of index: Int) -> [String] {
         var elements = [#"<text x="10" y="\#(y(of: index) + 4)">peer \#(peers[index])</text>"#]
-        var (start, look, term) = (TrueTime.zero, String?.none, Term.zero)
+        var start = TrueTime.zero
+        var look = String?.none
+        var term = Term.zero
         func finish(at time: TrueTime) {
             guard let look else { return }
-            let (first, last, y) = (x(at: start), x(at: time), y(of: index))
+            let first = x(at: start)
+            let last = x(at: time)
+            let y = y(of: index)
             elements.append(
                 #"<line class="\#(look)" x1="\#(first)" x2="\#(last)" y1="\#(y)" y2="\#(y)"/>"#)
             guard look == Inspection.RoleName.leader.rawValue else { return }
@@ -43,7 +47,9 @@ extension Recording {
             let nextTerm = event.state?.inspection.term ?? term
             guard next != look || nextTerm != term else { continue }
             finish(at: event.time)
-            (start, look, term) = (event.time, next, nextTerm)
+            start = event.time
+            look = next
+            term = nextTerm
         }
         finish(at: end)
         return elements

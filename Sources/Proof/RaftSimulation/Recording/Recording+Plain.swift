@@ -10,7 +10,8 @@ extension Recording {
             datagrams[$0].isPlain && datagrams[$0].departure > start
         }
         var plain = self
-        (plain.begin, plain.isPlain) = (start, true)
+        plain.begin = start
+        plain.isPlain = true
         plain.events = peers.indices.map { peer in
             let last = events.last { $0.peer == peer && $0.time <= start && $0.state != nil }
             return Event(time: start, peer: peer, cause: .input(.beginning), state: last?.state)

@@ -59,8 +59,10 @@ extension Settings {
         settings.useTimeout(Timing.recommendedTimeout)
         settings.latency = chance.pick([50...250, 100...1_000, 2_000...5_000])
         settings.flush = chance.pick([0, 300, 3_000])
-        (settings.hasKeys, settings.usesNames) = (chance.oneIn(2), chance.oneIn(3))
-        (settings.storeClients, settings.clientPause) = (chance.below(2), 100_000)
+        settings.hasKeys = chance.oneIn(2)
+        settings.usesNames = chance.oneIn(3)
+        settings.storeClients = chance.below(2)
+        settings.clientPause = 100_000
         settings.requireCommand(hasCheck: chance.oneIn(2))
         if chance.oneIn(4) { settings.useStandbys() }
         if !chance.oneIn(3) { settings.useResources() }
@@ -73,7 +75,8 @@ extension Settings {
         var chance = SeededGenerator(seed: seed ^ 0x4252_4F4B_0000_0000)
         settings.mix.draw(using: &chance)
         settings.drawPriorities()
-        (settings.isPreempting, settings.storeClients) = (chance.oneIn(2), 0)
+        settings.isPreempting = chance.oneIn(2)
+        settings.storeClients = 0
         settings.proposalsPerSecond = chance.below(3)
         if chance.oneIn(2) { settings.timing = Timing(isProbing: !chance.oneIn(4)) }
         let service = chance.pick([GuardPlan.Service.command, .command, .units, .nothing])
@@ -108,8 +111,10 @@ extension Settings {
         settings.leastLogBytes = chance.pick([500, 5_000, 1 << 20])
         settings.hasGuards = true
         settings.command = CommandSettings(name: "command", exitPolicy: .restart)
-        (settings.storeClients, settings.clientPause) = (2, 100_000)
-        (settings.hasKeys, settings.usesNames) = (chance.oneIn(4), chance.oneIn(3))
+        settings.storeClients = 2
+        settings.clientPause = 100_000
+        settings.hasKeys = chance.oneIn(4)
+        settings.usesNames = chance.oneIn(3)
         // Where the logs stay empty, no vote is refused for an outdated log, so more rests on the record.
         if chance.oneIn(6) { settings.storeClients = 0 }
         return settings

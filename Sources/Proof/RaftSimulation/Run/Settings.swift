@@ -148,7 +148,8 @@ package struct Settings: Hashable, Sendable {
     /// The file of all first machines, with the timing of one of them or with the usual one.
     func file(of index: Int?) -> SimulatedFile {
         var file = SimulatedFile(ids: 1...peers)
-        (file.usesNames, file.keys) = (usesNames, hasKeys ? .required : .none)
+        file.usesNames = usesNames
+        file.keys = hasKeys ? .required : .none
         file.timing = index.map(timing(of:)) ?? timing
         for index in 0..<peers where priority(of: index) != Membership.defaultPriority {
             file.priorities[index + 1] = priority(of: index)

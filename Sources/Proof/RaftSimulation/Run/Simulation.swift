@@ -22,13 +22,15 @@ package struct Simulation: Hashable, Sendable {
 
     /// A run with faults for 5 s, and then with machines on which the service fails.
     package init(defectsAmong peers: Int, seed: UInt64) {
-        (settings, faultyMilliseconds) = (.resigning(peers: peers, seed: seed), 5_000)
+        settings = .resigning(peers: peers, seed: seed)
+        faultyMilliseconds = 5_000
         hasDefects = true
     }
 
     /// A run with each kind of hiccup, and no other faults.
     package init(hiccupsAmong peers: Int, seed: UInt64) {
-        (settings, faultyMilliseconds) = (.installed(peers: peers, seed: seed), 0)
+        settings = .installed(peers: peers, seed: seed)
+        faultyMilliseconds = 0
         hasHiccups = true
     }
 
@@ -40,7 +42,8 @@ package struct Simulation: Hashable, Sendable {
 
     /// A run in which the members change this many times, among the faults that a seed draws.
     package init(peers: Int, seed: UInt64, changes: Int) {
-        (settings, faultyMilliseconds) = (.changing(peers: peers, seed: seed), 0)
+        settings = .changing(peers: peers, seed: seed)
+        faultyMilliseconds = 0
         self.changes = changes
     }
 
@@ -86,7 +89,10 @@ package struct Simulation: Hashable, Sendable {
     private func testVerdict() -> SimulatedCluster {
         var settings = settings
         // No service would run at all, so no verdict could be good.
-        if !settings.leavesTimeForService { (settings.latency, settings.flush) = (50...250, 0) }
+        if !settings.leavesTimeForService {
+            settings.latency = 50...250
+            settings.flush = 0
+        }
         if !settings.leavesTimeForService { settings.timing = Timing() }
         var run = Operator(settings)
         run.cluster.run(for: .milliseconds(faultyMilliseconds))

@@ -47,7 +47,8 @@ extension ScriptedCluster {
                 let store = replay(at: peer).store
                 let pairs = store.keys().map { words(for: $0, store.entries[$0]?.value ?? []) }
                 guard !pairs.isEmpty else { continue }
-                let (place, now) = (index(peer), cluster.now)
+                let place = index(peer)
+                let now = cluster.now
                 cluster.trace.recorder?.note(
                     store: pairs.joined(separator: ", "), of: place, at: now)
             }
@@ -72,7 +73,9 @@ extension ScriptedCluster {
     /// It is slower than the peers' datagrams, so that it stands apart from them in the picture.
     private mutating func send(_ content: String, from sender: Int, to receiver: Int) -> Int? {
         guard sender != receiver else { return nil }
-        let (now, from, to) = (cluster.now, index(sender), index(receiver))
+        let now = cluster.now
+        let from = index(sender)
+        let to = index(receiver)
         let bytes = Array(#"{"rpc":"Put",\#(content)}"#.utf8)
         let call = cluster.trace.recorder?.noteSent(
             bytes, from: from, to: to, at: now, arrival: now + 6_000)

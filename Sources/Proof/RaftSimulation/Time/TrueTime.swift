@@ -33,7 +33,8 @@ struct EventQueue<Element: Sendable>: Sendable {
     private var entries: [(time: TrueTime, element: Element)] = []
 
     mutating func plan(_ element: Element, at time: TrueTime) {
-        var (start, end) = (0, entries.count)
+        var start = 0
+        var end = entries.count
         while start < end {
             let middle = (start + end) / 2
             if entries[middle].time > time { start = middle + 1 } else { end = middle }

@@ -76,7 +76,8 @@ extension LogFormat {
     ///
     /// The cluster and the peer are `nil` if they are not known yet.
     package func lastLine(_ reason: String, of cluster: String?, _ peer: NodeID?) -> String {
-        let (stream, time) = (StandardStream.error, WallClock.timestamp)
+        let stream = StandardStream.error
+        let time = WallClock.timestamp
         let line = lastLine(reason, of: cluster, peer, isJournal: stream.isJournal, at: time)
         return stream.endsLine == false ? "\n" + line : line
     }

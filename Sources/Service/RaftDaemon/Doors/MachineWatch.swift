@@ -11,7 +11,10 @@ struct NetworkWatch {
     private var isPresent = false
 
     /// Watches nothing.
-    init() { (addresses, changes) = ([], nil) }
+    init() {
+        addresses = []
+        changes = nil
+    }
 
     init(_ addresses: [FloatingAddress]) throws(SystemError) {
         self.addresses = addresses

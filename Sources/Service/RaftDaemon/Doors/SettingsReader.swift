@@ -34,7 +34,8 @@ struct SettingsReader {
     mutating func advance(_ files: SettingsFiles, at now: Instant) -> SettingsFiles.Contents? {
         if isAnswering != nil { return jobs.next().map { news(in: $0, at: now) } }
         guard let deadline, now >= deadline else { return nil }
-        (isAnswering, isAsked) = (isAsked, false)
+        isAnswering = isAsked
+        isAsked = false
         return jobs.start(files).map { news(in: $0, at: now) }
     }
 
@@ -42,7 +43,9 @@ struct SettingsReader {
         -> SettingsFiles.Contents
     {
         let seen = isAnswering == true ? nil : last
-        (isAnswering, nextRead, last) = (nil, now + Self.pause, last.map { _ in read })
+        isAnswering = nil
+        nextRead = now + Self.pause
+        last = last.map { _ in read }
         return SettingsFiles.Contents(
             configuration: read.configuration == seen?.configuration ? nil : read.configuration,
             keys: read.keys == seen?.keys ? nil : read.keys)

@@ -65,7 +65,9 @@ struct GuardTasks {
         -> ProcessID
     {
         switch task {
-        case .command: (asked, hasKilled) = ([], false)
+        case .command:
+            asked = []
+            hasKilled = false
         case .cleanup: break
         case .check:
             let (process, output) = try ProgramOutput.start(launch)

@@ -13,7 +13,10 @@ package struct HeldResources {
     private static let patience = Duration.seconds(10)
 
     /// Neither an address nor a unit.
-    package init() { (addresses, units) = (nil, nil) }
+    package init() {
+        addresses = nil
+        units = nil
+    }
 
     /// Opens what the options name, for the peer with this id in this cluster.
     ///

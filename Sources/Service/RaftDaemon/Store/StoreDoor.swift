@@ -62,7 +62,8 @@ struct StoreDoor {
     ///   - data: The path of the data directory.
     init(for options: GuardOptions, lock: CInt, in data: String) {
         guard !options.command.isEmpty || options.hasService && options.check != nil else {
-            (directory, problems) = (nil, [])
+            directory = nil
+            problems = []
             return
         }
         // systemd separates the directories of a service with colons.
@@ -136,7 +137,8 @@ struct StoreDoor {
         -> [ServiceInput]
     {
         guard let owner = wanted?.owner else { return [] }
-        var (term, isRunOver) = (socket?.term, false)
+        var term = socket?.term
+        var isRunOver = false
         switch owner {
         case .leadership(let own): term = own
         case .standby(let run): isRunOver = run != server.run

@@ -52,7 +52,8 @@ package final class AddressHolder {
 
     /// Adds the addresses, or renews them; returns the outcome for the guard.
     package func hold() -> GuardInput {
-        var (isNew, added) = (false, [Held]())
+        var isNew = false
+        var added: [Held] = []
         do throws(ResourceProblem) {
             for floating in addresses {
                 let present = try floating.present(routing)

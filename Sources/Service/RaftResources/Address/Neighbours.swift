@@ -10,7 +10,8 @@ struct NeighbourFrames {
 
     /// The frames about an address, from an interface with this Ethernet address.
     init(about address: SocketAddress, from own: [UInt8]) {
-        (self.address, self.own) = (address.hostBytes, own)
+        self.address = address.hostBytes
+        self.own = own
     }
 
     private var isIPv4: Bool { address.count == 4 }
@@ -80,9 +81,8 @@ extension FloatingAddress {
         let placement = try place()
         if let problem = placement.problem { throw ResourceProblem(problem) }
         guard let own = placement.interface.hardwareAddress else { return nil }
-        let (frames, index) = (
-            NeighbourFrames(about: address, from: own), placement.interface.index
-        )
+        let frames = NeighbourFrames(about: address, from: own)
+        let index = placement.interface.index
         let holder = try ResourceProblem.calling(for: host) { () throws(SystemError) -> [UInt8]? in
             let socket = try FrameSocket(receiving: frames.kind, on: index)
             for _ in 0..<3 {

@@ -15,7 +15,9 @@ package struct InstalledUnit: Hashable, Sendable {
 
     /// A unit that another process has found.
     package init(_ name: UnitName, controlGroup: String) {
-        (self.name, self.controlGroup, rules) = (name, controlGroup, UnitRules(name, .list([])))
+        self.name = name
+        self.controlGroup = controlGroup
+        rules = UnitRules(name, .list([]))
     }
 
     /// Asks systemd for a unit.
@@ -39,7 +41,8 @@ package struct InstalledUnit: Hashable, Sendable {
             let limit = Instant.now + SystemdConnection.timeout
             return try SystemdConnection().ask(calls, until: limit).map { $0.body[0] }
         }
-        let (entry, top) = (replies[0][0], Self.hierarchy + replies[1].text)
+        let entry = replies[0][0]
+        let top = Self.hierarchy + replies[1].text
         guard entry[2].text == "loaded", let name = UnitName(entry[0].text) else {
             throw Self.problem(of: given, inState: entry[2].text)
         }

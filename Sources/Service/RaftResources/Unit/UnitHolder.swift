@@ -120,7 +120,11 @@ extension UnitHolder {
         return receive()
     }
 
-    private func disconnect() { (connection, calls, replies) = (nil, [], []) }
+    private func disconnect() {
+        connection = nil
+        calls = []
+        replies = []
+    }
 
     private func calls(for request: UnitRequest) -> [BusCall] {
         func properties(_ names: [String]) -> [BusCall] {
@@ -187,7 +191,8 @@ extension UnitHolder {
 
     private func takeAnswer() -> [UnitEvent] {
         let answers = Array(zip(calls, replies))
-        (calls, replies) = ([], [])
+        calls = []
+        replies = []
         func value(_ call: BusCall) -> BusValue {
             answers.first { $0 == call && $1.kind == .reply }?.1.body[0] ?? .list([])
         }

@@ -6,7 +6,8 @@ package struct UnitRules: Hashable, Sendable {
     private let properties: BusValue
 
     init(_ name: UnitName, _ properties: BusValue) {
-        (self.name, self.properties) = (name, properties)
+        self.name = name
+        self.properties = properties
     }
 
     subscript(key: String) -> BusValue { properties[key] }

@@ -60,7 +60,8 @@ struct CommandAttempts: Hashable, Sendable {
         wasStandby = run.isStandby
         if wasStandby { standbyExits += exits - exitsBefore }
         lateTerm = end.reason == .lease ? run.term : nil
-        (lastStatus, hasFailedCheck) = (end.exit?.statusOfShell, end.reason == .check)
+        lastStatus = end.exit?.statusOfShell
+        hasFailedCheck = end.reason == .check
         advice =
             end.isInBackground ? "it goes into the background; start it in the foreground" : nil
         if !end.cause.isEmpty { advice = "it \(end.cause)" }

@@ -86,10 +86,17 @@ struct CommandRun: Hashable, Sendable {
     }
 
     /// Notes that a unit is not active, so that it has to pass its check again.
-    mutating func awaitStart() { (process, checkFailure, isChecked) = (nil, nil, false) }
+    mutating func awaitStart() {
+        process = nil
+        checkFailure = nil
+        isChecked = false
+    }
 
     /// Notes that the command has ended, and that its clean-up runs or its other units stop.
-    mutating func cleanUp() { (process, isCleaningUp) = (nil, true) }
+    mutating func cleanUp() {
+        process = nil
+        isCleaningUp = true
+    }
 
     /// Sets the limit for the end; of two limits, the earlier one counts.
     mutating func expectEnd(by instant: Instant) {

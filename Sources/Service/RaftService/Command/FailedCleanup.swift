@@ -35,7 +35,8 @@ struct FailedCleanup: Hashable, Sendable {
     }
 
     init(after term: Term, _ problem: String, at now: Instant) {
-        (self.term, self.problem) = (term, problem)
+        self.term = term
+        self.problem = problem
         attempt = .due(now + pause)
     }
 

@@ -41,7 +41,8 @@ extension LeaderCommand {
         report.hasStrayAddress = !holdsAddress && now >= (addressSeen ?? now) + Self.strayPatience
         report.holdsAddresses = holdsAddress || report.hasStrayAddress
         guard let networkProblem else { return }
-        (report.isUnfit, report.reason) = (true, networkProblem)
+        report.isUnfit = true
+        report.reason = networkProblem
         if run == nil { report.state = .cannotStart }
     }
 

@@ -49,7 +49,9 @@ extension LeaderCommand {
     ///
     /// If there is a clean-up, the command has ended when the next guard is ready.
     mutating func loseGuard(_ turn: inout ServiceTurn) -> CommandAttempts.Consequence? {
-        (guarding, machineCheck, isGuardPaused) = (.awaited, nil, false)
+        guarding = .awaited
+        machineCheck = nil
+        isGuardPaused = false
         doesGuardKeepGrace = false
         failedCleanup?.end(at: turn.now)
         turn.note(.guardLost(running: run == nil ? nil : settings.name))

@@ -70,7 +70,8 @@ struct LeaderCommand: Hashable, Sendable {
 
     init(_ settings: CommandSettings, at now: Instant) {
         self.settings = settings
-        (since, lookedAt) = (now, now)
+        since = now
+        lookedAt = now
         attempts = CommandAttempts(settings)
     }
 
@@ -92,7 +93,10 @@ struct LeaderCommand: Hashable, Sendable {
         return run?.isStuck == false ? .running : isStuck ? .stuck : .ended
     }
 
-    mutating func enter(_ next: Phase, at now: Instant) { (phase, since) = (next, now) }
+    mutating func enter(_ next: Phase, at now: Instant) {
+        phase = next
+        since = now
+    }
 
     mutating func enter(_ stage: CommandRun.Stage, at now: Instant) {
         run?.stage = stage
@@ -246,16 +250,19 @@ extension LeaderCommand {
         var report = CommandReport(
             state: .idle, since: now - since, exits: attempts.exits,
             lastStatus: attempts.lastStatus.map { UInt64($0) }, reason: survivor)
-        (report.cleanup, report.failedCheck) = (failedCleanup?.problem, attempts.hasFailedCheck)
+        report.cleanup = failedCleanup?.problem
+        report.failedCheck = attempts.hasFailedCheck
         interruptions.add(to: &report, node.timing, at: now)
         report.mayEscape = settings.mayEscape
         report.unit = settings.unit
         switch phase {
         case .idle:
             guard case .impossible(let failure) = guarding else { break }
-            (report.state, report.reason) = (.cannotStart, "\(failure)")
+            report.state = .cannotStart
+            report.reason = "\(failure)"
         case .ordered(let run):
-            (report.state, report.process) = (run.state, run.process.map { UInt64($0) })
+            report.state = run.state
+            report.process = run.process.map { UInt64($0) }
             if isPaused, run.state == .starting { report.state = .idle }
             report.reason =
                 run.trouble ?? survivor ?? socketProblem.map { "it has no socket: \($0)" }
@@ -263,10 +270,13 @@ extension LeaderCommand {
             let uptime = attempts.uptime(of: run, at: now)
             report.failures = attempts.failures.inRow(despiteRunOf: uptime, at: now)
         case .backingOff:
-            (report.state, report.nextTry) = (.backingOff, nextTry)
+            report.state = .backingOff
+            report.nextTry = nextTry
             report.reason = survivor ?? attempts.advice
         case .cannotStart(let failure):
-            (report.state, report.nextTry, report.reason) = (.cannotStart, nextTry, "\(failure)")
+            report.state = .cannotStart
+            report.nextTry = nextTry
+            report.reason = "\(failure)"
         }
         report.failing = node.fitness.reason
         // A unit that finishes its `ExecStop=` may already be running beside its successor.

@@ -28,7 +28,10 @@ struct WillWriter: Hashable, Sendable {
 
     /// The longest round trip in this term; it grows in steps, because each causes a new will.
     private mutating func longestRoundTrip(after span: Duration, in term: Term) -> Duration {
-        if term != self.term { (self.term, roundTrip) = (term, Self.step) }
+        if term != self.term {
+            self.term = term
+            roundTrip = Self.step
+        }
         while roundTrip < span, roundTrip < Self.latest { roundTrip += Self.step }
         return roundTrip
     }

@@ -26,9 +26,10 @@ package struct SocketListing: Hashable, Sendable {
     package static let plusAdvice = "+ is a plus here, so write a space as %20"
 
     package init(_ question: StoreQuestion, in term: Term, ticket: UInt64, withSpaces: [UInt8]?) {
-        (self.question, self.term, self.ticket, self.withSpaces) = (
-            question, term, ticket, withSpaces
-        )
+        self.question = question
+        self.term = term
+        self.ticket = ticket
+        self.withSpaces = withSpaces
     }
 
     /// The list as a line of JSON.

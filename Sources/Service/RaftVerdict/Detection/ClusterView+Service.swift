@@ -121,7 +121,8 @@ extension ClusterView {
 
     /// A finding if there are successors, but none of them could take the service over at once.
     private var withoutSuccessor: [Finding] {
-        let (hasService, successors) = (leaderReport?.command != nil, successors)
+        let hasService = leaderReport?.command != nil
+        let successors = successors
         let unable = successors.filter { $0.command?.isUnable ?? (hasService && $0.lacksCommand) }
         let standbys = successors.compactMap(\.command?.waiting)
         // A warming peer that wins the election hands over only to a ready one, never to a cold one.
@@ -129,7 +130,8 @@ extension ClusterView {
             unable.count == successors.count
                 || standbys.contains(.warming) && !standbys.contains(.ready)
         else { return [] }
-        let (ids, commands) = (unable.map(\.id), unable.compactMap(\.command))
+        let ids = unable.map(\.id)
+        let commands = unable.compactMap(\.command)
         guard !commands.isEmpty else { return [Finding(.commandMissing, ids)] }
         let warming = commands.filter { $0.waiting == .warming }
         guard !warming.isEmpty else {

@@ -21,7 +21,8 @@ extension ClusterView {
     /// would not lead, but never the leader.
     private func voters(without lost: [NodeID] = []) -> [StateReport] {
         guard let leadership = agreement.leadership else { return [] }
-        let (members, uncounted) = (members, outdatedPeers + distantPeers + lost)
+        let members = members
+        let uncounted = outdatedPeers + distantPeers + lost
         var voters = reports.filter { report in
             report.leadership == leadership && report.mayVote != false && !report.isDiskHung
                 && members.contains(report.id) && !uncounted.contains(report.id)

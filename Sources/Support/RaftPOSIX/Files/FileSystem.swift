@@ -27,7 +27,9 @@ package struct FileStatus: Hashable, Sendable {
     package let hasName: Bool
 
     package init(id: [UInt64], size: Int, hasName: Bool) {
-        (self.id, self.size, self.hasName) = (id, size, hasName)
+        self.id = id
+        self.size = size
+        self.hasName = hasName
     }
 }
 

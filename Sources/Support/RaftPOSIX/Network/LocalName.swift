@@ -13,7 +13,8 @@ package struct LocalName: ~Copyable, Sendable {
             socket(AF_UNIX, CInt(bitPattern: SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
         }
         let family = unsafe withUnsafeBytes(of: sa_family_t(AF_UNIX)) { unsafe Array($0) }
-        let (address, descriptor) = (family + [0] + Array(name.utf8), owner.rawValue)
+        let address = family + [0] + Array(name.utf8)
+        let descriptor = owner.rawValue
         try retrying("bind", name) {
             unsafe address.withUnsafeBytes { bytes in
                 unsafe bind(

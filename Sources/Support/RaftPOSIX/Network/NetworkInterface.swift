@@ -26,8 +26,10 @@ package struct InterfaceAddress: Hashable, Sendable {
     package let isPermanent: Bool
 
     package init(_ address: SocketAddress, prefix: Int, on interface: UInt32, isPermanent: Bool) {
-        (self.address, self.prefix) = (address, prefix)
-        (self.interface, self.isPermanent) = (interface, isPermanent)
+        self.address = address
+        self.prefix = prefix
+        self.interface = interface
+        self.isPermanent = isPermanent
     }
 
     /// Whether another address lies in the network of this one.

@@ -66,7 +66,8 @@ package final class RoutingSocket {
             return nil
         }
         guard let body else { return nil }
-        let (attributes, flags) = (body.dropFirst(header.count), body.number(at: 8) as UInt32)
+        let attributes = body.dropFirst(header.count)
+        let flags = body.number(at: 8) as UInt32
         let (up, noARP, lowerUp): (UInt32, UInt32, UInt32) = (0x1, 0x80, 0x1_0000)
         let isEthernet = body.number(at: 2) == 1 as UInt16 && flags & noARP == 0
         return NetworkInterface(
@@ -94,7 +95,8 @@ package final class RoutingSocket {
     package func addRoute(
         from address: InterfaceAddress, prefix: Int, forSeconds lifetime: UInt32
     ) throws(SystemError) {
-        let (family, bytes) = (address.address.family, address.address.hostBytes)
+        let family = address.address.family
+        let bytes = address.address.hostBytes
         let network = bytes.enumerated().map { $1 & ~(UInt8.max >> max(0, prefix - $0 * 8)) }
         // With a metric of its own, the route does not replace that of another address.
         let metric = bytes.suffix(3).reduce(0x7F as UInt32) { $0 << 8 | UInt32($1) }

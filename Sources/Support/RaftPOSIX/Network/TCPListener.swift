@@ -45,7 +45,8 @@ package struct TCPListener: ~Copyable, Sendable {
     /// - Throws: ``SystemError`` if it does not accept TCP connections.
     init(adopting owner: consuming FileDescriptor) throws(SystemError) {
         let owner = owner
-        var (isListening, length) = (CInt(0), socklen_t(MemoryLayout<CInt>.size))
+        var isListening = CInt(0)
+        var length = socklen_t(MemoryLayout<CInt>.size)
         let result = unsafe getsockopt(
             owner.rawValue, SOL_SOCKET, SO_ACCEPTCONN, &isListening, &length)
         guard result == 0, isListening == 1,

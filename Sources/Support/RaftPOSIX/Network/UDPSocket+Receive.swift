@@ -75,7 +75,8 @@ extension UDPSocket {
     private borrowing func receiveAtWildcard(
         into buffer: UnsafeMutableBufferPointer<UInt8>
     ) -> (Int, SocketAddress?, SocketAddress.Host?) {
-        var (source, destination) = (sockaddr_storage(), sockaddr_storage())
+        var source = sockaddr_storage()
+        var destination = sockaddr_storage()
         let length = uninterrupted {
             unsafe csystem_receive(
                 descriptor, buffer.baseAddress, buffer.count, &source, &destination)

@@ -38,7 +38,8 @@ package final class SystemThread {
     package static func startWithoutSignals(
         _ body: sending @escaping () -> Void
     ) throws(SystemError) {
-        var (all, before) = (sigset_t(), sigset_t())
+        var all = sigset_t()
+        var before = sigset_t()
         unsafe sigfillset(&all)
         // A crash must still reach the runtime's handler, which prints the backtrace.
         for fault in [SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP] { unsafe sigdelset(&all, fault) }

@@ -60,11 +60,14 @@ struct AdversaryWorld {
     mutating func attack() {
         guard let recorded = recorded.randomElement(using: &chance) else { return }
         var bytes = recorded.bytes
-        var (sender, receiver) = (recorded.sender, recorded.receiver)
+        var sender = recorded.sender
+        var receiver = recorded.receiver
         switch Int.random(in: 0..<8, using: &chance) {
         case 0: (sender, receiver) = (receiver, sender)
         case 1: receiver = anyPeer()
-        case 2: (sender, receiver) = (anyPeer(), anyPeer())
+        case 2:
+            sender = anyPeer()
+            receiver = anyPeer()
         case 3:
             bytes[Int.random(in: bytes.indices, using: &chance)] ^=
                 1
@@ -118,7 +121,8 @@ extension AdversaryWorld {
     }
 
     private mutating func signAhead() {
-        let (sender, receiver) = (anyPeer(), anyPeer())
+        let sender = anyPeer()
+        let receiver = anyPeer()
         sequence += 1
         guard sender != receiver,
             let bytes = peers[Int(sender) - 1].signAhead(

@@ -82,7 +82,8 @@ extension Reception {
 func meet(_ one: inout Peer, _ other: inout Peer, at time: Int = 0) {
     let there = exchange(one.sign(900_001, to: other), from: &one, to: &other, at: time)
     let back = exchange(other.sign(900_002, to: one), from: &other, to: &one, at: time)
-    #expect(there.believed == [900_001] && back.believed == [900_002])
+    #expect(there.believed == [900_001])
+    #expect(back.believed == [900_002])
 }
 
 /// The `seq` of a datagram.

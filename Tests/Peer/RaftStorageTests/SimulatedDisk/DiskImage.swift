@@ -85,7 +85,10 @@ struct DirectoryImage {
     private var durable: [String: Int]
     private var changes: [Change] = []
 
-    init(holding names: [String: Int] = [:]) { (visible, durable) = (names, names) }
+    init(holding names: [String: Int] = [:]) {
+        visible = names
+        durable = names
+    }
 
     mutating func bind(_ name: String, to number: Int, insteadOf oldName: String? = nil) {
         let change = Change(name: name, number: number, oldName: oldName)

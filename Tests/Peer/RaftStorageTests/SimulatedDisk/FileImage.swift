@@ -19,7 +19,11 @@ struct FileImage {
 
     init() {}
 
-    init(_ bytes: [UInt8]) { (visible, durable, writtenSize) = (bytes, bytes, bytes.count) }
+    init(_ bytes: [UInt8]) {
+        visible = bytes
+        durable = bytes
+        writtenSize = bytes.count
+    }
 
     mutating func reserve(upTo size: Int) { visible = Self.extended(visible, to: size) }
 
@@ -54,7 +58,8 @@ struct FileImage {
     /// Simulates a power cut: an arbitrary subset of the unflushed sectors survives.
     mutating func losePower(_ choices: inout Choices) {
         durable = surviving(&choices)
-        (visible, writtenSize) = (durable, durable.count)
+        visible = durable
+        writtenSize = durable.count
         forgetVersions()
     }
 

@@ -34,7 +34,8 @@ extension StoryTests {
         for island in [[2, 3], [1, 13], [1], [13], []] {
             world.island = Set(island)
             world.run(for: .seconds(3))
-            #expect(world[2].record?.members == record && !world[3].isLeader)
+            #expect(world[2].record?.members == record)
+            #expect(!world[3].isLeader)
         }
         expectWrites()
     }
@@ -98,7 +99,8 @@ extension StoryTests {
     @Test("two peers swap their addresses, and swap them back")
     func swap() throws {
         try begin(three)
-        let (first, second) = (world[1], world[2])
+        let first = world[1]
+        let second = world[2]
         for file in [[1: 2, 2: 1, 3: 3], three] {
             for machine in [first, second] { world.crash(machine) }
             (first.host, second.host) = (second.host, first.host)
@@ -117,7 +119,8 @@ extension StoryTests {
         let starts = world.starts
         world.start(1...4, with: file(1...4))
         world.run(for: .seconds(5))
-        #expect(world.starts == starts && world.leader?.isWorking == true)
+        #expect(world.starts == starts)
+        #expect(world.leader?.isWorking == true)
         #expect(state(world.leader?.host ?? 1)?.otherHistory == [NodeID(4)])
     }
 
@@ -140,7 +143,8 @@ extension StoryTests {
     @Test("an emptied machine at the address that its peer has left gets no vote")
     func emptiedAtOldAddress() throws {
         try begin(three)
-        let (moved, disk) = (three.merging([3: 13]) { $1 }, world[3].directory.id)
+        let moved = three.merging([3: 13]) { $1 }
+        let disk = world[3].directory.id
         world.wipe(world[3])
         world.run(for: .seconds(1))
         world.start(1...2, with: moved)
@@ -159,7 +163,8 @@ extension StoryTests {
     func lateDatagram(logDamage: String?) throws {
         try begin(three)
         let followers = world.running.filter { !$0.isLeader }
-        let (hearer, swapped) = (followers[0], followers[1])
+        let hearer = followers[0]
+        let swapped = followers[1]
         var late: [UInt8] = []
         world.drops = { from, to, bytes in
             if from == swapped.host, to == hearer.host { late = bytes }

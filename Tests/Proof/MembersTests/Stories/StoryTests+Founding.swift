@@ -14,7 +14,8 @@ extension StoryTests {
         try begin(one, hasKeys: hasKeys)
         world.start([2, 3], with: three)
         world.run(for: .seconds(5))
-        #expect(world[2].directory.state.isEmpty && world[2].logged("foundingHeld"))
+        #expect(world[2].directory.state.isEmpty)
+        #expect(world[2].logged("foundingHeld"))
         change(to: three)
         try settle(on: three)
         #expect(world.starts == 1)
@@ -64,7 +65,8 @@ extension StoryTests {
         let log = world[2].directory.log
         world.run(for: .seconds(5))
         #expect(world.running.filter(\.isLeader).map(\.id) == [1])
-        #expect(world[2].directory.log == log && state(2)?.otherHistory == [NodeID(1)])
+        #expect(world[2].directory.log == log)
+        #expect(state(2)?.otherHistory == [NodeID(1)])
         for id in [2, 3] { world.wipe(world[id]) }
         change(to: three)
         try settle(on: three)
@@ -114,8 +116,10 @@ extension StoryTests {
         world.wipe(world[2])
         world.start(world[2])
         world.run(for: .seconds(4))
-        #expect(!world[2].isLeader && !world[3].isLeader)
-        (world.island, world.drops) = ([], { _, _, _ in false })
+        #expect(!world[2].isLeader)
+        #expect(!world[3].isLeader)
+        world.island = []
+        world.drops = { _, _, _ in false }
         try settle(on: three)
         expectWrites()
     }

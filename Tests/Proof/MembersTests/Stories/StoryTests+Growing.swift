@@ -71,7 +71,8 @@ extension StoryTests {
         "under a long timeout, a new peer that keeps crashing is added only once it stays",
         arguments: [1_200, 2_500])
     func crashingNewcomer(millisecondsDown: Int) throws {
-        let (two, timing) = (file(1...2), Timing(shortestTimeout: Timing.recommendedTimeout))
+        let two = file(1...2)
+        let timing = Timing(shortestTimeout: Timing.recommendedTimeout)
         world.isWriting = false
         world.install(one, on: 1).file.timing = timing
         world.start(world[1])
@@ -120,7 +121,8 @@ extension StoryTests {
         #expect(world[1].lines.last?.message.contains("keeps none of the members") == true)
         #expect(world[2].lines.last?.message.contains("priority 0") == true)
         world.run(for: .seconds(3))
-        #expect(world.hasSettled(on: three) && world.starts == 1)
+        #expect(world.hasSettled(on: three))
+        #expect(world.starts == 1)
     }
 
     @Test("a leader that a reload makes a witness hands over")

@@ -20,8 +20,10 @@ extension StoryTests {
         }
         change(to: five)
         world.run(for: .seconds(4))
-        #expect(world[1].record?.phase == .joint && !world[1].isLeader)
-        (world.island, world.drops) = ([], { _, _, _ in false })
+        #expect(world[1].record?.phase == .joint)
+        #expect(!world[1].isLeader)
+        world.island = []
+        world.drops = { _, _, _ in false }
         try settle(on: five)
         expectWrites()
     }

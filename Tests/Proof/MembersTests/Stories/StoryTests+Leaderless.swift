@@ -117,7 +117,9 @@ extension StoryTests {
         let starts = world.starts
         for machine in world.machines { world.reload(machine, with: [1: 2, 2: 3]) }
         world.run(for: .seconds(4))
-        #expect(world[2].logged("configurationRefused") && world[3].logged("configurationRefused"))
-        #expect(world[2].isWorking && world.starts == starts)
+        #expect(world[2].logged("configurationRefused"))
+        #expect(world[3].logged("configurationRefused"))
+        #expect(world[2].isWorking)
+        #expect(world.starts == starts)
     }
 }

@@ -98,7 +98,9 @@ extension StoryTests {
         }
         for id in [1, 2] { world.start(world[id]) }
         world.run(for: .seconds(5))
-        #expect(state(1)?.otherHistory == [NodeID(2)] && state(2)?.otherHistory == [NodeID(1)])
-        #expect(world[1].record?.ids == [NodeID(1)] && world[2].record?.ids == [NodeID(2)])
+        #expect(state(1)?.otherHistory == [NodeID(2)])
+        #expect(state(2)?.otherHistory == [NodeID(1)])
+        #expect(world[1].record?.ids == [NodeID(1)])
+        #expect(world[2].record?.ids == [NodeID(2)])
     }
 }

@@ -31,7 +31,8 @@ extension StoryTests {
         world.run(for: .milliseconds(120))
         world.ask(world[2], .transfer(to: NodeID(3)))
         world.run(for: .milliseconds(10))
-        (world.island, world.drops) = ([2, 13], { _, _, _ in false })
+        world.island = [2, 13]
+        world.drops = { _, _, _ in false }
         try #require(world.run { world[3].isWorking }, "\(world.story)")
         try #require(world[3].node?.durable.term == world[13].node?.durable.term, "\(world.story)")
         expectWrites()
@@ -83,7 +84,8 @@ extension StoryTests {
         world.propose()
         world.onRecord = { [world] machine in
             guard machine.server?.node.record?.phase == .joint else { return }
-            (world.island, world.onRecord) = ([2, 3], { _ in })
+            world.island = [2, 3]
+            world.onRecord = { _ in }
         }
         change(to: next)
         try #require(world.run { !world.island.isEmpty })

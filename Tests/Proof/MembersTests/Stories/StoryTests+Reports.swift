@@ -20,11 +20,13 @@ extension StoryTests {
             return true
         }
         world.run(for: .seconds(5))
-        #expect(sent == 0 && state(2)?.unheard == [])
+        #expect(sent == 0)
+        #expect(state(2)?.unheard == [])
         world.ask(world[2], .paths)
         #expect(state(2)?.untried == [NodeID(3)])
         world.run(for: .seconds(5))
-        #expect(state(2)?.unheard == [NodeID(3)] && state(2)?.untried == [])
+        #expect(state(2)?.unheard == [NodeID(3)])
+        #expect(state(2)?.untried == [])
         #expect(sent <= 8)
         world.drops = { _, _, _ in false }
         world.ask(world[2], .paths)
@@ -81,7 +83,8 @@ extension StoryTests {
     func refusedReload() throws {
         try begin(three)
         world.reload(world[1], with: file(4...6))
-        #expect(state(1)?.refusal != nil && state(2)?.refusal == nil)
+        #expect(state(1)?.refusal != nil)
+        #expect(state(2)?.refusal == nil)
         world.reload(world[1], with: three)
         #expect(state(1)?.refusal == nil)
     }

@@ -23,7 +23,8 @@ extension StoryTests {
         if novelty != .optionalKeys { world.reload(world[1], with: three) }
         world.start([2, 3], with: three)
         world.run(for: .seconds(4))
-        #expect(world.starts == 1 && world[2].logged("foundingHeld"))
+        #expect(world.starts == 1)
+        #expect(world[2].logged("foundingHeld"))
         world.crash(world[1])
         world.start([1], with: three)
         try settle(on: three)
@@ -40,7 +41,8 @@ extension StoryTests {
         world.run(for: .milliseconds(500))
         world.start([4, 5], with: next)
         world.run(for: .seconds(5))
-        #expect(world.starts == 1 && world.working.map(\.id) == [1])
+        #expect(world.starts == 1)
+        #expect(world.working.map(\.id) == [1])
         world.start(world[3])
         try settle(on: next)
         expectWrites()
@@ -195,7 +197,8 @@ extension StoryTests {
         world.crash(world[1])
         world.start([2, 3], with: three)
         world.run(for: .seconds(4))
-        #expect(world[2].directory.state.isEmpty && world[3].directory.state.isEmpty)
+        #expect(world[2].directory.state.isEmpty)
+        #expect(world[3].directory.state.isEmpty)
         world.start(world[1])
         try settle(on: three)
         expectWrites()
@@ -209,7 +212,8 @@ extension StoryTests {
         world.wipe(world[2])
         change(to: two)
         world.run(for: .seconds(4))
-        #expect(world.leader == nil && world[1].record?.ancestors == [])
+        #expect(world.leader == nil)
+        #expect(world[1].record?.ancestors == [])
         world.ask(world[1], .recover(gone: []))
         try settle(on: two)
         expectWrites()
@@ -243,7 +247,8 @@ extension StoryTests {
         for id in 1...3 { world.crash(world[id]) }
         let kept = world[3].directory.log.last
         try goOnAlone(3, without: [1, 2])
-        #expect(kept > .zero && world[3].directory.log.last > kept)
+        #expect(kept > .zero)
+        #expect(world[3].directory.log.last > kept)
         #expect(world[3].record?.ancestors.count == 1)
     }
 

@@ -36,9 +36,8 @@ extension RealProcesses {
         func truncated() throws {
             let cluster = try startedCluster(3)
             let holder = try cluster.waitForLeader().leader
-            let (damaged, behind) = (
-                cluster.others(than: holder)[0], cluster.others(than: holder)[1]
-            )
+            let damaged = cluster.others(than: holder)[0]
+            let behind = cluster.others(than: holder)[1]
             try cluster[behind].kill()
             for key in ["a", "b", "c"] {
                 #expect(try run(cluster, "put", key, key).exit == .status(0))

@@ -33,7 +33,8 @@ final class ClientRelay: Sendable {
         }
         let json = #"{ "cluster": "test", "peers": [\#(list.joined(separator: ", "))] }"#
         configuration = try ClusterConfiguration(json: Array(json.utf8), fileName: "relay.json")
-        (self.peers, self.fronts) = (peers, fronts)
+        self.peers = peers
+        self.fronts = fronts
         Thread.detachNewThread { [self] in serve() }
     }
 
@@ -56,7 +57,8 @@ final class ClientRelay: Sendable {
         let socket: UDPSocket
 
         init(to peer: Int, from client: SocketAddress) throws {
-            (self.peer, self.client) = (peer, client)
+            self.peer = peer
+            self.client = client
             socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         }
     }

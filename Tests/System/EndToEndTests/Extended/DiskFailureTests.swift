@@ -31,7 +31,8 @@ extension RealProcesses {
             #expect(started.filter(\.exists) == [])
             #expect(cluster.directory.read("endings") == "\(run.term)\n")
             let last = try #require(cluster[run.id].logLines.last)
-            #expect(last.event == "fatal" && last.message.contains("Input/output error"), "\(last)")
+            #expect(last.event == "fatal", "\(last)")
+            #expect(last.message.contains("Input/output error"), "\(last)")
             try stage.waitForRun(after: 1)
             stage.expectNeverTwo()
             _ = strace

@@ -185,7 +185,8 @@ extension RealProcesses {
             try cluster.waitUntilMembersAreSaved()
             let leadership = try cluster.waitForLeader()
             let others = cluster.others(than: leadership.leader)
-            let (wiped, other) = (others[0], others[1])
+            let wiped = others[0]
+            let other = others[1]
             try cluster[wiped].kill()
             cluster.wipe(wiped)
             cluster[other].send(.stop)

@@ -69,7 +69,8 @@ extension RealProcesses {
             let sockets = try SystemSocket.all(at: cluster[follower].address)
             let connected = sockets.filter(\.isConnected)
             let drops = sockets.filter { !$0.isConnected }.map(\.drops)
-            #expect(drops.count == 1 && drops[0] > 0, "\(sockets)")
+            #expect(drops.count == 1, "\(sockets)")
+            #expect(drops[0] > 0, "\(sockets)")
             #expect(!connected.isEmpty)
             #expect(connected.map(\.drops).max() == 0, "\(sockets)")
         }

@@ -141,7 +141,8 @@ final class GuardStage {
         atLeast expected: Int = 0, within span: Duration, _ look: (String, Instant) -> Void
     ) throws {
         let end = Instant.now + span
-        var (count, limit) = (0, expected > 0 ? end + .seconds(10) : end)
+        var count = 0
+        var limit = expected > 0 ? end + .seconds(10) : end
         while Instant.now < limit {
             _ = try Poll.wait(for: [inbox.descriptor], until: limit)
             while let datagram = try inbox.receive(maximumBytes: 100) {

@@ -20,7 +20,8 @@ extension RealProcesses {
                 if text == "free" { #expect(processes.filter(\.exists) == []) }
                 if text == "wait" { #expect(now >= stage.death + .milliseconds(40)) }
             }
-            #expect(texts.count == 2 && Set(texts).isSubset(of: ["free", "wait"]), "\(texts)")
+            #expect(texts.count == 2, "\(texts)")
+            #expect(Set(texts).isSubset(of: ["free", "wait"]), "\(texts)")
             #expect(texts == texts.sorted().reversed(), "what is free does not wait again")
         }
 

@@ -67,9 +67,11 @@ extension RealProcesses {
             "a key is rotated without a change of leader: add it, put it first, remove the old one",
             .long)
         func rotation() throws {
-            let (old, new) = (try generatedKey(), try generatedKey())
+            let old = try generatedKey()
+            let new = try generatedKey()
             let stage = try ServiceStage(peers: 3, timing: .patient, keys: [old])
-            let (cluster, person) = (stage.cluster, Operator(of: stage.cluster))
+            let cluster = stage.cluster
+            let person = Operator(of: stage.cluster)
             let leadership = try person.settle(on: machine)
             let signer = try commonKey(seenBy: person)
             for lines in [[old, new], [new, old], [new]] {
@@ -88,9 +90,11 @@ extension RealProcesses {
 
         @Test("a peer that a rotation skips rejects the others, and returns without an election")
         func skipped() throws {
-            let (old, new) = (TestKey.old, TestKey.new)
+            let old = TestKey.old
+            let new = TestKey.new
             let stage = try ServiceStage(peers: 3, timing: .patient, keys: [old])
-            let (cluster, person) = (stage.cluster, Operator(of: stage.cluster))
+            let cluster = stage.cluster
+            let person = Operator(of: stage.cluster)
             let leadership = try person.settle(on: machine)
             let skipped = cluster.others(than: leadership.leader)[0]
             for lines in [[old, new], [new, old]] {
@@ -167,7 +171,8 @@ extension RealProcesses {
             try cluster.watch(for: .milliseconds(100)) { reports in
                 #expect(reports[NodeID(3)].map { $0.term == .zero && $0.leader == nil } ?? true)
             }
-            let (plain, signing) = ([NodeID(1), NodeID(2)], NodeID(3))
+            let plain = [NodeID(1), NodeID(2)]
+            let signing = NodeID(3)
             #expect(Set(cluster[signing].logged("peerUnsigned").map(\.other)) == Set(plain))
             #expect(cluster[signing].distrust.count == 2)
             for id in plain {
@@ -179,7 +184,8 @@ extension RealProcesses {
         @Test("keys are switched on in a running cluster without a change of leader")
         func switchedOn() throws {
             let stage = try ServiceStage(peers: 3)
-            let (cluster, person) = (stage.cluster, Operator(of: stage.cluster))
+            let cluster = stage.cluster
+            let person = Operator(of: stage.cluster)
             var known = try person.settle(on: machine)
             #expect(try commonKey(seenBy: person) == nil)
             let key = try generatedKey()

@@ -37,7 +37,8 @@ extension RealProcesses {
 
         @Test("a peer moves to another address with its data, and the others keep a leader")
         func move() throws {
-            let (members, moved) = (ids(1...3), NodeID(2))
+            let members = ids(1...3)
+            let moved = NodeID(2)
             try start(members, among: members)
             for id in try stop(moved, among: members) {
                 try cluster.stop(id)
@@ -51,7 +52,8 @@ extension RealProcesses {
 
         @Test("raftctl names a peer that returns with an old file, and the others keep a leader")
         func oldFile() throws {
-            let (members, old) = (ids(3...5), NodeID(5))
+            let members = ids(3...5)
+            let old = NodeID(5)
             try start(members, among: members)
             _ = try stop(old, among: members)
             try start([old], among: ids(1...5))

@@ -108,7 +108,9 @@ private final class LabPeer {
     var descriptor: CInt { output.rawValue }
 
     init(_ id: String, of ids: [String], in directory: TemporaryDirectory) throws {
-        (self.id, self.ids, self.directory) = (id, ids, directory)
+        self.id = id
+        self.ids = ids
+        self.directory = directory
         var nothing = try Pipe()
         output = nothing.takeReader()
         try start()
@@ -117,7 +119,8 @@ private final class LabPeer {
     /// Kills the process, if there is one, and starts the next one.
     func start() throws {
         process = nil
-        (events, unread) = ([], [])
+        events = []
+        unread = []
         var there = try Pipe()
         var back = try Pipe()
         let reader = there.takeReader()

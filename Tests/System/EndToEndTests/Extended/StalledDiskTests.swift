@@ -38,7 +38,8 @@ extension RealProcesses {
             #expect(try run("get", "a").output == "2")
             try cluster.wait(for: "diskHung", by: leadership.leader)
             let check = try run("check")
-            #expect(check.exit == .status(1) && check.output.contains(" hangs: see dmesg there"))
+            #expect(check.exit == .status(1))
+            #expect(check.output.contains(" hangs: see dmesg there"))
             #expect(
                 try run("metrics").output.contains(
                     #"raft_disk_hung{cluster="test",peer="\#(leadership.leader)"} 1"#))

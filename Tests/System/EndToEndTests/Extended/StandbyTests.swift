@@ -85,7 +85,8 @@ extension RealProcesses {
             let stage = try StandbyStage(warm: [])
             let cluster = stage.cluster
             let leader = try cluster.waitForLeader().leader
-            let (first, second) = (cluster.others(than: leader)[0], cluster.others(than: leader)[1])
+            let first = cluster.others(than: leader)[0]
+            let second = cluster.others(than: leader)[1]
             let standbys = try [leader, first, second].map(stage.standby)
             #expect(standbys.allSatisfy { $0.suffix(2) == ["1", "none"] })
             try stage.warm(first)
@@ -94,11 +95,14 @@ extension RealProcesses {
             try stage.warm(second)
             try stage.wait(until: second, is: .ready)
             let table = try ProgramRun(raftctl, ["state", "--config", cluster.configurationPath])
-            #expect(table.output.contains("ready for") && table.output.contains("warming for"))
+            #expect(table.output.contains("ready for"))
+            #expect(table.output.contains("warming for"))
             try cluster[first].kill()
             let two = try stage.run(2)
-            #expect(two.id == second.number && "\(two.process)" == standbys[2][0])
-            #expect(two.term > one.term && two.lastToken == one.term)
+            #expect(two.id == second.number)
+            #expect("\(two.process)" == standbys[2][0])
+            #expect(two.term > one.term)
+            #expect(two.lastToken == one.term)
             #expect(try stage.standby(leader) == standbys[0])
             #expect(cluster.directory.read("collisions") == "")
         }
@@ -106,13 +110,15 @@ extension RealProcesses {
         @Test("a standby reads and watches its peer's copy, and changes nothing", .needs("curl"))
         func store() throws {
             let stage = try StandbyStage(warm: [1])
-            let (term, id) = (try stage.run(1).term, NodeID(2))
+            let term = try stage.run(1).term
+            let id = NodeID(2)
             let curl = "curl -si --unix-socket $RAFT_SOCKET"
             let config = "--config \(stage.cluster.configurationPath)"
             let put = try stage.shell("\(raftctl) put a 1 \(config) --term \(term)", beside: id)
             #expect(put.exit == .status(0))
             let watch = try stage.shell("\(curl) 'http://raft/store/a?after=0'", beside: id).output
-            #expect(watch.contains("Raft-Stale: true") && watch.hasSuffix("1"))
+            #expect(watch.contains("Raft-Stale: true"))
+            #expect(watch.hasSuffix("1"))
             #expect(try stage.shell("\(raftctl) keys", beside: id).output == "a\ntoken\n")
             for words in ["put a 2", "delete a", "put a 2 \(config)", "lead"] {
                 #expect(try stage.shell("\(raftctl) \(words)", beside: id).exit == .status(77))

@@ -120,7 +120,8 @@ extension RealProcesses {
                 #expect(started.error.hasSuffix(reason))
                 let checked = try run(addresses, "--check")
                 #expect(checked.exit == .status(78))
-                #expect(checked.output.hasPrefix("✗ ") && checked.output.hasSuffix(reason))
+                #expect(checked.output.hasPrefix("✗ "))
+                #expect(checked.output.hasSuffix(reason))
             }
         }
 
@@ -135,7 +136,8 @@ extension RealProcesses {
             #expect(started.error.contains("nosuch0"))
             let checked = try ProgramRun(raftd, arguments + ["--check"])
             #expect(checked.exit == .status(78))
-            #expect(checked.output.contains("✗ peer 1: ") && checked.output.contains("nosuch0"))
+            #expect(checked.output.contains("✗ peer 1: "))
+            #expect(checked.output.contains("nosuch0"))
         }
 
         @Test("a fatal error is printed as JSON if the log format is JSON")

@@ -170,7 +170,8 @@ final class InsideDoor: StoreDoor {
         let text = (try? WholeFile.read(file, atMost: 1_000)) ?? []
         let words = String(decoding: text, as: UTF8.self).split(whereSeparator: \.isWhitespace)
         guard words.count == 2 else { return .unknown }
-        (term, socket) = (String(words[0]), String(words[1]))
+        term = String(words[0])
+        socket = String(words[1])
         guard let run = raftctl("get", key) else { return .unknown }
         return switch run.exit {
         case .status(0): .value(run.output)

@@ -125,7 +125,8 @@ extension RealProcesses {
                 }
                 counts[told == .done ? 0 : told == .refused ? 1 : 2] += 1
             }
-            #expect(counts[0] >= 10 && counts[1] >= 1, "done, refused, unknown: \(counts)")
+            #expect(counts[0] >= 10, "done, refused, unknown: \(counts)")
+            #expect(counts[1] >= 1, "done, refused, unknown: \(counts)")
         }
 
         @Test("raftctl puts, gets, exports and imports 65,536 bytes, and needs the key file", .long)
@@ -150,7 +151,8 @@ extension RealProcesses {
             #expect(try patiently("get", "big").output == value)
             cluster.directory.remove("cluster.key")
             let refused = try run(cluster, "get", "big")
-            #expect(refused.exit == .status(77) && refused.output.isEmpty)
+            #expect(refused.exit == .status(77))
+            #expect(refused.output.isEmpty)
         }
 
         @Test("in the guarded command, raftctl uses the socket and sees what the last run wrote")

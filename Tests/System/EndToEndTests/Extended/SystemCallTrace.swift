@@ -71,7 +71,9 @@ struct SystemCallTrace {
     /// A promise is saved once data written after the vote request has been flushed.
     var promises: [(promise: Promise, isFlushedBefore: Bool)] {
         var found: [(promise: Promise, isFlushedBefore: Bool)] = []
-        var (asked, written, saved) = (Set<Term>(), Set<Term>(), Set<Term>())
+        var asked = Set<Term>()
+        var written = Set<Term>()
+        var saved = Set<Term>()
         for line in lines {
             if line.contains(" pwrite64(") { written.formUnion(asked) }
             if isFlush(line) { saved.formUnion(written) }

@@ -28,7 +28,8 @@ package struct UnitGate: Hashable, Sendable {
     private let cluster: String
 
     package init(_ unit: UnitName, cluster: String) {
-        (self.unit, self.cluster) = (unit, cluster.plain)
+        self.unit = unit
+        self.cluster = cluster.plain
     }
 
     /// The runtime directory of `raftd@CLUSTER`, which systemd removes when that unit ends.

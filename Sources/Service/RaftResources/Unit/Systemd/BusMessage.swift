@@ -175,7 +175,8 @@ private struct BusReader {
 extension Substring {
     /// Takes one complete type from the start of a signature.
     fileprivate mutating func takeType() -> String {
-        var (type, depth) = ("", 0)
+        var type = ""
+        var depth = 0
         while let letter = popFirst() {
             type.append(letter)
             depth += "({".contains(letter) ? 1 : ")}".contains(letter) ? -1 : 0

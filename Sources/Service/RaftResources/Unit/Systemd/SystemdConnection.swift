@@ -56,7 +56,8 @@ final class SystemdConnection {
         if !unwritten.isEmpty, case .written(let count) = try socket.write(unwritten[...]) {
             unwritten.removeFirst(count)
         }
-        var (rest, messages) = (unread[...], [BusMessage]())
+        var rest = unread[...]
+        var messages: [BusMessage] = []
         while let message = BusMessage(from: &rest) { messages.append(message) }
         unread = Array(rest)
         return messages
