@@ -1,85 +1,99 @@
 internal import Raft
 internal import RaftServer
 
-/// Checks that a peer accepts only messages sent to it by a peer with the same configuration.
+/// Checks that a peer accepts only messages that were really sent to it, by a peer with the same
+/// configuration.
 ///
-/// With keys, a message must also be meant for the receiver's current incarnation. It is accepted
-/// at most once, and never after a message from a later incarnation of the sender.
+/// If datagrams are signed, a message must also have been sent to the receiver's current
+/// incarnation. The receiver must accept it at most once, and never after a message from a later
+/// incarnation of the sender.
 struct BeliefChecker: Sendable {
     private let hasKeys: Bool
 
-    /// The id of each machine, and whether it accepts only signed datagrams; by default, as the first.
+    /// The peer id of each machine and whether the machine accepts only signed datagrams, by
+    /// machine index.
+    ///
+    /// A machine without an entry is treated as one of the initial machines.
     private var machines: [Int: (id: NodeID, hasKeys: Bool)] = [:]
 
+    /// The serial numbers of the signed datagrams that have been accepted.
     private var believed: Set<Int> = []
 
-    /// By receiver and sender, the sender's latest incarnation from which a message was accepted.
+    /// The latest incarnation of a sender from which a message was accepted, keyed by receiver and
+    /// then by sender.
     private var incarnations: [Int: [Int: Int]] = [:]
 
-    /// The incarnations in which each peer had a stale configuration.
+    /// The incarnations in which each peer ran with an outdated cluster file.
     private var staleIncarnations: [Int: Set<Int>] = [:]
 
     init(hasKeys: Bool) { self.hasKeys = hasKeys }
 
-    /// Checks the events that a datagram caused against the message that was sent.
-    mutating func note(_ events: [Event], of index: Int, in incarnation: Int, from flight: Flight)
+    /// Checks that the messages that a node received from a packet are what the packet's sender put
+    /// into it.
+    mutating func note(_ events: [Event], of index: Int, in incarnation: Int, from packet: Flight)
         -> [String]
     {
-        guard case .datagram = flight.input else { return [] }
-        var broken: [String] = []
-        if flight.sender < 0, !events.isEmpty {
-            broken.append("it acts on a stranger's datagram")
+        guard case .datagram = packet.input else { return [] }
+        var violations: [String] = []
+        if packet.sender < 0, !events.isEmpty {
+            violations.append("it acts on a stranger's datagram")
         }
         for case .received(let message, let sender, let sequence) in events {
-            let said = Envelope(
+            let received = Envelope(
                 to: machines[index]?.id ?? NodeID(at: index), sequence: sequence,
-                message: message.unjoined(to: flight.envelope?.message))
-            guard sender == flight.senderID ?? NodeID(at: flight.sender), said == flight.envelope
-            else {
-                broken.append("it accepts a message that peer \(sender) did not send to it")
+                message: message.unjoined(to: packet.envelope?.message))
+            let actualSender = packet.senderID ?? NodeID(at: packet.sender)
+            guard sender == actualSender, received == packet.envelope else {
+                violations.append("it accepts a message that peer \(sender) did not send to it")
                 continue
             }
             if isStale(index, in: incarnation)
-                != isStale(flight.sender, in: flight.senderIncarnation)
+                != isStale(packet.sender, in: packet.senderIncarnation)
             {
-                broken.append(
+                violations.append(
                     "it accepts a message from peer \(sender), whose configuration differs")
             }
             if machines[index]?.hasKeys ?? hasKeys {
-                broken += noteSigned(flight, of: index, in: incarnation)
+                violations += noteSigned(packet, of: index, in: incarnation)
             }
         }
-        return broken
+        return violations
     }
 
     private func isStale(_ index: Int, in incarnation: Int) -> Bool {
         staleIncarnations[index]?.contains(incarnation) == true
     }
 
-    private mutating func noteSigned(_ flight: Flight, of index: Int, in incarnation: Int)
+    /// Checks that an accepted signed datagram is not a duplicate or a replay from an earlier
+    /// incarnation.
+    private mutating func noteSigned(_ packet: Flight, of index: Int, in incarnation: Int)
         -> [String]
     {
-        let sender = flight.sender
-        let latest = incarnations[index]?[flight.sender] ?? 0
-        var broken: [String] = []
-        if !believed.insert(flight.serial).inserted { broken.append("it accepts a datagram twice") }
-        if flight.receiverIncarnation != incarnation {
-            broken.append("it accepts a datagram that was sent before it restarted")
+        let sender = packet.sender
+        let latest = incarnations[index]?[packet.sender] ?? 0
+        var violations: [String] = []
+        if !believed.insert(packet.serial).inserted {
+            violations.append("it accepts a datagram twice")
         }
-        if flight.senderIncarnation < latest {
-            broken.append(
+        if packet.receiverIncarnation != incarnation {
+            violations.append("it accepts a datagram that was sent before it restarted")
+        }
+        if packet.senderIncarnation < latest {
+            violations.append(
                 "it accepts a datagram from an earlier incarnation of peer \(NodeID(at: sender)) after a later one"
             )
         }
-        incarnations[index, default: [:]][sender] = max(latest, flight.senderIncarnation)
-        return broken
+        incarnations[index, default: [:]][sender] = max(latest, packet.senderIncarnation)
+        return violations
     }
 
+    /// Records a machine's peer id, and whether the machine accepts only signed datagrams.
     mutating func note(_ id: NodeID, _ keys: SimulatedFile.Keys, of index: Int) {
         machines[index] = (id, keys == .required || keys == .foreign)
     }
 
-    /// Records the start of a peer, which has forgotten the other peers' incarnations.
+    /// Records that a peer has started, and has therefore forgotten the incarnations of the other
+    /// peers.
     mutating func noteStart(of index: Int, in incarnation: Int, isStale: Bool) {
         if isStale { staleIncarnations[index, default: []].insert(incarnation) }
         incarnations[index] = nil
@@ -87,15 +101,19 @@ struct BeliefChecker: Sendable {
 }
 
 extension Message {
-    /// The last of several requests that a follower has joined, if that began where `sent` begins.
+    /// Recovers the last request from an `AppendEntries` message into which a follower has merged
+    /// several requests.
+    ///
+    /// The result contains only the entries after `sent.previous`. If this message does not contain
+    /// that entry, it is returned unchanged.
     fileprivate func unjoined(to sent: Message?) -> Message {
         guard case .appendEntries(let joined) = self, case .appendEntries(let sent)? = sent,
-            let place = joined.entries.firstIndex(where: { $0.position == sent.previous })
+            let offset = joined.entries.firstIndex(where: { $0.position == sent.previous })
         else { return self }
         return .appendEntries(
             AppendEntries(
                 term: joined.term, leader: joined.leader, previous: sent.previous,
-                entries: Array(joined.entries[(place + 1)...]), commit: joined.commit,
+                entries: Array(joined.entries[(offset + 1)...]), commit: joined.commit,
                 cause: joined.cause, roundTrip: joined.roundTrip))
     }
 }

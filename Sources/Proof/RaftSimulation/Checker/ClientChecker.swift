@@ -2,63 +2,66 @@ internal import Raft
 internal import RaftService
 internal import RaftServer
 
-/// Checks the guarantees that clients rely on.
+/// Checks the guarantees that the clients of the `Ledger` state machine rely on.
 ///
-/// No acknowledged change is lost, and no read returns older state than an earlier read. Each
-/// command is applied once, with the same result everywhere.
+/// No acknowledged command is lost, and no read returns older state than an earlier read. Each
+/// command is applied once, with the same result on every peer.
 struct ClientChecker: Sendable {
-    /// The state after each command.
+    /// The state of the ledger after each command, by log index.
     private var states: [LogIndex: [UInt8]] = [:]
 
-    /// The log index of each command, keyed by its first bytes, which are unique.
+    /// The log index of each command, keyed by the command's first four bytes, which are unique.
     private var places: [[UInt8]: LogIndex] = [:]
 
-    /// The last command that any client knows to be applied.
+    /// The log index of the latest command that any client knows to have been applied.
     private var known: UInt64 = 0
 
-    /// For each pending read, the value of `known` when it began.
+    /// The value that `highestObservedIndex` had when each pending read began, keyed by the read's
+    /// ticket.
     private var questions: [UInt64: UInt64] = [:]
 
     var appliedCommands: Int { states.count }
 
-    /// How many commands were confirmed to a client.
+    /// The number of commands that have been acknowledged to a client.
     private(set) var confirmed = 0
 
-    /// A client asks to read.
+    /// Records the start of a read, which must reflect every command that clients have observed so
+    /// far.
     mutating func noteQuestion(_ ticket: UInt64) { questions[ticket] = known }
 
-    /// Checks a peer's applied commands and answers against earlier ones.
-    mutating func note(_ actions: ServiceActions, by machine: Ledger) -> [String] {
-        var broken: [String] = []
+    /// Checks the commands that a peer has applied, and its responses to clients, against
+    /// everything seen before.
+    mutating func note(_ actions: ServiceActions, by ledger: Ledger) -> [String] {
+        var violations: [String] = []
         for command in actions.peer.applied {
             let index = command.position.index
             if let other = states.updateValue(command.response, forKey: index),
                 other != command.response
             {
-                broken.append("after entry \(index) its state differs from that of other peers")
+                violations.append("after entry \(index) its state differs from that of other peers")
             }
             let number = Array(command.command.prefix(4))
             if let other = places.updateValue(index, forKey: number), other != index {
-                broken.append("it applies a command twice")
+                violations.append("it applies a command twice")
             }
         }
-        return broken + actions.answers.flatMap { note($0, machine) }
+        return violations + actions.answers.flatMap { note($0, ledger) }
     }
 
-    private mutating func note(_ answer: ClientAnswer, _ machine: Ledger) -> [String] {
-        let question = questions.removeValue(forKey: answer.ticket) ?? 0
+    private mutating func note(_ answer: ClientAnswer, _ ledger: Ledger) -> [String] {
+        let requiredIndex = questions.removeValue(forKey: answer.ticket) ?? 0
         switch answer.outcome {
         case .applied(let position, _):
             known = max(known, position.index.number)
             confirmed += 1
         case .readable:
-            guard machine.last >= question else {
+            guard ledger.last >= requiredIndex else {
                 return [
-                    "a client reads the state after entry \(machine.last), and entry "
-                        + "\(question) was known to be applied when it asked"
+                    "a client reads the state after entry \(ledger.last), and entry "
+                        + "\(requiredIndex) was known to be applied when it asked"
                 ]
             }
-            known = max(known, machine.last)
+            known = max(known, ledger.last)
         case .refused, .busy, .unknown: break
         }
         return []

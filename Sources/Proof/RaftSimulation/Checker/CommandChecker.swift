@@ -1,49 +1,69 @@
 internal import Raft
 internal import RaftGuard
 
-/// Checks that guarded commands never overlap, and that each ends before its lease expires.
+/// Checks that the service never runs on two machines at once, and that it always ends before its
+/// lease expires.
 ///
-/// A lease is measured by the clock of the command's own machine.
+/// The service consists of a command or a systemd unit, a floating address, or both. A lease is
+/// measured by the clock of the machine that holds it. The checker also verifies that fencing
+/// tokens never decrease, and that a cleanup runs between two runs of the command.
+///
+/// All sets and dictionaries identify a peer by its machine index.
 struct CommandChecker: Sendable {
-    /// The end of the lease of each command that may be running, by its peer.
+    /// The time at which the lease of each possibly running command expires, by peer.
     private var leaseEnds: [Int: Instant] = [:]
 
-    /// The peers that have the floating address, and those whose unit has processes.
-    private var addresses: Set<Int> = [], units: Set<Int> = []
+    /// The peers that currently have the floating address.
+    private var addresses: Set<Int> = []
 
-    /// The peers whose guard and process are both dead or frozen, or were so during this lease.
+    /// The peers whose systemd unit currently has processes.
+    private var units: Set<Int> = []
+
+    /// The peers whose daemon and guard process have both been dead or suspended at some point
+    /// during the current lease.
+    ///
+    /// Nothing could stop their unit or remove their address in time, so those are not checked.
     private var excused: Set<Int> = []
 
-    /// The lease expiry that each peer has promised its command.
+    /// The lease expiry that each peer has most recently promised to its guard process.
     private var promised: [Int: Instant] = [:]
 
-    /// The service that each peer has led last; by default, the first.
+    /// The service in which each peer was most recently the leader, or service 0 if the peer has no
+    /// entry.
+    ///
+    /// Unrelated clusters in one run have different services, which may overlap. See
+    /// `TrackedCluster`.
     var services: [Int: Int] = [:]
 
-    /// The latest fencing token that each service has given to a command, and the peer that gave it.
+    /// The latest fencing token that a command has received in each service, and the peer on which
+    /// that command ran.
     private var tokens: [Int: Leadership] = [:]
 
-    /// Since when each peer has known that its command ended by itself.
+    /// The time at which each peer learned that its command had ended without being asked to.
     private var ownEnds: [Int: Instant] = [:]
 
-    /// The peers that have asked their command to stop, and those on which a clean-up is due.
-    private var stopped: Set<Int> = [], uncleaned: Set<Int> = []
+    /// The peers that have asked their command to stop.
+    private var stopped: Set<Int> = []
 
-    /// The peers on which no clean-up has succeeded since their command last started.
+    /// The peers on which no cleanup has been attempted since their command last started.
+    private var uncleaned: Set<Int> = []
+
+    /// The peers on which no cleanup has succeeded since their command last started.
     var dirty: Set<Int> = []
 
     private let hasCleanup: Bool
 
-    /// The peers whose clean-up is late, because no guard could be started for it.
+    /// The peers whose cleanup is overdue because no guard process could be started to run it.
     ///
-    /// They hand over without it. Otherwise, a machine without room for a process would keep the
-    /// service down.
+    /// Such a peer may hand over the leadership without the cleanup. Otherwise, a machine that
+    /// cannot start any more processes would keep the service down.
     var lateCleanups: Set<Int> = []
 
-    /// How many commands have had to end because their lease was not renewed in time.
+    /// The number of commands that had to end because their lease was not renewed in time.
     private(set) var lateRenewals = 0
 
-    /// How often a peer has ordered its guard to start something.
+    /// The number of times that a peer has ordered its guard process to start the service or a
+    /// standby.
     private(set) var startOrders = 0
 
     /// The minimum delay before restarting a command that exited by itself.
@@ -51,7 +71,8 @@ struct CommandChecker: Sendable {
 
     init(hasCleanup: Bool = false) { self.hasCleanup = hasCleanup }
 
-    /// Checks an order against the lease of the peer that gives it, and returns any violations.
+    /// Checks that a peer's order to its guard process promises no longer a lease than the peer
+    /// holds, and returns any violations.
     mutating func note(_ order: GuardOrder, of node: RaftNode, _ index: Int, at now: Instant)
         -> [String]
     {
@@ -62,9 +83,8 @@ struct CommandChecker: Sendable {
             until = leaseUntil
             promised[index] = until
             if until > now { excused.remove(index) }
-            if case let broken = noteOrderToStart(of: index, at: now), !broken.isEmpty {
-                return broken
-            }
+            let violations = noteOrderToStart(of: index, at: now)
+            guard violations.isEmpty else { return violations }
         case .extend(let leaseUntil):
             until = leaseUntil
             promised[index] = max(promised[index] ?? until, until)
@@ -76,7 +96,8 @@ struct CommandChecker: Sendable {
             .keepGrace:
             return []
         }
-        // An order that the disk delayed past the end of its lease promises nothing.
+        // If a slow disk has delayed the order until after its lease ended, the order promises
+        // nothing.
         guard until > now else { return [] }
         guard let lease = node.lease(at: now), now + lease >= until else {
             return ["it promises its command a longer lease than it has"]
@@ -84,6 +105,8 @@ struct CommandChecker: Sendable {
         return []
     }
 
+    /// Records an order to start the command, and checks that the order does not follow an
+    /// unexpected exit too soon.
     private mutating func noteOrderToStart(of index: Int, at now: Instant) -> [String] {
         stopped.remove(index)
         startOrders += 1
@@ -91,7 +114,8 @@ struct CommandChecker: Sendable {
         return ["it starts its command again \((now - end).milliseconds) ms after its end"]
     }
 
-    /// Takes a guard's report, and returns whether the command ended without being asked to.
+    /// Records a report from a guard process, and returns whether it says that the command ended
+    /// without being asked to.
     mutating func note(_ report: GuardReport, of index: Int, at now: Instant) -> Bool {
         guard case .ended(_, let end) = report else { return false }
         if end.reason == .lease { lateRenewals += 1 }
@@ -101,20 +125,25 @@ struct CommandChecker: Sendable {
         return true
     }
 
-    /// A clean-up begins, or could not be started.
+    /// Records that a guard process has tried to start a cleanup, whether or not it succeeded.
     mutating func noteCleanup(of index: Int) { uncleaned.remove(index) }
 
-    /// A peer's process starts: it remembers no command, and cleans up before it listens.
+    /// Resets a peer's state when its daemon starts.
+    ///
+    /// A new daemon knows nothing of earlier commands, and runs the cleanup before it starts
+    /// listening.
     mutating func noteIncarnation(of index: Int) {
         uncleaned.remove(index)
         ownEnds[index] = nil
         stopped.insert(index)
     }
 
+    /// Checks that a command starts under a valid lease, with a current fencing token, after any
+    /// due cleanup, and while no other command runs.
     mutating func noteStart(of index: Int, in term: Term, at now: Instant) -> [String] {
-        var broken: [String] = []
+        var violations: [String] = []
         if uncleaned.contains(index) {
-            broken.append("its command starts before anybody has cleaned up after the last one")
+            violations.append("its command starts before anybody has cleaned up after the last one")
         }
         if hasCleanup {
             uncleaned.insert(index)
@@ -122,35 +151,45 @@ struct CommandChecker: Sendable {
         }
         lateCleanups.remove(index)
         let service = services[index] ?? 0
-        if let token = tokens[service],
-            term < token.term || term == token.term && index != token.peer
-        {
-            let other = NodeID(at: token.peer)
-            broken.append("its command gets term \(term) after peer \(other)'s got \(token.term)")
+        if let token = tokens[service] {
+            let isOlder = term < token.term
+            let isReusedByOtherPeer = term == token.term && index != token.peer
+            if isOlder || isReusedByOtherPeer {
+                let other = NodeID(at: token.peer)
+                violations.append(
+                    "its command gets term \(term) after peer \(other)'s got \(token.term)")
+            }
         }
         tokens[service] = Leadership(peer: index, term: term)
         let end = promised[index] ?? .zero
         leaseEnds[index] = end
-        if let other = leaseEnds.keys.filter({ $0 != index && services[$0] ?? 0 == service }).min()
-        {
-            broken.append("its command starts while peer \(NodeID(at: other))'s still runs")
+        if let other = leaseEnds.keys.filter({ $0 != index && sharesService($0, index) }).min() {
+            violations.append("its command starts while peer \(NodeID(at: other))'s still runs")
         } else if now >= end {
-            broken.append("its command starts when its lease has ended")
+            violations.append("its command starts when its lease has ended")
         }
-        return broken
+        return violations
     }
 
-    /// Expects the tokens of a recovered service to lie above those of the service before it.
+    /// Returns whether two peers were most recently leaders in the same service.
+    private func sharesService(_ first: Int, _ second: Int) -> Bool {
+        services[first, default: 0] == services[second, default: 0]
+    }
+
+    /// Requires the fencing tokens of a recovered service to be higher than those of the service
+    /// that it replaces.
     mutating func inheritToken(of earlier: Int, in service: Int) {
         tokens[service] = tokens[earlier]
     }
 
+    /// Records that a peer's command has ended, and checks that it did not outlive its lease.
     mutating func noteEnd(of index: Int, at now: Instant) -> [String] {
         guard let end = leaseEnds.removeValue(forKey: index), now > end else { return [] }
         return ["its command outlives its lease by \((now - end).microseconds) µs"]
     }
 
-    /// Checks that a leader's command has ended when the leader orders another peer to take over.
+    /// Checks that a leader has stopped its service and released the floating address before it
+    /// orders another peer to take over.
     func noteTransfer(_ index: Int) -> [String] {
         if addresses.contains(index) { return ["it hands over while it has the floating address"] }
         return leaseEnds[index] != nil || units.contains(index)
@@ -158,7 +197,8 @@ struct CommandChecker: Sendable {
     }
 }
 
-// At most one machine has the floating address or a running unit, and only under its lease.
+// At most one machine may have the floating address or a running systemd unit, and only while that
+// machine holds the lease.
 extension CommandChecker {
     mutating func noteAddress(of index: Int, at now: Instant) -> [String] {
         if !excused.contains(index) { addresses.insert(index) }
@@ -178,23 +218,27 @@ extension CommandChecker {
         units.remove(index) == nil ? [] : lateness(of: "a running unit", index, at: now)
     }
 
-    /// Notes that neither the peer nor its guard can end the address or the unit.
+    /// Stops checking a peer's floating address and unit until its next lease, because neither its
+    /// daemon nor its guard process can release them.
+    ///
+    /// The result contains a violation if the address or the unit has already outlived the lease.
     mutating func excuseResources(of index: Int, at now: Instant) -> [String] {
         excused.insert(index)
         return noteRelease(of: index, at: now) + noteUnitEnd(of: index, at: now)
     }
 
+    /// Checks that a peer is the only holder of a resource, and that its lease has not expired.
     private func violations(
-        of thing: String, among holders: Set<Int>, by index: Int, at now: Instant
+        of resource: String, among holders: Set<Int>, by index: Int, at now: Instant
     ) -> [String] {
         guard holders.contains(index) else { return [] }
-        let rivals = holders.filter { $0 != index && services[$0] ?? 0 == services[index] ?? 0 }
-        guard let other = rivals.min() else { return lateness(of: thing, index, at: now) }
-        return ["it has \(thing) while peer \(NodeID(at: other)) has that too"]
+        let others = holders.filter { $0 != index && sharesService($0, index) }
+        guard let other = others.min() else { return lateness(of: resource, index, at: now) }
+        return ["it has \(resource) while peer \(NodeID(at: other)) has that too"]
     }
 
-    private func lateness(of thing: String, _ index: Int, at now: Instant) -> [String] {
+    private func lateness(of resource: String, _ index: Int, at now: Instant) -> [String] {
         guard let end = promised[index], now > end else { return [] }
-        return ["it has \(thing) \((now - end).microseconds) µs after its lease"]
+        return ["it has \(resource) \((now - end).microseconds) µs after its lease"]
     }
 }

@@ -1,41 +1,47 @@
 internal import Raft
 internal import RaftServer
 
-/// Checks that a drain begins to stop the service only if the leader knows a willing follower that
-/// has the log or is catching up.
+/// Checks that a drained leader stops its service only if a follower is ready to take over.
 ///
-/// The same holds for a leader that leaves the cluster. The checker judges by the history of the
-/// leader's match indices, not by the leader's own measurements.
+/// A drained peer is one that an operator has asked not to lead. The follower must be willing to
+/// lead, and must have the whole log or be catching up. The same rule applies to a leader that is
+/// leaving the cluster.
+///
+/// The checker follows the leader's match indices itself instead of trusting the leader's own
+/// measurements.
 struct DrainChecker: Sendable {
     private struct Follower {
         var match = LogIndex.zero
         var hasWholeLog = false
 
-        /// When the follower last had the whole log, or got more of it.
+        /// The last time at which the follower had the whole log or received more of it, or `nil`
+        /// if that has not happened yet.
         var lastProgress: Instant?
     }
 
     private struct Leadership {
         let term: Term
 
-        /// The end of the log that the leader was elected with.
+        /// The index of the last entry that the leader had when it was elected.
         let inherited: LogIndex
 
         var followers: [NodeID: Follower] = [:]
     }
 
-    /// A follower that has got no further for this long does not count as catching up.
+    /// A follower that has made no progress for this long does not count as catching up.
     private static let longestStall = Duration.milliseconds(50)
 
+    /// The progress of the followers in each peer's latest term as leader, by machine index.
     private var leaderships: [Int: Leadership] = [:]
 
-    /// Checks a peer after a step of its server, in which it has logged these lines.
+    /// Checks a peer after a step of its server, given the lines that the server logged in that
+    /// step.
     mutating func check(_ node: RaftNode, _ log: [LogLine], of index: Int, at now: Instant)
         -> [String]
     {
         guard node.isLeader else { return [] }
         recordProgress(of: node, index, at: now)
-        // Without a lease, no service runs that the hand-over could stop.
+        // Without a lease, no service is running that the hand-over could stop.
         guard node.isDrained || node.isLeaving, log.contains(where: { $0.event == "givesWay" }),
             node.canPostponeHandOver, node.lease(at: now) != nil
         else { return [] }
@@ -60,11 +66,12 @@ struct DrainChecker: Sendable {
         guard var leadership = leaderships.removeValue(forKey: index) else { return }
         for (peer, match) in zip(node.others, node.matchIndices) {
             var follower = leadership.followers[peer] ?? Follower()
-            // The first reply only reveals what the follower had before, which may be very old.
-            let isRevealed =
+            // The first reply only reveals what the follower already had, which may be very old, so
+            // it does not count as progress.
+            let isFirstReply =
                 follower.lastProgress == nil && follower.match == .zero
                 && match < leadership.inherited
-            let hasGrown = match > follower.match && !isRevealed
+            let hasGrown = match > follower.match && !isFirstReply
             if hasGrown || match == last || follower.hasWholeLog { follower.lastProgress = now }
             follower.match = match
             follower.hasWholeLog = match == last

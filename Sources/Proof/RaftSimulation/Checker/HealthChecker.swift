@@ -1,34 +1,45 @@
 internal import Raft
 internal import RaftGuard
 
-/// Verifies that a peer's health checks stop its command exactly when the failure limit is reached.
+/// Checks that a guard process stops the service exactly when its health checks reach the failure
+/// limit.
 ///
 /// Only consecutive failures count. Times are measured by the machine's own clock.
 struct HealthChecker: Sendable {
     private let plan: CheckPlan?
 
-    /// The command, while nobody has asked it to end.
+    /// The start time and the number of consecutive failed health checks of the running service.
+    ///
+    /// This is `nil` if the service is not running or has been asked to stop.
     private var run: (since: Instant, failures: UInt32)?
 
-    /// The running health check; `isExcused` waives its timeout.
+    /// The health check that is currently running, if any.
+    ///
+    /// If `isExcused` is true, the check is allowed to exceed its timeout.
     private var check: (since: Instant, isKilled: Bool, isExcused: Bool)?
 
     /// Whether the command has reached the failure limit.
     private var hasFailed = false
 
-    /// How many of the present failures span a pause; the guard may ignore five of them.
+    /// The number of the current consecutive failures whose check was running while the guard
+    /// process was suspended.
+    ///
+    /// The guard may ignore up to five such failures.
     private var pausedFailures: UInt32 = 0
 
     /// Whether `raftctl pause` is in effect, in which case no failure counts.
     private var isPaused = false
 
-    /// Whether the guard has the order to keep the whole grace period.
+    /// Whether the guard process has been ordered to wait out the whole grace period, even if a
+    /// check passes earlier.
     private var isOrderedToKeepGrace = false
 
     private var grace = Grace(isKept: false)
 
-    /// What has happened since the present grace period began.
+    /// The state of the current grace period, during which failed health checks do not count.
     private struct Grace {
+        /// Whether the grace period lasts its full length instead of ending with the first passed
+        /// check.
         var isKept: Bool
         var hasStartedCheck = false
         var hasPassed = false
@@ -36,23 +47,26 @@ struct HealthChecker: Sendable {
         var hasEndedEarly: Bool { hasPassed && !isKept }
     }
 
-    /// How late a running guard is allowed to be.
+    /// How long after a check's timeout a running guard process may still take to kill the check.
     private static let patience = Duration.milliseconds(100)
 
     init(_ plan: CheckPlan?) { self.plan = plan }
 
-    /// Waives the running check's timeout, because the guard is paused.
+    /// Allows the running health check to exceed its timeout, because the guard process is
+    /// suspended.
     mutating func excuse() { check?.isExcused = true }
 
-    /// Checks a guard's actions against the health check results that it has seen.
+    /// Checks one step of a guard process against the health check results that the guard has seen
+    /// so far.
     mutating func note(_ input: GuardInput, _ actions: [GuardAction], at now: Instant) -> [String] {
         guard let plan else { return [] }
-        var broken = take(input, at: now, plan)
-        for action in actions { broken += take(action, at: now, plan) }
+        var violations = take(input, at: now, plan)
+        for action in actions { violations += take(action, at: now, plan) }
         if let failures = run?.failures, failures >= plan.failures + min(pausedFailures, 5) {
-            broken.append("its check failed \(failures) times in a row, but its command still runs")
+            violations.append(
+                "its check failed \(failures) times in a row, but its command still runs")
         }
-        return broken
+        return violations
     }
 
     private mutating func take(_ input: GuardInput, at now: Instant, _ plan: CheckPlan) -> [String]
@@ -111,7 +125,8 @@ struct HealthChecker: Sendable {
             run = nil
             return []
         case .report(.started(let term, _)):
-            // The checks of a standby begin with its lease, and those of a unit when it is active.
+            // The health checks of a standby begin when it gets its lease, and those of a unit
+            // begin when it becomes active.
             run = term == .zero ? nil : (now, 0)
             grace = Grace(isKept: isOrderedToKeepGrace)
             return []
@@ -133,7 +148,8 @@ struct HealthChecker: Sendable {
         guard let (since, failures) = run, !isPaused else { return }
         guard now >= since + plan.grace || grace.hasEndedEarly else { return }
         run?.failures += 1
-        pausedFailures = (failures > 0 ? pausedFailures : 0) + (check?.isExcused == true ? 1 : 0)
+        if failures == 0 { pausedFailures = 0 }
+        if check?.isExcused == true { pausedFailures += 1 }
         hasFailed = failures + 1 >= plan.failures
     }
 

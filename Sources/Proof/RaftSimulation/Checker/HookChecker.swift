@@ -2,39 +2,43 @@ internal import Raft
 internal import RaftService
 internal import RaftServer
 
-/// Checks that the hooks of one process run one at a time and report leader changes in order.
+/// Checks that a daemon runs its leader-change hooks one at a time, and reports the changes in
+/// order.
 ///
-/// Of the changes that occur while a hook runs, the first and the newest are reported.
+/// If several changes occur while a hook is running, only the first and the latest are reported.
 struct HookChecker: Sendable {
     let isOn: Bool
 
-    /// The changes of leader for which no hook is ordered yet.
+    /// The leader changes for which the peer has not requested a hook yet.
     private var untold: [(term: Term, leader: NodeID?)] = []
 
-    /// Whether the peer has ordered a hook and does not know that it has ended: the order itself may
-    /// still wait for the disk.
+    /// Whether the peer has requested a hook and has not yet learned that the hook has ended.
+    ///
+    /// The hook may not have started yet, because the request can be waiting for a disk write.
     private var isTelling = false
 
     private var knowsLeader = false
     private var runsSince: Instant?
     private var isExcused = false
 
-    /// Whether the hook was notified that the peer is stopping.
+    /// Whether a hook has been notified that the peer is stopping.
     ///
-    /// That notice replaces a change, so the checker cannot predict the later notices.
+    /// That notice replaces a pending leader change, so the checker cannot predict the later
+    /// notices.
     private var isToldOfStop = false
 
-    /// How often the process was asked to stop, or stopped by itself.
+    /// The number of times that the daemon has been asked to stop or has begun to stop by itself.
     ///
-    /// After the second time, it does not have to report changes.
+    /// After the second time, the daemon no longer has to report leader changes.
     private var stops = 0
 
-    /// The time limit of a hook, plus slack for a running peer.
+    /// The time limit of a hook, plus a tolerance for a running daemon to enforce the limit.
     private static let limit = Duration.milliseconds(10_200)
 
     init(isOn: Bool) { self.isOn = isOn }
 
-    /// Waives the hook's time limit, because the process is stalled.
+    /// Allows the current hook to exceed its time limit, because a fault has stalled the daemon or
+    /// the hook.
     mutating func excuse() { isExcused = true }
 
     /// Records that the peer has seen the leader change.
@@ -43,16 +47,19 @@ struct HookChecker: Sendable {
         knowsLeader = leader != nil
     }
 
-    /// Records that the log misses the leader that the hook knows, or that this leader is back.
+    /// Records a leader change if the peer has logged that it lost contact with its leader, or if
+    /// the peer hears a leader again.
     mutating func noteContact(of node: RaftNode, _ log: [LogLine], at now: Instant) {
-        let isNews =
+        let hasChanged =
             knowsLeader ? log.contains { $0.event == "leaderless" } : node.hearsLeader(at: now)
-        if isNews { noteChange(to: knowsLeader ? nil : node.leader, in: node.durable.term) }
+        if hasChanged { noteChange(to: knowsLeader ? nil : node.leader, in: node.durable.term) }
     }
 
-    /// Compares the changes of leader with the hook that a step orders.
+    /// Checks that the hooks requested in a server's step match the leader changes that have not
+    /// been reported yet.
     ///
-    /// The peer chooses the notice in this step, even if the hook has to wait for the disk.
+    /// The peer chooses the hook's notice in this step, even if the hook then has to wait for a
+    /// disk write.
     mutating func note(_ inputs: [ServiceInput], _ actions: ServiceActions) -> [String] {
         for input in inputs {
             switch input {
@@ -79,7 +86,7 @@ struct HookChecker: Sendable {
         ]
     }
 
-    /// A hook is started.
+    /// Records the start of a hook, and checks that no other hook is running.
     mutating func noteRun(at now: Instant) -> [String] {
         defer {
             runsSince = now
@@ -88,7 +95,7 @@ struct HookChecker: Sendable {
         return runsSince != nil ? ["its hook starts while another hook is running"] : []
     }
 
-    /// A hook has ended.
+    /// Records the end of a hook, and checks that the hook stayed within its time limit.
     mutating func noteEnd(at now: Instant) -> [String] {
         guard let since = runsSince.take(), !isExcused, now > since + Self.limit else { return [] }
         return ["its hook runs for \((now - since).milliseconds) ms"]

@@ -1,32 +1,44 @@
 internal import Raft
 
-/// Checks that no two leases overlap in true time.
+/// Checks that no two leaders' leases overlap in true time, as opposed to the time on any peer's
+/// clock.
 ///
-/// The checker asks each node for its lease and assumes the slowest permitted clock. A lease counts
-/// until its reported end, even if the peer dies or steps down earlier. Only a leadership transfer
-/// gives a lease up.
+/// The checker asks each node how much of its lease remains, and assumes that the node's clock runs
+/// as slowly as is permitted. A lease counts until its reported end, even if the peer dies or steps
+/// down earlier. Only a leadership transfer, or the last will that a dead leader's guard sends,
+/// gives a lease up early.
+///
+/// Suppose that at 1,000 ms peer 1 reports a remaining lease of 200 ms. Its clock may run 0.45 %
+/// slow, so the lease counts until 1,200.905 ms. If peer 2 gets a lease at 1,200.5 ms, that is a
+/// violation, even if the clock of peer 1 happens to be exact in this run. With a slower clock,
+/// both peers would have run the service at once.
 struct LeaseChecker: Sendable {
-    /// The latest lease end that each peer has reported.
+    /// The latest time at which each peer's lease can end, by machine index.
     private(set) var ends: [TrueTime] = []
 
-    /// The service that each peer has led last; leases of different services may overlap.
+    /// The service in which each peer was most recently the leader.
+    ///
+    /// Unrelated clusters in one run have different services, whose leases may overlap. See
+    /// `TrackedCluster`.
     private var services: [Int] = []
 
-    /// When each peer was last seen without a lease; `nil` while it has one.
+    /// The time at which each peer was last seen without a lease.
+    ///
+    /// An element is `nil` while that peer has a lease.
     private var lastWithout: [TrueTime?] = []
 
     /// The term of the latest lease of each peer.
     private var terms: [Term] = []
 
-    /// Until when a client may rely on a lease that each peer has reported to it.
+    /// The time until which a client may rely on a lease that each peer has reported to it.
     private var toldUntil: [TrueTime] = []
 
-    /// The leaderships in which the leader's clock has stood still.
+    /// The leaders, with their terms, whose clock has stood still while they were leading.
     private var stoppedClocks: Set<Leadership> = []
 
     init(peers: Int) { for _ in 0..<peers { add() } }
 
-    /// Makes room for one more peer.
+    /// Starts tracking one more peer.
     mutating func add() {
         ends.append(.zero)
         services.append(0)
@@ -35,6 +47,8 @@ struct LeaseChecker: Sendable {
         toldUntil.append(.zero)
     }
 
+    /// Records that a peer now leads this service, and forgets any lease that the peer had in
+    /// another service.
     mutating func assign(_ index: Int, to service: Int) {
         if services[index] != service {
             services[index] = service
@@ -42,11 +56,12 @@ struct LeaseChecker: Sendable {
         }
     }
 
-    /// Checks one peer's lease, and returns any violations.
+    /// Reads a peer's current lease from its node, and checks that it overlaps with no other peer's
+    /// lease.
     mutating func note(_ index: Int, _ peers: [SimulatedPeer], at now: TrueTime) -> [String] {
-        // `SimulatedPeer.lease(at:)` would copy the whole peer in each step.
+        // Calling `SimulatedPeer.lease(at:)` here would copy the whole peer in each step.
         guard peers[index].node.isLeader, peers[index].isUp, peers[index].process != .leaving,
-            let left = peers[index].node.lease(at: peers[index].clock.instant(at: now))
+            let remaining = peers[index].node.lease(at: peers[index].clock.instant(at: now))
         else {
             lastWithout[index] = now
             return []
@@ -57,10 +72,12 @@ struct LeaseChecker: Sendable {
             firstMoment(after: $0, until: now, of: peers[index])
         }
         terms[index] = leadership.term
-        return note(index, from: start ?? now, until: now + longest(left))
+        return note(index, from: start ?? now, until: now + longest(remaining))
     }
 
-    /// Checks a lease that began or was first seen at `start`, and ends at `end` at the latest.
+    /// Records a lease, and checks that it overlaps with no other peer's lease.
+    ///
+    /// The lease began or was first seen at `start`, and ends at `end` at the latest.
     mutating func note(_ holder: Int, from start: TrueTime, until end: TrueTime) -> [String] {
         ends[holder] = max(ends[holder], end)
         return ends.indices.filter {
@@ -70,26 +87,29 @@ struct LeaseChecker: Sendable {
         }
     }
 
-    /// Notes that a peer has given its lease up.
+    /// Records that a peer has given up its lease.
     mutating func noteEnd(of holder: Int, at now: TrueTime) {
         ends[holder] = min(ends[holder], now)
     }
 
-    /// Keeps the end that this lease had when the leader's clock stopped.
+    /// Stops extending a leader's lease in this term, because the leader's clock has stopped.
     ///
-    /// The leader believes in the lease for longer; ``Operator/proveWaking(_:)`` checks how long.
+    /// The lease keeps the end that it had at that moment. The leader believes in the lease for
+    /// longer, and the `Operator` checks for how long when the machine wakes up.
     mutating func noteStoppedClock(of index: Int, in term: Term) {
         stoppedClocks.insert(Leadership(peer: index, term: term))
     }
 
-    /// A peer that does not lead has no lease.
+    /// Records that a peer is not the leader at this time, and therefore has no lease.
     mutating func noteFollower(_ index: Int, at now: TrueTime) { lastWithout[index] = now }
 
-    /// Whether a peer has an unexpired lease, as far as the checker knows.
+    /// Returns whether a peer has an unexpired lease, as far as the checker knows.
     func isRunning(for index: Int, at now: TrueTime) -> Bool {
         lastWithout[index] == nil && now < ends[index]
     }
 
+    /// Returns how many microseconds of true time this duration can last on the slowest permitted
+    /// clock.
     private func longest(_ span: Duration) -> Int64 {
         span.microseconds * 1_000_000 / (1_000_000 - SimulatedClock.greatestDrift) + 1
     }
@@ -112,7 +132,11 @@ struct LeaseChecker: Sendable {
         toldUntil[index] = max(toldUntil[index], now + longest(lease))
     }
 
-    /// Ends the lease of a dead peer whose command has ended, once no client can rely on it.
+    /// Ends a dead leader's lease early, because its guard process has announced in the last will
+    /// that the service has ended.
+    ///
+    /// If the leader reported the lease to a client, the lease still lasts as long as that client
+    /// may rely on it.
     mutating func noteWill(of index: Int, in term: Term, at now: TrueTime) {
         guard term == terms[index] else { return }
         noteEnd(of: index, at: max(now, toldUntil[index]))

@@ -2,34 +2,56 @@ internal import Raft
 internal import RaftSafetyChecker
 internal import RaftWire
 
-/// What the checkers know of one history of the cluster, from a founding or a recovery on.
+/// The checkers' state for one cluster, which begins with a bootstrap or a recovery and has its own
+/// cluster id.
 ///
-/// Raft's promises hold within a history. Leases, tokens and the clients' guarantees hold within a
-/// *service*: a history, and those that follow it by recoveries that lose nothing.
+/// A run can contain several clusters. Raft's guarantees hold within one cluster. The guarantees
+/// about leases, fencing tokens and clients hold within a *service*, which is a cluster together
+/// with the clusters that continue it through recoveries that lose nothing. Clusters and services
+/// are both identified by an index into `SimulationChecker.clusters`.
+///
+/// Suppose that peers 1, 2 and 3 bootstrap cluster 0, and that peers 2 and 3 are then lost. If peer
+/// 1 recovers and may have missed committed entries, it begins cluster 1 and also service 1. A
+/// client's write that is missing from cluster 1 is then no violation. If the recovery is lossless
+/// instead, cluster 1 stays in service 0, and its first leader must have every entry that cluster 0
+/// committed.
 struct Lineage: Sendable {
     var elections = ElectionChecker()
     var entries: EntryChecker
 
-    /// These count only in the history that begins a service.
+    /// The checker for the clients of the ledger, which is used only in the first cluster of a
+    /// service.
     var clients = ClientChecker()
+    /// The checker for the clients of the store, which is used only in the first cluster of a
+    /// service.
     var store = StoreChecker()
 
-    /// The history that begins its service.
+    /// The service to which this cluster belongs, given as the index of the first cluster of that
+    /// service.
     var service: Int
 
-    /// The history from which it was recovered; `nil` if it was founded.
+    /// The index of the cluster from which this cluster was recovered, or `nil` if this cluster was
+    /// bootstrapped.
     let parent: Int?
 
-    /// The ids in the file of its founders.
+    /// The peer ids in the cluster file with which this cluster was bootstrapped.
+    ///
+    /// This is `nil` if no peer has bootstrapped the cluster.
     var founders: [Int]?
 
-    /// Whether a disk has had a record of it.
+    /// Whether any peer has had a membership record with this cluster's id.
     var isRecorded = false
 
-    /// Whether its recovery is meant to keep every entry, and whether a log has said so.
-    var isLossless = false, claimsNoLoss = false
+    /// Whether the recovery that created this cluster is meant to keep every committed entry.
+    var isLossless = false
 
-    /// The term of its first leader, and the end of that leader's log.
+    /// Whether a peer has logged that the recovery lost nothing.
+    var claimsNoLoss = false
+
+    /// The term of this cluster's first leader, and the last position in that leader's log when it
+    /// was elected.
+    ///
+    /// This is `nil` until the cluster has elected a leader.
     var beginning: (term: Term, last: LogPosition)?
 
     init(service: Int, parent: Int? = nil) {
@@ -39,32 +61,49 @@ struct Lineage: Sendable {
     }
 }
 
-/// What the process on a machine has learned of other machines, or could have.
+/// What the checker knows about the current daemon process on a machine.
+///
+/// This includes the cluster that the process belongs to, and which other machines it has heard
+/// from or failed to reach.
 struct Acquaintance: Sendable {
-    /// The history that the process is in, and the random number of its record.
+    /// The index in `SimulationChecker.clusters` of the cluster that the process belongs to.
     var lineage = 0
+    /// The cluster id in the process's membership record, or `nil` if the process has no record.
     var history: UInt64?
 
-    /// The ``MembershipRecord/stamp`` of that record.
+    /// The `stamp` of the process's membership record, or `nil` if the process has no record.
     var version: SIMD3<UInt64>?
 
-    /// The history in which the disk got its first term, if it had no record then.
+    /// The index of the cluster in which the machine entered its first term while it had no
+    /// membership record.
+    ///
+    /// This is `nil` if the machine has not taken part in a bootstrap with its current disk, or if
+    /// the process started with a record.
     var founded: Int?
 
-    /// Why it should not have founded that history, if it should not.
+    /// The reason why the process should not have bootstrapped a new cluster, or `nil` if it has
+    /// done nothing wrong.
     var objection: String?
 
-    /// When the process started, and since when it has run without a pause.
-    var started = TrueTime.zero, steadySince = TrueTime.zero
+    /// The time at which the process started.
+    var started = TrueTime.zero
 
-    /// When it last read a message with a record from each machine, and the disk that sent it.
+    /// The time since which the process has been running without being suspended.
+    var steadySince = TrueTime.zero
+
+    /// The sender's disk id and the time of the last message that the process read from each
+    /// machine, by machine index.
+    ///
+    /// Only senders that had saved a membership record are included.
     var heard: [Int: (disk: UInt64, time: TrueTime)] = [:]
 
-    /// The machines with which a datagram or a look-up was lost or late.
+    /// The machines for which a datagram in either direction, or a name lookup, may have been lost
+    /// or delayed.
     var missed: Set<Int> = []
 }
 
 extension MembershipRecord {
-    /// What tells this record from all others.
+    /// A value that identifies this membership record uniquely, made of its cluster id and its
+    /// version.
     var stamp: SIMD3<UInt64> { SIMD3(history, version.term.number, version.number) }
 }

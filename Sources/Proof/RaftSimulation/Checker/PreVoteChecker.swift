@@ -5,18 +5,19 @@ internal import Raft
 struct PreVoteChecker: Sendable {
     private let quorum: Int
 
-    /// By candidate and voter, the highest term for which a pre-vote was granted.
+    /// The highest term for which a pre-vote was granted, keyed by candidate and then by voter.
     private var granted: [NodeID: [NodeID: Term]] = [:]
 
     /// The last pre-vote request that each peer received.
     private var asked: [NodeID: (candidate: NodeID, term: Term)] = [:]
 
-    /// Whether some peers are no members at first, so that only a peer knows its majority.
+    /// Whether the members can change during the run, so that the quorum must be taken from the
+    /// candidate's own membership.
     var hasNewcomers = false
 
     init(peers: Int) { quorum = peers / 2 + 1 }
 
-    /// Records a pre-vote request, or checks that an election is allowed to start.
+    /// Checks one step of a node, which may receive a pre-vote request or start an election.
     mutating func note(_ event: Event, from old: RaftNode, to new: RaftNode) -> [String] {
         if case .received(.requestVote(let request), let peer, _) = event, request.isPreVote {
             asked[new.id] = (peer, request.term)
@@ -33,21 +34,23 @@ struct PreVoteChecker: Sendable {
         note(voter, grants: candidate, in: asked.term)
     }
 
-    /// Notes that a voter grants a pre-vote for a term.
+    /// Records that a voter grants a candidate a pre-vote for this term.
     mutating func note(_ voter: NodeID, grants candidate: NodeID, in term: Term) {
         let before = granted[candidate]?[voter] ?? term
         granted[candidate, default: [:]][voter] = max(term, before)
     }
 
-    /// Checks an election that no leader asked for, and returns any violations.
+    /// Checks that a candidate had a quorum of pre-votes for an election that is not part of a
+    /// leadership transfer.
     func noteElection(of candidate: NodeID, in term: Term, _ membership: Membership) -> [String] {
         func grants(_ voter: NodeID) -> Bool {
-            voter == candidate || (granted[candidate]?[voter]).map { $0 >= term } ?? false
+            if voter == candidate { return true }
+            guard let grantedTerm = granted[candidate]?[voter] else { return false }
+            return grantedTerm >= term
         }
         let voters = membership.members.count(where: grants)
-        guard hasNewcomers ? !membership.isQuorum(where: grants) : voters < quorum else {
-            return []
-        }
+        let hasQuorum = hasNewcomers ? membership.isQuorum(where: grants) : voters >= quorum
+        guard !hasQuorum else { return [] }
         return ["its election in term \(term) begins with \(voters) pre-votes, its own included"]
     }
 }

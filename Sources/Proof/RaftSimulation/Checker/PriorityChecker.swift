@@ -1,27 +1,38 @@
 internal import Raft
 internal import RaftServer
 
-/// Checks that leadership respects priorities, witnesses and drained peers.
+/// Checks that the choice of the leader respects priorities, witnesses and drained peers.
 ///
-/// A witness or a drained peer leads only if it might have entries that others lack, and then has
-/// no lease. A leader yields only to a peer of higher priority, and only after leading long enough
-/// to observe that peer.
+/// A witness has priority 0, and a drained peer has been asked by an operator not to lead. Either
+/// may lead only if it might have entries that other peers lack, and must then not get a lease. A
+/// leader may yield only to a peer of higher priority, and only after it has led long enough to
+/// observe that peer.
 struct PriorityChecker: Sendable {
     private let priorities: [Int]
 
-    /// The members of the peer under test, whose priorities count if the files differ.
+    /// The membership of the peer that is being checked, whose priorities apply when the machines
+    /// have different cluster files.
+    ///
+    /// If this is `nil`, the priorities from the run's settings apply.
     var membership: Membership?
 
-    /// The latest leadership of each peer, and since when it has lasted by that peer's clock.
+    /// The term and start time of each current leader, and whether it was drained or a witness when
+    /// it was elected.
+    ///
+    /// The time is measured by that peer's own clock.
     private var leaderships: [Int: (term: Term, since: Instant, isReluctant: Bool)] = [:]
 
-    /// Whether each peer is drained: read from its disk at start, then updated by each request.
+    /// Whether each peer is drained, as read from its disk at startup and updated by each later
+    /// request.
     var isDrained: [Bool]
 
-    /// The term in which each peer may serve although it is drained: the next after its own.
+    /// The term in which each peer may hold a lease even though it is drained.
+    ///
+    /// A peer that was drained while it was the leader may be reelected in the very next term,
+    /// because no other peer has led in between.
     var reclaimedTerms: [Int: Term] = [:]
 
-    /// The minimum time that a leader observes a peer before yielding to it.
+    /// The minimum time for which a leader must observe a peer before yielding to it.
     private static let patience = Duration.seconds(30)
 
     init(_ priorities: [Int]) {
@@ -29,22 +40,21 @@ struct PriorityChecker: Sendable {
         isDrained = priorities.map { _ in false }
     }
 
-    /// Whether a log record says that the leader yields to a peer of higher priority.
-    static func isGivingWay(_ record: LogLine) -> Bool {
-        record.event == "givesWay"
-            && record.fields.contains { $0.name == "reason" && $0.value == .text("priority") }
+    /// Returns whether a log line says that the leader yields to a peer of higher priority.
+    static func isGivingWay(_ line: LogLine) -> Bool {
+        line.event == "givesWay"
+            && line.fields.contains { $0.name == "reason" && $0.value == .text("priority") }
     }
 
     private func priority(of id: NodeID, at index: Int) -> Int {
         membership?.priority(of: id) ?? priorities[index]
     }
 
-    /// Notes who leads.
+    /// Checks that a witness or a drained peer neither starts a needless election nor gets a lease.
     mutating func note(_ node: RaftNode, _ index: Int, at now: Instant) -> [String] {
         let term = node.durable.term
-        let isReluctant =
-            isDrained[index] && reclaimedTerms[index] != term
-            || priority(of: node.id, at: index) == 0
+        let isBoundByDrain = isDrained[index] && reclaimedTerms[index] != term
+        let isReluctant = isBoundByDrain || priority(of: node.id, at: index) == 0
         if case .candidate = node.role, isReluctant, node.log.last == .zero {
             return ["it stands for election although it is drained or a witness"]
         }
@@ -61,11 +71,12 @@ struct PriorityChecker: Sendable {
         return ["it has a lease although it was elected as a witness or a drained peer"]
     }
 
-    /// Checks a server's log record against the priorities.
-    func note(_ record: LogLine, of id: NodeID, _ index: Int, at now: Instant) -> [String] {
-        guard Self.isGivingWay(record) else { return [] }
+    /// Checks that a hand-over by priority, if the log line reports one, goes to a peer of higher
+    /// priority and does not come too early.
+    func note(_ line: LogLine, of id: NodeID, _ index: Int, at now: Instant) -> [String] {
+        guard Self.isGivingWay(line) else { return [] }
         let own = priority(of: id, at: index)
-        let isHigher = record.fields.contains { field in
+        let isHigher = line.fields.contains { field in
             guard field.name == "other", case .number(let other) = field.value else { return false }
             return priority(of: NodeID(other), at: NodeID(other).index) > own
         }

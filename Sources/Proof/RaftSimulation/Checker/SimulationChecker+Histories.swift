@@ -3,54 +3,73 @@ internal import RaftSafetyChecker
 internal import RaftServer
 internal import RaftWire
 
-// Follows each machine from history to history, and checks how each history begins.
+// Every bootstrap and every recovery creates a new cluster (see `TrackedCluster`). This extension
+// tracks which cluster each machine belongs to, and checks that each new cluster was allowed to
+// begin.
 extension SimulationChecker {
-    /// For how long a datagram of a history keeps an empty peer from founding, less the drift.
+    /// How long a datagram from an existing cluster must keep an empty peer from bootstrapping a
+    /// new one, in microseconds.
+    ///
+    /// The value is reduced by a margin for clock drift.
     private static let foundingPause: Int64 = 2_900_000
 
+    /// Returns the index in `clusters` of the cluster that a machine belongs to.
     func lineage(of index: Int) -> Int { machines[index].lineage }
 
+    /// Returns the service of the cluster that a machine belongs to, as explained in
+    /// `TrackedCluster`.
     func service(of index: Int) -> Int { lineages[lineage(of: index)].service }
 
-    /// A history and those from which it was recovered, the latest first.
-    func ancestry(of lineage: Int) -> [Int] {
-        Array(sequence(first: lineage) { [lineages] in lineages[$0].parent })
+    /// Returns the index of a cluster, followed by the indices of the clusters from which it was
+    /// recovered, latest first.
+    func ancestry(of cluster: Int) -> [Int] {
+        Array(sequence(first: cluster) { [all = lineages] in all[$0].parent })
     }
 
-    /// The history that a disk belongs to; `nil` if the disk is empty.
+    /// Returns the index of the cluster that a machine's disk belongs to, or `nil` if the disk is
+    /// empty.
     func lineage(ofDiskAt index: Int, _ disk: SimulatedDisk) -> Int? {
         if let record = disk.record { return histories[record.history] }
         return disk.state.term > .zero ? machines[index].founded : nil
     }
 
-    // MARK: Founding
+    // MARK: Bootstrap
 
-    /// Notes that a machine without a record enters its first term.
+    /// Assigns a machine to a cluster when it enters its first term without having a membership
+    /// record.
+    ///
+    /// The machine joins the latest bootstrap with the same peer ids that is still in progress, or
+    /// else begins a new cluster.
     mutating func noteFirstTerm(
         of index: Int, _ node: RaftNode, _ peers: [SimulatedPeer], _ addresses: SimulatedAddresses,
         at now: TrueTime
     ) {
         let ids = peers[index].file.ids
-        let open = lineages.indices.last { lineage in
-            lineages[lineage].parent == nil && lineages[lineage].founders ?? ids == ids
-                && (!lineages[lineage].isRecorded
-                    || peers.indices.contains {
-                        $0 != index && machines[$0].history == nil
-                            && machines[$0].founded == lineage
-                    })
+        let inProgress = lineages.indices.last { cluster in
+            guard lineages[cluster].parent == nil else { return false }
+            if let bootstrapIDs = lineages[cluster].founders, bootstrapIDs != ids { return false }
+            guard lineages[cluster].isRecorded else { return true }
+            return peers.indices.contains {
+                $0 != index && machines[$0].history == nil && machines[$0].founded == cluster
+            }
         }
-        let lineage = settings.changesMachines ? open ?? lineages.count : 0
-        if lineage == lineages.count { lineages.append(Lineage(service: lineage)) }
-        lineages[lineage].founders = ids
-        machines[index].lineage = lineage
-        machines[index].founded = lineage
-        lineages[lineage].entries.noteStart(of: index)
+        let cluster = settings.changesMachines ? (inProgress ?? lineages.count) : 0
+        if cluster == lineages.count { lineages.append(Lineage(service: cluster)) }
+        lineages[cluster].founders = ids
+        machines[index].lineage = cluster
+        machines[index].founded = cluster
+        lineages[cluster].entries.noteStart(of: index)
+        let bootstrapsAnotherCluster = cluster > 0 && node.durable.vote == node.id
         machines[index].objection =
-            lineage > 0 && node.durable.vote == node.id
+            bootstrapsAnotherCluster
             ? objectionToFounding(by: index, peers, addresses, at: now) : nil
     }
 
-    /// Why a founding beside another history has no excuse; `nil` if no member was in reach in time.
+    /// Returns the reason why a machine should not bootstrap a new cluster while another cluster
+    /// exists.
+    ///
+    /// The result is `nil` if the machine could not have heard from any member of the other cluster
+    /// in time.
     private func objectionToFounding(
         by index: Int, _ peers: [SimulatedPeer], _ addresses: SimulatedAddresses, at now: TrueTime
     ) -> String? {
@@ -71,43 +90,49 @@ extension SimulationChecker {
 
     // MARK: Records
 
-    /// Moves a machine to the history of its record, and checks a recovery that it has begun.
+    /// Moves a machine to the cluster that its membership record names, and returns any violations.
+    ///
+    /// If the record begins a recovery that no operator requested, this method checks that the
+    /// recovery was allowed.
     mutating func follow(
         _ record: MembershipRecord, of index: Int, applied: LogIndex, _ peers: [SimulatedPeer],
         at now: TrueTime
     ) -> [String] {
         guard record.history != machines[index].history else { return [] }
-        var broken: [String] = []
+        var violations: [String] = []
         if histories[record.history] == nil, let parent = record.ancestors.last {
-            var lineage = Lineage(service: service(of: index), parent: histories[parent])
-            lineage.isLossless = record.phase == .regrouping
+            var recovered = Lineage(service: service(of: index), parent: histories[parent])
+            recovered.isLossless = record.phase == .regrouping
             histories[record.history] = lineages.count
-            lineages.append(lineage)
-            if !isAskedToRecover { broken = checkUnattended(record, by: index, peers, at: now) }
+            lineages.append(recovered)
+            if !isAskedToRecover { violations = checkUnattended(record, by: index, peers, at: now) }
         }
-        // The first record may come later in this turn than the election of its writer.
-        guard let lineage = histories[record.history] ?? machines[index].founded else { return [] }
-        histories[record.history] = lineage
-        if lineage != machines[index].lineage {
-            lineages[lineage].entries.noteStart(of: index, after: applied)
+        // A cluster's first record can be seen later in this iteration than the election of the
+        // leader that wrote it.
+        guard let cluster = histories[record.history] ?? machines[index].founded else { return [] }
+        histories[record.history] = cluster
+        if cluster != machines[index].lineage {
+            lineages[cluster].entries.noteStart(of: index, after: applied)
         }
-        machines[index].lineage = lineage
+        machines[index].lineage = cluster
         machines[index].history = record.history
-        lineages[lineage].isRecorded = true
-        return broken
+        lineages[cluster].isRecorded = true
+        return violations
     }
 
+    /// Checks that a peer recovers by itself only if its cluster file allows that, and only if it
+    /// has not just heard from a member that the recovery drops.
     private func checkUnattended(
         _ record: MembershipRecord, by index: Int, _ peers: [SimulatedPeer], at now: TrueTime
     ) -> [String] {
         guard peers[index].file.mayBootstrap else {
             return ["it recovers by itself, although its file forbids that"]
         }
-        let patience = peers[index].node.timing.electionTimeout.lowerBound.microseconds
+        let timeout = peers[index].node.timing.electionTimeout.lowerBound.microseconds
         let alive = peers[index].disk.record?.members.first { member in
             member.votes && !record.counts(member.id, disk: member.disk)
                 && machines[index].heard.values.contains {
-                    $0.disk == member.disk && now - $0.time < patience
+                    $0.disk == member.disk && now - $0.time < timeout
                 }
         }
         return alive.map { ["it recovers by itself, but has just heard member \($0.id)"] } ?? []
@@ -115,59 +140,71 @@ extension SimulationChecker {
 
     // MARK: Leaders
 
-    /// Checks a new leader against its history, and the first one against the earlier histories.
+    /// Checks a new leader for election safety and leader completeness within its cluster.
+    ///
+    /// If it is the cluster's first leader, this method also checks the bootstrap or recovery that
+    /// created the cluster.
     mutating func noteLeader(_ node: RaftNode, _ index: Int, _ file: SimulatedFile) -> [String] {
         let own = lineage(of: index)
-        var broken = lineages[own].elections.note(leader: NodeID(at: index), in: node.durable.term)
-        broken += lineages[own].entries.missing(in: node)
+        var violations = lineages[own].elections.note(
+            leader: NodeID(at: index), in: node.durable.term)
+        violations += lineages[own].entries.missing(in: node)
         if lineages[own].beginning == nil {
-            broken += begin(own, under: node)
+            violations += begin(own, under: node)
             if lineages[own].parent == nil,
-                let objection = file.mayBootstrap
+                let reason = file.mayBootstrap
                     ? machines[index].objection : "its file forbids that"
             {
-                broken.append("it founds a cluster, although \(objection)")
+                violations.append("it founds a cluster, although \(reason)")
             }
         }
         latestService = lineages[own].service
         leases.assign(index, to: latestService)
         commands.services[index] = latestService
-        return broken
+        return violations
     }
 
-    /// Decides whether a recovered history goes on with its parent's service, and so with its promises.
+    /// Records a cluster's first leader, and decides whether a recovered cluster continues its
+    /// parent's service.
+    ///
+    /// A cluster that continues the service inherits its guarantees, so the leader must have every
+    /// entry that the parent committed.
     private mutating func begin(_ own: Int, under leader: RaftNode) -> [String] {
         defer { lineages[own].beginning = (leader.durable.term, leader.log.last) }
         let earlier = ancestry(of: own).dropFirst()
         guard let parent = earlier.first(where: { lineages[$0].beginning != nil }) else {
             return []
         }
-        let hasRival = lineages.indices.contains {
+        let isAlreadyContinued = lineages.indices.contains {
             lineages[$0].beginning != nil && ancestry(of: $0).dropFirst().contains(parent)
         }
-        if lineages[own].isLossless, !hasRival {
+        if lineages[own].isLossless, !isAlreadyContinued {
             lineages[own].service = lineages[parent].service
             return lineages[parent].entries.missing(in: leader)
         }
         lineages[own].service = own
-        if !hasRival { commands.inheritToken(of: lineages[parent].service, in: own) }
+        if !isAlreadyContinued { commands.inheritToken(of: lineages[parent].service, in: own) }
         return lineages[own].claimsNoLoss
             ? ["it says that nothing is lost, but other members have gone on without it"] : []
     }
 
     // MARK: Last copies
 
-    /// Checks that a write leaves a copy of the last entry that a recovery has given up.
+    /// Checks that a disk write has not destroyed the last copy of the final committed entry that a
+    /// recovery gave up.
+    ///
+    /// `old` is the last position that the disk's log had before the write. The copy may be on any
+    /// disk, including a removed disk, or in a log that was set aside.
     func checkCopies(
-        afterEnd old: LogPosition, _ peers: [SimulatedPeer], _ shelf: [SimulatedDisk]
+        afterEnd old: LogPosition, _ peers: [SimulatedPeer], _ removedDisks: [SimulatedDisk]
     ) -> [String] {
-        for lineage in lineages {
-            guard let parent = lineage.parent, let (term, inherited) = lineage.beginning,
+        for cluster in lineages {
+            guard let parent = cluster.parent, let (term, inherited) = cluster.beginning,
                 let lost = lineages[parent].entries.lastCommitted, lost > inherited
             else { continue }
             func holds(_ last: LogPosition) -> Bool { last >= lost && last.term < term }
             guard holds(old),
-                !(peers.map(\.disk) + shelf).contains(where: {
+                !(peers.map(\.disk) + removedDisks).contains(where: {
                     holds($0.log.last) || $0.logsAside.contains(where: holds)
                 })
             else { continue }

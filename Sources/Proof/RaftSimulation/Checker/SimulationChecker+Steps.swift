@@ -5,11 +5,13 @@ internal import RaftServer
 internal import RaftSafetyChecker
 internal import RaftWire
 
-// The checks of each step.
+// These checks run after each step of a peer, and whenever a daemon or its command starts or ends.
 extension SimulationChecker {
-    /// Checks a step of a node at this instant of its clock, with its messages and its commits.
+    /// Checks one step of a Raft node, including the messages that it sends and the entries that it
+    /// commits.
     ///
-    /// That includes the replies that still wait for the disk.
+    /// Replies that are still waiting for a disk write are checked too. `instant` is the time on
+    /// the peer's own clock, and `now` is the true time.
     mutating func note(
         _ step: NodeStep, of index: Int, _ peers: [SimulatedPeer], at instant: Instant,
         _ now: TrueTime
@@ -22,7 +24,7 @@ extension SimulationChecker {
             invariants.check(from: step.old, to: node, by: event, at: instant)
         }
         for request in step.output.requests { invariants.check(request, from: node) }
-        var broken = step.event.map { preVotes.note($0, from: step.old, to: node) } ?? []
+        var violations = step.event.map { preVotes.note($0, from: step.old, to: node) } ?? []
         for reply in promises.replies {
             invariants.check(reply, from: node)
             if reply.message.grantsPreVote { preVotes.noteGrant(of: node.id, to: reply.to) }
@@ -39,48 +41,50 @@ extension SimulationChecker {
             hooks[index].noteChange(to: node.leader, in: node.durable.term)
         }
         if node.isLeader, !step.old.isLeader {
-            broken += noteLeader(node, index, peers[index].file)
+            violations += noteLeader(node, index, peers[index].file)
         }
         if settings.changesMachines { priorities.membership = node.membership }
-        broken += priorities.note(node, index, at: instant) + step.falseProposal
-        broken += lineages[lineage(of: index)].entries.noteApplied(
+        violations += priorities.note(node, index, at: instant) + step.falseProposal
+        violations += lineages[lineage(of: index)].entries.noteApplied(
             promises.committed, by: index, node, after: promises.snapshot?.last)
-        return invariants.broken + broken
+        return invariants.broken + violations
     }
 
-    /// Checks a step of a server: its node, its hook and its log.
+    /// Checks one step of a server, including the state of its node, the hooks that it requests and
+    /// the lines that it logs.
     mutating func note(
         _ inputs: [ServiceInput], _ output: ServiceOutput, of index: Int, _ peers: [SimulatedPeer],
         at instant: Instant
     ) -> [String] {
         let node = peers[index].node
-        var broken: [String] = []
+        var violations: [String] = []
         let isRepaired = output.log.contains { $0.level == .warning && $0.event == "logReplaced" }
-        // The server keeps the fitness current without a step.
+        // The server updates the node's fitness to lead without a node step, so that change is
+        // ignored.
         nodes[index]?.fitness = node.fitness
         if let old = nodes.updateValue(node, forKey: index), output.steps.isEmpty, old != node,
             !isRepaired
         {
-            broken.append("it changes though nobody told it anything")
+            violations.append("it changes though nobody told it anything")
         }
         hooks[index].noteContact(of: node, output.log, at: instant)
-        broken += hooks[index].note(inputs, output.actions)
+        violations += hooks[index].note(inputs, output.actions)
         if settings.changesMachines { priorities.membership = node.membership }
-        broken += output.log.flatMap { priorities.note($0, of: node.id, index, at: instant) }
-        broken += drains.check(node, output.log, of: index, at: instant)
+        violations += output.log.flatMap { priorities.note($0, of: node.id, index, at: instant) }
+        violations += drains.check(node, output.log, of: index, at: instant)
         for record in output.log where record.level == .warning && record.event == "recovered" {
             if record.message.contains("nothing is lost") {
                 lineages[lineage(of: index)].claimsNoLoss = true
             }
         }
         for record in output.log where record.level == .error {
-            if record.event == "unencodable" { broken.append(record.message) }
+            if record.event == "unencodable" { violations.append(record.message) }
             if settings.changesMachines, ["contradicted", "termLedTwice"].contains(record.event) {
-                broken.append("it logs: \(record.message)")
+                violations.append("it logs: \(record.message)")
             }
             if record.event == "guardFailed" { commands.lateCleanups.insert(index) }
         }
-        return broken
+        return violations
     }
 
     /// Checks that a reload changes neither the term nor the leader, and does not stop the peer.
@@ -92,28 +96,34 @@ extension SimulationChecker {
         return ["it reads its files, and does not go on as before"]
     }
 
-    /// Records a candidate's own vote once it is on the disk, and checks a leader's knowledge.
+    /// Checks a peer once the state of its step is on its disk.
+    ///
+    /// A candidate's vote for itself counts from this moment. For a leader, this method compares
+    /// the match indices with the followers' disks, and checks the lease.
     mutating func noteSaved(_ index: Int, _ peers: [SimulatedPeer], at now: TrueTime) -> [String] {
         let state = peers[index].disk.state
         let node = peers[index].node
         let own = lineage(of: index)
         let voter = NodeID(at: index)
-        var broken =
+        var violations =
             state.vote == node.id && state.term == node.durable.term
             ? lineages[own].elections.note(vote: voter, of: voter, in: state.term) : []
         guard node.isLeader else {
             leases.noteFollower(index, at: now)
-            return broken
+            return violations
         }
         for (other, match) in zip(node.others, node.matchIndices) where match > .zero {
             guard let follower = machine(of: other, for: index, node, peers) else { continue }
-            broken += lineages[own].entries.check(
+            violations += lineages[own].entries.check(
                 match, of: other, by: node, peers[follower].disk.state, peers[follower].disk.log)
         }
-        return broken + noteLease(of: index, peers, at: now)
+        return violations + noteLease(of: index, peers, at: now)
     }
 
-    /// The machine whose answers a leader counts under an id, if its disk is in a machine.
+    /// Returns the index of the machine whose replies a leader counts for a peer id.
+    ///
+    /// The result is `nil` if that is unknown, or if the member's disk is not in any machine of the
+    /// leader's cluster.
     private func machine(
         of id: NodeID, for index: Int, _ leader: RaftNode, _ peers: [SimulatedPeer]
     ) -> Int? {
@@ -131,32 +141,34 @@ extension SimulationChecker {
         settings.timings.isEmpty ? leases.note(index, peers, at: now) : []
     }
 
-    /// Checks an outgoing message, and that the disk has everything that it depends on.
+    /// Checks a message that a peer is about to send, and that the peer has saved everything that
+    /// the message promises.
     mutating func noteMessage(
         _ envelope: Envelope, from index: Int, _ peers: [SimulatedPeer], at now: TrueTime
     ) -> [String] {
         let isSaved = peers[index].hasSaved(before: envelope.message, to: envelope.to)
-        var broken = isSaved ? [] : ["it sends what its disk has not: \(envelope.message)"]
+        var violations = isSaved ? [] : ["it sends what its disk has not: \(envelope.message)"]
         switch envelope.message {
         case .requestVoteReply(let reply) where envelope.message.grantsVote:
-            broken += lineages[lineage(of: index)].elections.note(
+            violations += lineages[lineage(of: index)].elections.note(
                 vote: envelope.to, of: NodeID(at: index), in: reply.term)
         case .appendEntries(let request) where request.entries.isEmpty && request.snapshot == nil:
-            broken += heartbeats.note(from: index, to: envelope.to.index, at: now)
+            violations += heartbeats.note(from: index, to: envelope.to.index, at: now)
         case .timeoutNow:
-            broken += commands.noteTransfer(index)
+            violations += commands.noteTransfer(index)
             if peers[index].isCleaningUp, peers[index].server.peer.work != .stuck,
                 !commands.lateCleanups.contains(index),
                 peers[index].guardian?.subject.isRepeating != true
             {
-                broken.append("it hands over while its clean-up runs")
+                violations.append("it hands over while its clean-up runs")
             }
         default: break
         }
-        return broken
+        return violations
     }
 
-    /// A process has died, perhaps before it had saved its last step.
+    /// Records that a daemon has died, which cancels its candidacy if it had not saved its vote for
+    /// itself yet.
     mutating func noteDeath(of index: Int, _ peer: SimulatedPeer) {
         let node = peer.node
         guard node.durable.vote == node.id, peer.disk.state.term < node.durable.term else { return }
@@ -164,7 +176,8 @@ extension SimulationChecker {
             of: NodeID(at: index), in: node.durable.term)
     }
 
-    /// A process starts with what its disk has.
+    /// Resets the checkers for a daemon that starts from its disk, and checks that its term has not
+    /// decreased.
     mutating func noteStart(of index: Int, _ peer: SimulatedPeer, at now: TrueTime) -> [String] {
         let known = lineage(ofDiskAt: index, peer.disk)
         let own = known ?? 0
@@ -172,11 +185,10 @@ extension SimulationChecker {
             lineage: own, history: peer.disk.record?.history, version: peer.disk.record?.stamp,
             founded: peer.disk.record == nil ? known : nil, started: now, steadySince: now)
         lineages[own].entries.noteStart(of: index, after: peer.disk.readable.log.base.index)
-        // Peers with a record accept a file with other ids.
+        // Peers that keep a membership record accept a cluster file with different ids.
         let usual = settings.file(of: index)
-        let isStale =
-            peer.file.timing != usual.timing
-            || !settings.recordsMembers && peer.file.hosts != usual.hosts
+        let hasWrongPeers = !settings.recordsMembers && peer.file.hosts != usual.hosts
+        let isStale = peer.file.timing != usual.timing || hasWrongPeers
         beliefs.noteStart(of: index, in: peer.incarnation, isStale: isStale)
         beliefs.note(peer.id, peer.file.keys, of: index)
         nodes[index] = peer.node
@@ -187,7 +199,11 @@ extension SimulationChecker {
         return lineages[own].elections.note(term: peer.node.durable.term, of: NodeID(at: index))
     }
 
-    /// Checks that a dead leader's will tells the truth about its lease.
+    /// Checks that a dead leader's last will announces the end of its lease only after its service
+    /// has stopped.
+    ///
+    /// The last will consists of the datagrams that the guard process sends after the daemon has
+    /// died.
     mutating func noteWill(
         _ order: TimeoutNow, of index: Int, _ peer: SimulatedPeer, at now: TrueTime
     )
@@ -202,35 +218,40 @@ extension SimulationChecker {
         {
             return ["its will says when its lease ends, but it has the address or its unit runs"]
         }
-        // A guard does not know of a command that an earlier guard could not kill.
+        // A guard process does not know about a command that an earlier guard failed to kill.
         guard let command = peer.command, command.guardian == peer.guardian?.incarnation,
             !command.isStandingBy
         else { return [] }
         return ["its will says when its lease ends, but its command runs"]
     }
 
-    /// Checks the start of a command, before it replaces the previous one in its peer.
+    /// Checks that a peer may start the service's command now.
+    ///
+    /// Call this method before the new command replaces the previous one in `peer`.
     mutating func noteCommandStart(
         of index: Int, _ peer: SimulatedPeer, in term: Term, at now: Instant
     )
         -> [String]
     {
-        var broken: [String] = []
-        // A process does not know of a command that an earlier process could not kill.
+        var violations: [String] = []
+        // A daemon does not know about a command that an earlier daemon failed to kill.
         if peer.command?.peerIncarnation == peer.incarnation {
-            broken.append("its command starts beside its last one, which is not gone")
+            violations.append("its command starts beside its last one, which is not gone")
         }
         if peer.isCleaningUp {
-            broken.append("its command starts beside a clean-up, which is not gone")
+            violations.append("its command starts beside a clean-up, which is not gone")
         }
-        // A standby counts when its guard confirms a lease.
-        guard term != .zero else { return broken }
-        return broken + commands.noteStart(of: index, in: term, at: now)
+        // A standby starts in term zero, and is checked later, when its guard confirms a lease.
+        guard term != .zero else { return violations }
+        return violations + commands.noteStart(of: index, in: term, at: now)
     }
 }
 
 extension NodeStep {
-    /// The violation if an accepted command is not in the leader's log, or a refused one is.
+    /// The violations in this step's response to a proposal.
+    ///
+    /// An accepted command must be at the end of the leader's log. A refused command must not have
+    /// been appended, and the reason for the refusal must be true.
     fileprivate var falseProposal: [String] {
         let command: [UInt8]
         switch event {
@@ -252,7 +273,7 @@ extension NodeStep {
 }
 
 extension ProposalRefusal {
-    /// Whether that is why this peer cannot take a command.
+    /// Returns whether this refusal gives a true reason why the node cannot accept the command.
     fileprivate func isTrue(of node: RaftNode, _ command: [UInt8]) -> Bool {
         switch self {
         case .notLeader(let leader): !node.isLeader && leader == node.leader

@@ -5,19 +5,34 @@ internal import RaftServer
 internal import RaftStore
 internal import RaftSafetyChecker
 
-/// Remembers the whole history, across crashes, and checks Raft's promises (§5.2, Figure 3).
+/// Watches everything that happens in a simulation run, and checks Raft's guarantees (§5.2, Figure
+/// 3) and those of `raftd`.
 ///
-/// Each check returns its violations, as the checks of its parts do.
+/// `SimulatedCluster` calls the checker after every step of a peer, for every message that a peer
+/// sends, and whenever a process starts or ends. Unlike a peer, the checker remembers everything
+/// across crashes and knows the true time. It can therefore notice, for example, that a peer votes
+/// twice in one term with a restart in between.
+///
+/// Most of the work is done by smaller checkers with one topic each, such as `LeaseChecker` and
+/// `CommandChecker`. The checkers for elections, log entries and clients exist once per
+/// `TrackedCluster`, because a bootstrap or a recovery begins a new cluster to which the earlier
+/// guarantees may not apply.
+///
+/// Methods whose names begin with `check` return one message for each violation that they find, and
+/// most of them also update the checker's state. In a message, "it" is the peer that the caller
+/// reports the violation for. Peers are identified by their index in `SimulatedCluster.peers`.
 struct SimulationChecker: Sendable {
-    /// The histories in the order of their beginnings, and which of them each record belongs to.
+    /// Every cluster that has been bootstrapped or recovered in this run, in order of creation.
     var lineages = [Lineage(service: 0)]
+    /// The index in `clusters` for each cluster id.
     var histories: [UInt64: Int] = [:]
+    /// The state of the daemon process on each machine, by machine index.
     var machines: [Acquaintance] = []
 
-    /// The service that has elected a leader last.
+    /// The service, as explained in `TrackedCluster`, that has most recently elected a leader.
     var latestService = 0
 
-    /// Whether an operator is asking for a recovery in this instant.
+    /// Whether a peer is handling an operator's request for a recovery right now.
     var isAskedToRecover = false
 
     var preVotes: PreVoteChecker
@@ -30,7 +45,7 @@ struct SimulationChecker: Sendable {
     var health: [HealthChecker] = []
     var hooks: [HookChecker] = []
 
-    /// Each peer's node after the last step of its server.
+    /// Each peer's Raft node as it was after the last step of its server.
     var nodes: [Int: RaftNode] = [:]
 
     let settings: Settings
@@ -45,45 +60,51 @@ struct SimulationChecker: Sendable {
         priorities = PriorityChecker((0..<settings.peers).map { settings.priority(of: $0) })
     }
 
-    /// Makes room for one more machine.
+    /// Starts tracking one more machine.
     mutating func add(_ peer: SimulatedPeer) {
         beliefs.note(peer.id, peer.file.keys, of: machines.count)
         machines.append(Acquaintance())
         leases.add()
-        // The check of a machine ends no command; `provePlacement` times its hand-over.
+        // A health check that runs on every machine does not stop the command. The `Operator`
+        // checks the time of the resulting hand-over instead.
         health.append(HealthChecker(settings.checksMachines ? nil : settings.command?.plan.check))
         hooks.append(HookChecker(isOn: settings.mix[.hook] > 0))
         if priorities.isDrained.count < machines.count { priorities.isDrained.append(false) }
     }
 
-    /// Notes that a machine has an empty or an earlier disk.
+    /// Records that a machine's disk has been replaced by an empty disk or by one that it had
+    /// earlier.
     mutating func noteOtherDisk(of index: Int, _ id: NodeID, upTo term: Term) {
-        for lineage in lineages.indices {
-            if lineages[lineage].isRecorded {
-                lineages[lineage].elections.noteNewVoter(NodeID(at: index))
+        for cluster in lineages.indices {
+            if lineages[cluster].isRecorded {
+                lineages[cluster].elections.noteNewVoter(NodeID(at: index))
             } else {
-                lineages[lineage].elections.noteWipe(of: NodeID(at: index))
+                lineages[cluster].elections.noteWipe(of: NodeID(at: index))
             }
         }
         machines[index].founded = nil
         noteLostLog(of: id, upTo: term)
     }
 
+    /// Records that a peer has lost its log, which invalidates the match indices that leaders up to
+    /// this term have for the peer.
     mutating func noteLostLog(of id: NodeID, upTo term: Term) {
-        for lineage in lineages.indices { lineages[lineage].entries.noteWipe(of: id, upTo: term) }
+        for cluster in lineages.indices { lineages[cluster].entries.noteWipe(of: id, upTo: term) }
     }
 
-    /// Compares a peer's answers with the clients' history.
+    /// Checks a peer's applied commands and its responses against what clients and other peers have
+    /// seen before.
     mutating func noteClients(
-        _ actions: ServiceActions, _ machine: SimulatedMachine?, of index: Int
+        _ actions: ServiceActions, _ stateMachine: SimulatedMachine?, of index: Int
     )
         -> [String]
     {
         let service = service(of: index)
-        switch machine {
+        switch stateMachine {
         case .ledger(let ledger): return lineages[service].clients.note(actions, by: ledger)
         case .store(let store):
-            // A peer that has come from another history keeps its store until it gets a snapshot.
+            // A peer that has moved here from another cluster keeps its old store until it receives
+            // a snapshot.
             guard lineages.count == 1 || !actions.peer.applied.isEmpty else { return [] }
             return lineages[service].store.note(actions.peer.applied, by: store)
         case nil: return ["it has lost its state machine"]
@@ -91,15 +112,16 @@ struct SimulationChecker: Sendable {
     }
 }
 
-/// A promise that was broken.
+/// A guarantee that was broken in a simulation run.
 package struct Violation: Hashable, Sendable, CustomStringConvertible {
-    /// When that was noticed.
+    /// The time at which the violation was detected.
     let time: TrueTime
 
-    /// The peer that broke it; `nil` for the whole cluster.
+    /// The name of the peer that broke the guarantee, or `nil` if the violation concerns the whole
+    /// cluster.
     let subject: String?
 
-    /// The promise, and what happened instead.
+    /// A description of what went wrong.
     let text: String
 
     package var description: String {
@@ -107,9 +129,9 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// Checks that no peer sends another one more than ten heartbeats a second.
+/// Checks that no peer sends more than ten heartbeats per second to any other peer.
 struct HeartbeatChecker: Sendable {
-    /// By sender and receiver, the times of the last ten heartbeats.
+    /// The times of the last ten heartbeats for each pair of sender and receiver.
     private var times: [SIMD2<Int>: [TrueTime]] = [:]
 
     mutating func note(from sender: Int, to receiver: Int, at now: TrueTime) -> [String] {

@@ -3,31 +3,41 @@ internal import RaftServer
 internal import RaftStore
 internal import RaftSafetyChecker
 
-/// Checks that each key is linearizable, and that no change takes effect after its term.
+/// Checks that the operations on each key of the store are linearizable, and that no write takes
+/// effect after the term that it names.
 struct StoreChecker: Sendable {
+    /// The result of a store operation, as its client sees it.
     enum Outcome: Hashable {
-        /// The client has read this.
+        /// The client has read this value and revision.
         case found(SimulatedClient.Known)
-        /// The change took effect; this is its revision, if the client received it.
+        /// The write took effect with this revision, which is `nil` if the client did not receive
+        /// it.
         case done(LogIndex?)
-        /// The change was refused because the key has this revision; zero means that it is missing.
+        /// The write was refused because the key has this revision, where zero means that the key
+        /// does not exist.
         case conflict(LogIndex)
         /// The operation definitely had no effect.
         case refused
+        /// The client does not know whether the operation took effect.
         case unknown
     }
 
     private var histories: [StoreKey: [KeyOperation]] = [:]
 
-    /// The rejected changes, kept because the conflicting value might only become known later.
+    /// The writes that were refused because of a conflict.
+    ///
+    /// They are added to the histories only at the end, because the value of the conflicting
+    /// revision may become known later.
     private var conflicts: [(SimulatedClient.Operation, found: LogIndex, end: Int64)] = []
 
-    /// What each change wrote, as far as clients know.
+    /// The value that was written at each revision, as far as the clients have seen.
     private var values: [LogIndex: String] = [:]
 
-    /// The store after each request.
+    /// The contents of the store at each log index, for comparing the peers with each other.
     private var contents: [LogIndex: [StoreKey: Store.Entry]] = [:]
 
+    /// Adds a finished operation to the history of its key, and checks that no revision has two
+    /// different values.
     mutating func note(
         _ outcome: Outcome, of operation: SimulatedClient.Operation, at now: TrueTime
     ) -> [String] {
@@ -59,26 +69,27 @@ struct StoreChecker: Sendable {
         return other == value ? [] : ["revision \(revision) has two different values"]
     }
 
-    /// Checks a peer's applied commands against the other peers and the requests' terms.
+    /// Checks that a peer has applied no write in a later term than the write names, and that its
+    /// store matches those of the other peers.
     mutating func note(_ applied: [AppliedCommand], by store: Store) -> [String] {
-        var broken: [String] = []
+        var violations: [String] = []
         for command in applied {
             guard let request = StoreTransaction(command.command), !request.changes.isEmpty,
                 case .done? = StoreOutcome(command.response), let term = request.term,
                 term < command.position.term
             else { continue }
-            broken.append(
+            violations.append(
                 "a change of term \(term) takes effect at \(command.position), in a later term")
         }
         let entries = contents.updateValue(store.entries, forKey: store.position) ?? store.entries
         if entries != store.entries {
-            broken.append(
+            violations.append(
                 "after entry \(store.position) its store differs from that of other peers")
         }
-        return broken
+        return violations
     }
 
-    /// A violation for each key whose history is not linearizable.
+    /// Returns a violation for each key whose history of operations is not linearizable.
     func contradictions() -> [String] {
         var histories = histories
         for (operation, found, end) in conflicts {

@@ -2,14 +2,17 @@ internal import Raft
 internal import RaftGuard
 internal import RaftService
 
-/// The floating address on one machine.
+/// The floating address while it is assigned to a simulated machine.
 struct SimulatedFloatingAddress: Sendable {
-    /// When the kernel removes it, unless it is renewed.
+    /// The time at which the kernel removes the address, unless the guard renews it first.
     var expiry: TrueTime
 }
 
-// The floating address: the guard holds it, the peer removes it in the guard's place, and it expires.
+// The floating address is the IP address that moves with the leadership. The guard process adds and
+// renews it, the daemon removes it if the guard cannot, and the kernel lets it expire.
 extension SimulatedCluster {
+    /// Adds or renews the floating address on a machine, and returns the result for the guard
+    /// process.
     mutating func holdAddress(at index: Int) -> GuardInput {
         if suffers(.commandEnd), chance.processes.oneIn(32) { return .addressRefused("no network") }
         if now < peers[index].offlineUntil { return .addressRefused("no network") }
@@ -23,7 +26,7 @@ extension SimulatedCluster {
         return .addressHeld(isNew: isNew)
     }
 
-    /// Gives a machine the address for this many microseconds from now on.
+    /// Assigns the floating address to a machine until `lifetime` microseconds from now.
     mutating func keepAddress(at index: Int, for lifetime: Int64) {
         let expiry = now + lifetime
         peers[index].address = SimulatedFloatingAddress(expiry: expiry)
@@ -32,14 +35,17 @@ extension SimulatedCluster {
         }
     }
 
-    /// Points the clients to a machine that has the address, as an announcement or an answer does.
+    /// Makes the clients send to this machine, provided that it has the floating address.
+    ///
+    /// On a real network, this happens when the machine announces the address or answers a client.
     mutating func claimAddress(at index: Int) {
         guard peers[index].address != nil, neighbourCache != index else { return }
         neighbourCache = index
         record(.told(.command, "draws the clients of the floating address"), at: index)
     }
 
-    /// Removes the address and its network for a while, as a network manager does when it reloads.
+    /// Removes the floating address and takes its network down until `end`, as a network manager
+    /// does when it reloads.
     mutating func loseNetwork(at index: Int, until end: TrueTime) {
         peers[index].offlineUntil = end
         removeAddress(at: index)

@@ -1,8 +1,10 @@
 internal import Raft
 internal import RaftGuard
 
-// The command: a process that the guard starts and ends.
+// The service's command is the process that the guard process starts and stops on the leader.
 extension SimulatedCluster {
+    /// Starts a child process for the guard, and returns the input that reports success or failure
+    /// to the guard.
     mutating func spawn(_ task: GuardTask, in term: Term, at index: Int) -> GuardInput {
         switch task {
         case .command: startCommand(in: term, at: index)
@@ -11,6 +13,7 @@ extension SimulatedCluster {
         }
     }
 
+    /// Starts the service's command, which is a standby without a lease if `term` is zero.
     private mutating func startCommand(in term: Term, at index: Int) -> GuardInput {
         if isFaulty, chance.processes.oneIn(16) { return .spawnFailed(.command, errno: 2) }
         if peers[index].defect == .lacksProgram { return .spawnFailed(.command, errno: 2) }
@@ -25,7 +28,9 @@ extension SimulatedCluster {
             report("its command starts without the floating address", by: index)
         }
         peers[index].command = newCommand(of: index)
-        if case .exits(let span) = peers[index].defect { planCommandEnd(of: index, after: span) }
+        if case .exits(let runTime) = peers[index].defect {
+            planCommandEnd(of: index, after: runTime)
+        }
         if suffers(.commandEnd), chance.processes.oneIn(4) {
             planCommandEnd(
                 of: index, after: chance.processes.longTailed(from: 1_000, doublings: 11))
@@ -33,6 +38,8 @@ extension SimulatedCluster {
         return .spawned(.command, process: UInt32(children))
     }
 
+    /// Creates a command whose reactions to signals and health checks are drawn from the enabled
+    /// faults.
     private mutating func newCommand(of index: Int) -> SimulatedCommand {
         var command = SimulatedCommand(
             run: children, guardian: peers[index].guardian?.incarnation ?? 0,
@@ -54,12 +61,15 @@ extension SimulatedCluster {
         return command
     }
 
-    mutating func planCommandEnd(of index: Int, after span: Int64, isKilled: Bool = false) {
+    /// Schedules the end of a machine's current command, which either exits by itself or was
+    /// killed.
+    mutating func planCommandEnd(of index: Int, after delay: Int64, isKilled: Bool = false) {
         guard let run = peers[index].command?.run else { return }
-        plan(after: span) { $0.endCommand(index, run, isKilled: isKilled) }
+        plan(after: delay) { $0.endCommand(index, run, isKilled: isKilled) }
     }
 
-    /// Sends the stop signal to the main process and, unless `isMainAlone`, to its descendants.
+    /// Sends the stop signal to the command's main process and, unless `isMainAlone` is true, to
+    /// its descendants.
     mutating func terminateCommand(of index: Int, isMainAlone: Bool) {
         guard let command = peers[index].command else { return }
         if let delay = command.terminationDelay, !command.isMainGone {
@@ -71,10 +81,10 @@ extension SimulatedCluster {
         }
     }
 
-    /// Kills the processes that the guard finds.
+    /// Kills those processes of the command that the guard is able to find.
     ///
-    /// The first attempt can miss processes that left the command's group, because a search would
-    /// take too long.
+    /// The guard's first attempt can miss descendants that have left the command's process group,
+    /// because searching for them would take too long.
     mutating func killWhatIsFound(of index: Int) {
         guard let command = peers[index].command, command.rest != nil, !command.wasKilled,
             command.run.isMultiple(of: 2)
@@ -86,7 +96,9 @@ extension SimulatedCluster {
         plan(after: command.death) { $0.endMain(index, command.run) }
     }
 
-    /// Kills a command; it is gone a moment later, or much later.
+    /// Kills all processes of the command, and any running health check or cleanup.
+    ///
+    /// The command usually ends within a millisecond, but a fault can make it take much longer.
     mutating func killCommand(of index: Int) {
         killShell(of: index)
         guard let command = peers[index].command else { return tellIfAllGone(index) }
@@ -95,22 +107,24 @@ extension SimulatedCluster {
         planCommandEnd(of: index, after: command.death, isKilled: true)
     }
 
-    /// Ends a command, including its descendants if it was killed.
+    /// Ends the command's main process, and also its descendants if the command was killed.
     ///
-    /// Once the cluster is healed, a command exits by itself only on a machine with a defect.
-    mutating func endCommand(_ index: Int, _ run: Int, isKilled: Bool) {
-        guard let command = peers[index].command, command.run == run,
+    /// Once the cluster is healed, a command exits by itself only on a machine that has a `Defect`.
+    mutating func endCommand(_ index: Int, _ processNumber: Int, isKilled: Bool) {
+        guard let command = peers[index].command, command.run == processNumber,
             isKilled || isFaulty || peers[index].defect != nil
         else { return }
         if !isKilled { statistics.faults[.commandEnd] += 1 }
         if isKilled { peers[index].command?.rest = nil }
-        endMain(index, run)
+        endMain(index, processNumber)
         if command.isMainGone { finishCommand(of: index) }
     }
 
-    /// Ends the main process and notifies the guard; descendants can keep running.
-    private mutating func endMain(_ index: Int, _ run: Int) {
-        guard let command = peers[index].command, command.run == run, !command.isMainGone
+    /// Ends the command's main process and notifies the guard.
+    ///
+    /// The descendants of the main process can keep running.
+    private mutating func endMain(_ index: Int, _ processNumber: Int) {
+        guard let command = peers[index].command, command.run == processNumber, !command.isMainGone
         else { return }
         peers[index].command?.isMainGone = true
         let isLeavingOthers = command.end == .status(0) && command.rest != nil
@@ -118,9 +132,9 @@ extension SimulatedCluster {
         if command.rest == nil { finishCommand(of: index) }
     }
 
-    /// Ends the descendants of the main process.
-    private mutating func endRest(_ index: Int, _ run: Int) {
-        guard let command = peers[index].command, command.run == run else { return }
+    /// Ends the descendants of the command's main process.
+    private mutating func endRest(_ index: Int, _ processNumber: Int) {
+        guard let command = peers[index].command, command.run == processNumber else { return }
         peers[index].command?.rest = nil
         if command.isMainGone { finishCommand(of: index) }
     }
@@ -138,22 +152,28 @@ extension SimulatedCluster {
         noteCommandEnd(of: index)
     }
 
-    /// Excuses a command that cannot be stopped because neither its guard nor its peer is running.
+    /// Exempts a machine's command, floating address and systemd unit from the lease checks if
+    /// neither the daemon nor its guard is running.
+    ///
+    /// In that state no process could stop the service in time, so an overrun is not a violation.
     mutating func excuseCommand(of index: Int) {
         excuseResources(of: index)
-        let peer = peers[index]
-        guard peer.command != nil, !peer.isRunning, peer.process != .leaving,
-            peer.guardian?.isStopped != false
-        else { return }
+        guard peers[index].command != nil, isUnsupervised(index) else { return }
         noteCommandEnd(of: index)
     }
 
-    /// Excuses an address and a unit, in the same way.
+    /// Exempts a machine's floating address and systemd unit from the lease checks if neither the
+    /// daemon nor its guard is running.
     mutating func excuseResources(of index: Int) {
-        guard !peers[index].isRunning, peers[index].process != .leaving,
-            peers[index].guardian?.isStopped != false
-        else { return }
+        guard isUnsupervised(index) else { return }
         report(checker.commands.excuseResources(of: index, at: clock(index)), by: index)
+    }
+
+    /// Returns whether the daemon and the guard process of a machine are both dead or suspended.
+    private func isUnsupervised(_ index: Int) -> Bool {
+        let isDaemonActive = peers[index].isRunning || peers[index].process == .leaving
+        let isGuardActive = peers[index].guardian?.isStopped == false
+        return !isDaemonActive && !isGuardActive
     }
 
     private mutating func noteCommandEnd(of index: Int) {

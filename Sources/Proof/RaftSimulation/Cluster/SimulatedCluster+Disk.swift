@@ -2,9 +2,12 @@ internal import Raft
 internal import RaftServer
 internal import RaftSafetyChecker
 
-// Writes to a disk: every kind can be slow, fail, or be cut short by a crash.
+// Every kind of disk write can be slow, can fail, or can be cut short by a crash.
 extension SimulatedCluster {
-    /// Begins a write: a slow disk delays it, and a crash or failure can leave it partial.
+    /// Starts writing a change to a peer's disk.
+    ///
+    /// A slow disk delays the write. A crash or a disk failure can leave only part of the change on
+    /// the disk.
     mutating func beginWrite(of change: DurableChange, at index: Int) {
         if case .writing(let extent)? = peers[index].crashPoint {
             peers[index].disk.write(change, extent)
@@ -27,7 +30,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// Completes a write, which the process notices in its next turn.
+    /// Completes a disk write, whose outcome the peer sees in the next iteration of its event loop.
     private mutating func endWrite(of change: DurableChange, at index: Int, after span: Int64) {
         let isFull = lacksRoom(for: change, at: index)
         peers[index].isRepeatingWrite = isFull
@@ -36,6 +39,7 @@ extension SimulatedCluster {
         peers[index].writeOutcome = isFull ? .full("no room") : .saved(.microseconds(span))
     }
 
+    /// Decides whether the disk is too full for the log entries or the snapshot in a change.
     private mutating func lacksRoom(for change: DurableChange, at index: Int) -> Bool {
         guard isFaulty, change.log != nil || change.snapshot != nil else { return false }
         guard change.snapshot != nil, peers[index].refusedSnapshots > 0 else {
@@ -45,10 +49,11 @@ extension SimulatedCluster {
         return true
     }
 
-    /// Writes the memory of the other peers, perhaps late or not at all.
+    /// Writes a peer's `ClusterMemory` (what it remembers about the other peers) to its disk,
+    /// possibly late or not at all.
     ///
-    /// The write of a new set of peers does not fail: only the next change would repeat it, and the
-    /// check of old files relies on it.
+    /// A write that changes the set of peers never fails. The peer would not retry it until the
+    /// next change, and the check for outdated cluster files relies on it.
     mutating func write(_ memory: ClusterMemory, at index: Int) {
         let isSameSet = memory.members == peers[index].disk.memory.members
         if isSameSet, happensToDisk(.failingDisk, inTenThousand: 8) { return }
@@ -62,10 +67,11 @@ extension SimulatedCluster {
         }
     }
 
-    /// How many microseconds a write takes; `nil` if it fails.
+    /// Returns how many microseconds a disk write takes, or `nil` if the write fails.
     ///
-    /// Snapshots and repeated writes are rare, so they get faults of their own. Otherwise, hardly
-    /// any would find the disk full, or still be under way when the next change comes.
+    /// Snapshots and retried writes are rare, so they get extra faults of their own. Otherwise,
+    /// hardly any of them would find the disk full, or still be in progress when the next change
+    /// arrives.
     private mutating func flushTime(of change: DurableChange, at index: Int) -> Int64? {
         let flush =
             settings.flush + (change.changesStateRecord ? settings.voteFlush : 0) + stall(of: index)
@@ -73,7 +79,8 @@ extension SimulatedCluster {
         if happensToDisk(.fullDisk, inTenThousand: 2) {
             peers[index].fullUntil = now + chance.disks.longTailed(from: 1_000, doublings: 14)
         }
-        // A refused snapshot holds up the entries for seconds, so the disk then has room for a while.
+        // A refused snapshot holds up the log entries for seconds, so no further snapshot is
+        // refused for a while afterwards.
         if change.snapshot != nil, now >= peers[index].fullUntil + 8_000_000,
             happensToDisk(.fullDisk, inTenThousand: 50)
         {
@@ -87,33 +94,38 @@ extension SimulatedCluster {
         return flush + chance.disks.longTailed(from: 500, doublings: 12)
     }
 
-    /// For how many more microseconds a script holds up the writes of a disk.
+    /// Returns for how many more microseconds a scripted test blocks the writes to a peer's disk.
     func stall(of index: Int) -> Int64 { max(0, peers[index].stalledUntil - now) }
 
-    private mutating func happensToDisk(_ kind: FaultKind, inTenThousand share: Int) -> Bool {
-        guard isFaulty, chance.disks.happens(inTenThousand: settings.mix[kind] * share)
+    /// Decides at random whether a disk fault occurs now, and counts the fault if it does.
+    ///
+    /// The probability is `rate` in 10,000, multiplied by the strength of the fault in this run.
+    private mutating func happensToDisk(_ kind: FaultKind, inTenThousand rate: Int) -> Bool {
+        guard isFaulty, chance.disks.happens(inTenThousand: settings.mix[kind] * rate)
         else { return false }
         statistics.faults[kind] += 1
         return true
     }
 
+    /// Picks how much of an interrupted write reaches the disk.
     mutating func randomExtent() -> SimulatedDisk.Extent {
         chance.disks.pick(SimulatedDisk.Extent.allCases)
     }
 
+    /// Applies a change to a peer's disk, and checks that the change destroys no committed entry.
     private mutating func save(_ change: DurableChange, at index: Int) {
         if let log = change.log, !peers[index].disk.isLogDamaged {
             let cut = DurableChange(
                 state: nil, snapshot: change.snapshot,
                 log: change.snapshot.map { _ in LogChange(start: log.start, entries: []) })
             let before = peers[index].disk.log.saving(cut)
-            let lineage = checker.lineage(of: index)
-            report(checker.lineages[lineage].entries.note(log, to: before), by: index)
+            let cluster = checker.lineage(of: index)
+            report(checker.lineages[cluster].entries.note(log, to: before), by: index)
         }
         let end = peers[index].disk.log.last
-        let mayErase =
-            !peers[index].disk.isLogDamaged
-            && (change.snapshot != nil || change.log.map { $0.start <= end.index } == true)
+        let overwritesEntries = change.log.map { $0.start <= end.index } == true
+        let removesEntries = change.snapshot != nil || overwritesEntries
+        let mayErase = removesEntries && !peers[index].disk.isLogDamaged
         peers[index].disk.write(change)
         if mayErase { report(checker.checkCopies(afterEnd: end, peers, shelf), by: index) }
     }

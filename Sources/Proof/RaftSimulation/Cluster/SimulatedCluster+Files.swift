@@ -2,9 +2,10 @@ internal import Raft
 internal import RaftServer
 internal import RaftSafetyChecker
 
-// The disk and the files of each machine.
+// An operator can replace a machine's disk, and can make a peer reload its cluster file and key
+// file.
 extension SimulatedCluster {
-    /// Whether the cluster is guaranteed to survive replacing this disk now.
+    /// Returns whether the cluster is guaranteed to survive if this machine's disk is replaced now.
     ///
     /// All peers must have started before, and no other disk may be empty or still recovering.
     func mayReplaceDisk(of victim: Int) -> Bool {
@@ -15,7 +16,7 @@ extension SimulatedCluster {
             && peers[victim].hasStarted
     }
 
-    /// Gives a machine whose process is down an empty disk.
+    /// Replaces a machine's disk with an empty one while its daemon is down.
     mutating func replaceDisk(of index: Int) {
         peers[index].disk = SimulatedDisk()
         peers[index].disk.id = newDiskID(at: index)
@@ -23,21 +24,23 @@ extension SimulatedCluster {
         record(.wiped, at: index)
     }
 
-    /// Gives a machine whose process is down a disk that it had before.
+    /// Puts a previously used disk back into a machine while its daemon is down.
     mutating func mount(_ disk: SimulatedDisk, at index: Int) {
         peers[index].disk = disk
         checker.noteOtherDisk(of: index, peers[index].id, upTo: highestTerm)
         record(.told(.wiped, "gets an earlier disk back"), at: index)
     }
 
-    /// Flips a bit in the log of a machine whose process is down, however the other disks are.
+    /// Corrupts the log on a machine whose daemon is down, regardless of the state of the other
+    /// disks.
     mutating func damageLog(of index: Int) {
         peers[index].disk.isLogDamaged = true
         checker.noteLostLog(of: peers[index].id, upTo: highestTerm)
         record(.told(.wiped, "has a flipped bit in its log"), at: index)
     }
 
-    /// Reloads a peer's files at the operator's request, with a random result.
+    /// Makes a peer reload its cluster file and key file, either of which may randomly turn out to
+    /// be invalid.
     mutating func readFiles(_ index: Int) {
         take(configurationAsRead(), at: index)
         guard peers[index].hasKeys, peers[index].isRunning else { return }
@@ -46,7 +49,7 @@ extension SimulatedCluster {
         take(.keysRead(keyFiles.ring(of: index)), at: index)
     }
 
-    /// Reloads a peer's files, which have no mistake now.
+    /// Makes a peer reload its cluster file and key file, both of which are valid this time.
     mutating func correctFiles(of index: Int) {
         guard peers[index].isRunning else { return }
         take(.configurationRead(ConfigurationChange()), at: index)

@@ -1,21 +1,24 @@
 internal import Raft
 
-/// A machine that a hypervisor has paused, so that not even its clocks notice.
+/// A virtual machine that its hypervisor has suspended, so that even its clock stands still.
 struct FrozenMachine: Sendable {
     let index: Int
 
-    /// How long the kernel would still have kept the floating address, in microseconds.
+    /// The time that the floating address had left before its expiry, in microseconds.
+    ///
+    /// This is `nil` if the machine did not have the address.
     let addressLifetime: Int64?
 }
 
 extension SimulatedCluster {
-    /// Longer than any run, in microseconds.
+    /// A duration in microseconds that is longer than any simulation run.
     private static let indefinitely: Int64 = 86_400_000_000
 
-    /// Stops a machine's daemon, guard and clock, and the expiry of its floating address.
+    /// Suspends a machine's daemon, guard process and clock, and keeps its floating address from
+    /// expiring.
     ///
-    /// Other processes and the disk finish what they have begun. The daemon and the guard learn of
-    /// that when they wake, so for them it takes no time.
+    /// Other processes and the disk finish what they have begun. The daemon and the guard see the
+    /// results when they wake up, so from their point of view that work takes no time.
     mutating func freeze(_ index: Int) -> FrozenMachine {
         let lifetime = peers[index].address.map { $0.expiry - now }
         peers[index].address?.expiry = .never
@@ -27,7 +30,8 @@ extension SimulatedCluster {
         return FrozenMachine(index: index, addressLifetime: lifetime)
     }
 
-    /// Lets a frozen machine go on; its daemon and its guard wake in any order within `jitter` µs.
+    /// Resumes a frozen machine, whose daemon and guard process wake up in random order within
+    /// `jitter` microseconds.
     mutating func thaw(_ machine: FrozenMachine, jitter: Int64) {
         let index = machine.index
         peers[index].clock.resume(at: now)

@@ -3,15 +3,19 @@ internal import RaftGuard
 internal import RaftServer
 internal import RaftService
 
-// The guard's side: a process of its own, which outlives the peer's for a moment.
+// The guard is a separate process that runs the service for the daemon, and that briefly outlives
+// the daemon. This file simulates the guard's side of their connection.
 extension SimulatedCluster {
+    /// The configuration of the guard processes under the run's default timing.
     var guardPlan: GuardPlan { settings.guardPlan(at: settings.timing) }
 
-    /// A random delay between one process writing and another reading, in microseconds.
+    /// Returns a random delay between one process writing to a channel and another process reading
+    /// from it, in microseconds.
     private mutating func channelDelay() -> Int64 {
         chance.processes.longTailed(from: 10, doublings: 5)
     }
 
+    /// Starts a guard process on a machine, unless the run has no guards.
     mutating func startGuard(of index: Int, cleaningUpAfter term: Term? = nil) {
         guard settings.hasGuards else { return }
         serial += 1
@@ -22,27 +26,29 @@ extension SimulatedCluster {
         write(.begun(cleaningUpAfter: term), toGuardOf: index, after: 1_000)
     }
 
-    mutating func write(_ input: GuardInput, toGuardOf index: Int, after span: Int64 = 0) {
-        let delay = span + channelDelay()
+    /// Sends an input to a machine's guard process, which receives it after `extraDelay`
+    /// microseconds plus a random channel delay.
+    mutating func write(_ input: GuardInput, toGuardOf index: Int, after extraDelay: Int64 = 0) {
+        let delay = extraDelay + channelDelay()
         guard let incarnation = peers[index].guardian?.incarnation,
             let time = peers[index].guardian?.inbox.append(input, at: now + delay)
         else { return }
         plan(at: time) { $0.wakeGuard(index, incarnation) }
     }
 
-    /// Puts something into the inbox of a guard's peer, if that is up.
+    /// Queues an event for the guard supervisor in a machine's daemon, unless the daemon is down.
     mutating func say(_ event: GuardSupervisor.Input, to index: Int) {
         guard peers[index].isUp else { return }
         let time = peers[index].guardEvents.append(event, at: now + channelDelay())
         plan(inIncarnationOf: index, after: time - now) { $0.readGuardEvents(index) }
     }
 
-    /// A guard reads what has come in, and looks at the clock.
+    /// Lets a guard process handle its pending inputs and then its timers.
     private mutating func wakeGuard(_ index: Int, _ incarnation: Int) {
         while isAwake(index, incarnation),
             let (_, input) = peers[index].guardian?.inbox.next(by: now)
         {
-            // A process started in the meantime is also a descendant.
+            // The notice is out of date if the guard has started another process in the meantime.
             if input == .descendantsGone, hasDescendants(index) { continue }
             handle(input, byGuardOf: index)
         }
@@ -62,6 +68,8 @@ extension SimulatedCluster {
         plan(at: time) { $0.wakeGuard(index, incarnation) }
     }
 
+    /// Returns whether this incarnation of a machine's guard process still exists and is not
+    /// suspended.
     private func isAwake(_ index: Int, _ incarnation: Int) -> Bool {
         peers[index].guardian?.incarnation == incarnation
             && peers[index].guardian?.isStopped == false
@@ -110,6 +118,8 @@ extension SimulatedCluster {
         return []
     }
 
+    /// Sends one datagram of the last will, which the guard sends on behalf of a daemon that has
+    /// died.
     private mutating func sendWill(_ bytes: [UInt8], to address: [UInt8], from index: Int) {
         guard let receiver = network.addresses.peer(at: address),
             let guardian = peers[index].guardian
@@ -123,7 +133,8 @@ extension SimulatedCluster {
         launch(bytes, envelope, from: index, to: receiver, inIncarnation: guardian.peerIncarnation)
     }
 
-    /// Handles a guard's exit: notifies its peer, or starts a peer that was waiting for the exit.
+    /// Removes a guard process that has exited, and either notifies its daemon or starts the daemon
+    /// that was waiting for the exit.
     private mutating func noteGuardEnd(of index: Int) {
         peers[index].guardian = nil
         excuseResources(of: index)
@@ -131,13 +142,15 @@ extension SimulatedCluster {
         if peers[index].awaitsGuard { start(index) }
     }
 
-    /// The guard's process is killed, and the command's own process dies with it.
+    /// Kills a machine's guard process, which also kills the service's command.
     mutating func killGuard(of index: Int) {
         guard peers[index].guardian != nil else { return }
         killCommand(of: index)
         noteGuardEnd(of: index)
     }
 
+    /// Suspends a machine's guard process for this many microseconds, and returns whether there was
+    /// a running guard to suspend.
     mutating func stopGuard(of index: Int, for span: Int64) -> Bool {
         guard let incarnation = peers[index].guardian?.incarnation,
             peers[index].guardian?.isStopped == false

@@ -4,9 +4,10 @@ internal import RaftGuard
 internal import RaftServer
 internal import RaftStoreHTTP
 
-// The peer's side of the connection to its guard, as in the daemon.
+// The daemon's side of the connection to its guard process, driven by the same `GuardSupervisor` as
+// in `raftd`.
 extension SimulatedCluster {
-    /// Passes the server's orders to the guard.
+    /// Checks the server's orders against its lease, and passes them on to the guard process.
     mutating func give(_ orders: [GuardOrder], at index: Int) {
         for order in orders {
             let node = peers[index].node
@@ -18,7 +19,8 @@ extension SimulatedCluster {
         }
     }
 
-    /// Reads the guard's reports and the notice of its exit.
+    /// Lets a daemon handle the pending reports from its guard process, including the notice that
+    /// the guard has exited.
     mutating func readGuardEvents(_ index: Int) {
         while peers[index].isRunning || peers[index].process == .leaving,
             let (_, event) = peers[index].guardEvents.next(by: now)
@@ -27,14 +29,15 @@ extension SimulatedCluster {
         }
     }
 
-    /// Passes an input to the supervisor, executes its actions, and then notifies the server.
+    /// Passes an input to a daemon's `GuardSupervisor`, performs the resulting actions, and then
+    /// notifies the server.
     mutating func supervise(_ input: GuardSupervisor.Input, at index: Int) {
         guard settings.hasGuards else { return }
-        var news: [ServiceInput] = []
+        var updates: [ServiceInput] = []
         var inputs = [input]
         while !inputs.isEmpty {
             let input = inputs.removeFirst()
-            if case .report(let report) = input { news.append(.guardReport(report)) }
+            if case .report(let report) = input { updates.append(.guardReport(report)) }
             let instant = clock(index)
             for action in peers[index].supervisor.handle(input, at: instant) {
                 switch action {
@@ -48,33 +51,36 @@ extension SimulatedCluster {
                 case .releaseAddress: removeAddress(at: index)
                 case .unit(let action):
                     inputs += perform(action, at: index, byGuard: false).map { .unit($0) }
-                case .reportDeactivating: news.append(.guardReport(.deactivating))
-                case .reportGone: news.append(.guardGone)
-                case .reportProblem(let reason): news.append(.guardFailed(reason))
+                case .reportDeactivating: updates.append(.guardReport(.deactivating))
+                case .reportGone: updates.append(.guardGone)
+                case .reportProblem(let reason): updates.append(.guardFailed(reason))
                 }
             }
         }
         if let deadline = peers[index].supervisor.deadline { plan(wakeOf: index, at: deadline) }
-        tell(news, to: index)
+        tell(updates, to: index)
     }
 
-    /// Passes the news to the server, unless the process is exiting.
-    private mutating func tell(_ news: [ServiceInput], to index: Int) {
-        for input in news where peers[index].isRunning {
+    /// Passes updates about the guard process to the server, unless the daemon is exiting.
+    ///
+    /// An exiting daemon ends here as soon as it no longer has to wait for its guard.
+    private mutating func tell(_ updates: [ServiceInput], to index: Int) {
+        for input in updates where peers[index].isRunning {
             if case .guardReport(let report) = input { expectConsequence(of: report, at: index) }
             take(input, at: index)
         }
         if peers[index].supervisor.hasLeft { restart(index) }
     }
 
-    /// Removes a dead or stalled guard; the peer's process inherits its children.
+    /// Removes a dead or stalled guard process, whose children the daemon inherits and kills.
     private mutating func endGuard(of index: Int) {
         peers[index].guardian = nil
         peers[index].guardEvents = EventQueue()
         killCommand(of: index)
     }
 
-    /// Expects the peer to exit, if its policy says so, when a command exits or fails its checks.
+    /// Requires the daemon to exit soon if its command has exited or failed its health checks, and
+    /// its exit policy is `exit`.
     private mutating func expectConsequence(of report: GuardReport, at index: Int) {
         guard checker.commands.note(report, of: index, at: clock(index)) else { return }
         if case .ended(_, let end) = report, end.reason == .check {
@@ -85,7 +91,9 @@ extension SimulatedCluster {
         expectExit(of: index, after: hookTime, peers[index].hindrances)
     }
 
-    /// Kills the command; the first attempt misses a command that is forking at that instant.
+    /// Simulates an attempt by the daemon to kill the command.
+    ///
+    /// The first attempt sometimes misses, as it does when the command is forking at that instant.
     private mutating func tryToKillCommand(of index: Int) {
         if let command = peers[index].command, !command.wasMissed,
             now.microseconds.isMultiple(of: 4)
@@ -96,7 +104,8 @@ extension SimulatedCluster {
         }
     }
 
-    /// Begins the process's exit: tells the guard to quit, and waits for it with a timeout.
+    /// Starts the daemon's exit, in which it tells its guard process to quit and waits for the
+    /// guard with a timeout.
     mutating func leave(_ index: Int) {
         peers[index].process = .leaving
         guard settings.hasGuards else { return restart(index) }

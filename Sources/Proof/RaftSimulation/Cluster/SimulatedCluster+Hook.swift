@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftService
 internal import RaftServer
 
-// The hook: a process that the peer starts when the leader changes.
+// The hook is a program that the daemon runs whenever the leader changes.
 extension SimulatedCluster {
     mutating func perform(_ action: HookAction, at index: Int) {
         switch action {
@@ -11,7 +11,8 @@ extension SimulatedCluster {
         }
     }
 
-    /// Kills a hook; one that is blocked on a disk exits much later.
+    /// Kills the running hook, which occasionally exits much later, as if it were blocked on a
+    /// disk.
     private mutating func killHook(of index: Int) {
         guard suffers(.hook), chance.processes.oneIn(8) else {
             return planHookEnd(of: index, after: chance.processes.number(in: 10...1_000))
@@ -20,12 +21,13 @@ extension SimulatedCluster {
         planHookEnd(of: index, after: chance.processes.longTailed(from: 5_000, doublings: 13))
     }
 
+    /// Starts a hook, which a fault can make fail to start, run slowly, or hang.
     private mutating func startHook(at index: Int) {
         report(checker.hooks[index].noteRun(at: clock(index)), by: index)
         children += 1
         peers[index].hook = children
-        let share = isFaulty ? settings.mix[.hook] : 0
-        guard chance.processes.below(2 * FaultMix.greatestStrength) < share else {
+        let strength = isFaulty ? settings.mix[.hook] : 0
+        guard chance.processes.below(2 * FaultMix.greatestStrength) < strength else {
             return planHookEnd(
                 of: index, after: chance.processes.longTailed(from: 500, doublings: 8))
         }
@@ -38,14 +40,15 @@ extension SimulatedCluster {
         }
     }
 
-    private mutating func planHookEnd(of index: Int, after span: Int64) {
-        guard let run = peers[index].hook else { return }
-        plan(inIncarnationOf: index, after: span) { $0.endHook(index, run) }
+    private mutating func planHookEnd(of index: Int, after delay: Int64) {
+        guard let processNumber = peers[index].hook else { return }
+        plan(inIncarnationOf: index, after: delay) { $0.endHook(index, processNumber) }
     }
 
-    /// Ends a hook's process; a paused peer notices later.
-    private mutating func endHook(_ index: Int, _ run: Int) {
-        guard peers[index].hook == run else { return }
+    /// Ends a hook's process, or tries again in a millisecond if the daemon is not running and so
+    /// could not notice.
+    private mutating func endHook(_ index: Int, _ processNumber: Int) {
+        guard peers[index].hook == processNumber else { return }
         guard peers[index].isRunning else {
             checker.hooks[index].excuse()
             return planHookEnd(of: index, after: 1_000)

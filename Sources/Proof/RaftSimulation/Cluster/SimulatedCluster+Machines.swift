@@ -4,16 +4,20 @@ internal import RaftServer
 internal import RaftService
 internal import RaftStore
 
-// Machines come and go, each with its own id, address, file and disk.
+// Machines can be added and removed during a run. Each has its own peer id, address, cluster file
+// and disk.
 extension SimulatedCluster {
-    /// Adds the next of the machines that the settings name; it runs unless it is late or a newcomer.
+    /// Adds the next of the machines with which the run begins.
+    ///
+    /// Its daemon is running from the start, unless the settings make it start late or make it a
+    /// newcomer that a script adds later.
     mutating func addFirstMachine() {
         let index = peers.count
-        let first = 0..<settings.peers - settings.newcomers
+        let initialMembers = 0..<settings.peers - settings.newcomers
         var file = settings.file(of: index)
-        if first.contains(index) { file = file.keeping(first.map { $0 + 1 }) }
+        if initialMembers.contains(index) { file = file.keeping(initialMembers.map { $0 + 1 }) }
         append(NodeID(at: index), with: file)
-        guard settings.startsLate || !first.contains(index) else { return }
+        guard settings.startsLate || !initialMembers.contains(index) else { return }
         peers[index].process = .down(isHostUp: true)
         peers[index].hasStarted = false
         guard settings.startsLate else { return }
@@ -21,7 +25,7 @@ extension SimulatedCluster {
         planRestart(of: index, after: chance.faults.longTailed(from: 1_000_000, doublings: 5))
     }
 
-    /// Adds a machine that is off and has an empty disk, and returns its index.
+    /// Adds a machine that is powered off and has an empty disk, and returns its index.
     mutating func addMachine(_ id: Int, at host: Int, with file: SimulatedFile) -> Int {
         let index = peers.count
         network.addHost(host, latency: settings.latency)
@@ -46,17 +50,18 @@ extension SimulatedCluster {
         checker.add(peers[index])
     }
 
-    /// The machine that a file means by an id; a new one if there is none.
+    /// Returns the index of the machine that a cluster file lists under this id, and adds the
+    /// machine if it does not exist yet.
     mutating func machine(_ id: Int, in file: SimulatedFile) -> Int {
         network.addresses.peer(id, in: file) ?? addMachine(id, at: file.hosts[id] ?? id, with: file)
     }
 
-    /// The machines of a file, as far as they exist, in the order of their ids.
+    /// Returns the indices of the existing machines that a cluster file lists, ordered by peer id.
     func machines(of file: SimulatedFile) -> [Int] {
         file.ids.compactMap { network.addresses.peer($0, in: file) }
     }
 
-    /// Writes a machine's file, and reloads its peer if that runs.
+    /// Replaces a machine's cluster file, and makes its daemon reload the file if the daemon is up.
     mutating func install(_ file: SimulatedFile, at index: Int) {
         if file != peers[index].file { record(.told(.members, "gets the file \(file)"), at: index) }
         peers[index].file = file
@@ -68,7 +73,7 @@ extension SimulatedCluster {
         take(.configurationRead(ConfigurationChange(file: reloaded)), at: index)
     }
 
-    /// Cuts a machine's power; nothing starts it again by itself.
+    /// Cuts a machine's power and cancels any scheduled restart, so that the machine stays off.
     mutating func powerOff(_ index: Int) {
         crash(index, .host)
         peers[index].guardian = nil
@@ -79,7 +84,7 @@ extension SimulatedCluster {
         peers[index].incarnation += 1
     }
 
-    /// Creates the server of a machine from its disk and its file.
+    /// Creates the server of a machine from the contents of its disk and its cluster file.
     mutating func newServer(
         _ id: NodeID, at index: Int, _ clock: SimulatedClock, _ disk: SimulatedDisk,
         _ file: SimulatedFile
@@ -108,7 +113,8 @@ extension SimulatedCluster {
             machine: newStateMachine, at: clock.instant(at: now), using: &chance.starts)
     }
 
-    /// The keys that a program on a machine has with this file.
+    /// Returns the signing keys that a program on a machine uses with this cluster file, or `nil`
+    /// if the file configures no keys.
     func ring(of index: Int, for file: SimulatedFile) -> KeyRing? {
         switch file.keys {
         case .none: nil

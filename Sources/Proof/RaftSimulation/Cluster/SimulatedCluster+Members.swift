@@ -3,26 +3,33 @@ internal import RaftServer
 internal import RaftService
 internal import RaftWire
 
-/// A moment at which a fault does the most harm.
+/// A moment during a membership change at which a fault does the most harm.
+///
+/// The associated value of each case is the index of the machine concerned.
 enum Opening: Hashable, Sendable {
-    /// A machine has written or taken a record, and not saved it yet.
+    /// A machine has created or adopted a membership record, but has not saved it yet.
     case record(of: Int)
-    /// An empty machine has saved a record, and no term yet.
+    /// A machine with an empty disk has saved a membership record, but has not saved a term yet.
     case firstRecord(of: Int)
-    /// A machine stands for election.
+    /// A machine has just become a candidate.
     case candidacy(of: Int)
 }
 
-// Disk ids and membership records, if the peers keep them.
+// Unless the cluster is fixed, every disk has an id, and the peers save the list of members in a
+// membership record.
 extension SimulatedCluster {
-    /// The id of a new disk; `nil` for a peer that stays fixed, as an earlier version does.
+    /// Returns the id for a new disk in this machine.
+    ///
+    /// The result is `nil` if the peer does not record the members, because the cluster is fixed or
+    /// the peer simulates an earlier version.
     mutating func newDiskID(at index: Int) -> UInt64? {
         guard settings.recordsMembers, index >= settings.oldPeers else { return nil }
         serial += 1
         return UInt64(serial)
     }
 
-    /// Saves a record beside the loop, unless the disk is full or the process dies first.
+    /// Saves a membership record in the background, unless the disk is full or the daemon dies
+    /// first.
     mutating func write(record bytes: [UInt8], settingLogAside: Bool, at index: Int) {
         let isSlow = suffers(.slowDisk) && chance.disks.oneIn(8)
         let delay = isSlow ? chance.disks.longTailed(from: 500, doublings: 12) : 0
@@ -40,14 +47,16 @@ extension SimulatedCluster {
         }
     }
 
-    /// The record that a process uses, saved or not.
+    /// Returns the membership record that a peer currently uses, whether or not the peer has saved
+    /// it.
     mutating func recordInUse(at index: Int) -> MembershipRecord? {
         look(at: index) { $0.loop.server.peer.node.record }
     }
 
-    /// Whether no change of the members is due or under way: every record counts the present disks.
+    /// Whether no membership change is due or in progress, because every saved membership record is
+    /// settled and lists the current disks.
     var hasSettledMembers: Bool {
-        // A loop over the peers themselves would copy each of them.
+        // Iterating over the peers instead of their indices would copy each peer.
         peers.indices.allSatisfy { index in
             guard let record = peers[index].disk.record else { return true }
             return record.phase == .settled
@@ -55,8 +64,11 @@ extension SimulatedCluster {
         }
     }
 
-    /// Whether the peers of a file have saved the same settled record of exactly themselves, may vote,
-    /// and have a leader whose command works.
+    /// Returns whether the cluster has fully adopted this cluster file.
+    ///
+    /// All peers in the file must be running, must be allowed to vote, and must have saved the same
+    /// settled membership record, which lists exactly those peers. One of them must be a leader
+    /// whose service works.
     func hasSettled(on file: SimulatedFile) -> Bool {
         let members = machines(of: file)
         guard members.count == file.hosts.count, let record = peers[members[0]].disk.record,
@@ -72,13 +84,14 @@ extension SimulatedCluster {
         }
     }
 
-    /// Whether a peer leads, and its command works under the lease.
+    /// Returns whether a peer is the leader, holds a lease, and has a working service.
     func isServing(_ index: Int) -> Bool {
         hasWorkingService(index) && peers[index].isLeading
             && peers[index].lease(at: now) != nil
     }
 
-    /// Gives every machine the file of all peers: reloads those that run, and starts the others.
+    /// Reloads the running peers with the cluster file that lists all peers, and starts the peers
+    /// that are not running yet.
     mutating func addNewcomers() {
         for index in peers.indices {
             if peers[index].isUp { install(file, at: index) } else { start(index) }
@@ -87,7 +100,8 @@ extension SimulatedCluster {
 }
 
 extension MembershipRecord {
-    /// The ids, such as `1, 2, 3 and also 1, 2, 3, 4` for a joint consensus.
+    /// The ids of the members as text, such as `1, 2, 3 and also 1, 2, 3, 4` during joint
+    /// consensus.
     fileprivate var summary: String {
         let halves = phase == .joint ? [ids, nextIDs] : [ids]
         return halves.map(\.listed).joined(separator: " and also ")

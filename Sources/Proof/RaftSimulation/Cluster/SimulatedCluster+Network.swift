@@ -4,7 +4,10 @@ internal import RaftServer
 internal import RaftWire
 
 extension SimulatedCluster {
-    /// Sends or loses a datagram; one that is not addressed to a peer bypasses the peer network.
+    /// Sends a datagram that a peer's server has produced.
+    ///
+    /// A datagram to another peer goes through the simulated network, which may lose it. A reply to
+    /// a client bypasses that network.
     mutating func send(_ datagram: OutgoingDatagram, from index: Int) {
         statistics[.datagrams] += 1
         if settings.datagramCost > 0 { occupy(index) }
@@ -13,15 +16,16 @@ extension SimulatedCluster {
             return
         }
         guard var envelope = datagram.envelope else {
-            // A greeting has a message too, and so has a datagram that is resent after a challenge.
+            // A greeting also contains a message, and so does a datagram that is resent after an
+            // authentication challenge.
             return launch(
                 datagram.bytes, Wire.envelope(in: datagram.bytes), from: index, to: receiver)
         }
         var bytes = datagram.bytes
         if min(index, receiver) < settings.oldPeers {
-            // An old follower is silent until its write completes, and an old leader retries with
-            // its next heartbeat. The current node that stands in for them would answer each "not
-            // yet" at once, in an endless loop.
+            // An old follower stays silent until its write completes, and an old leader retries
+            // with its next heartbeat. The old peers are simulated with the current node, which
+            // would answer each "not saved yet" reply at once and so cause an endless loop.
             if envelope.message.awaitsDisk, index < settings.oldPeers || chance.faults.oneIn(2) {
                 return
             }
@@ -32,53 +36,60 @@ extension SimulatedCluster {
                 of: envelope, from: peers[index].id,
                 configuration: peers[index].server.peer.digest)
         } else if !settings.timings.isEmpty {
-            // Peers with different timings reject each other. Scripts need such peers, so their
-            // messages are encoded in the old format, which omits the timing.
+            // Peers with different timings reject each other. Scripted tests need such peers, so
+            // their messages are encoded in the old format, which omits the timing.
             bytes = Wire.bytes(of: envelope, from: peers[index].id)
         }
         launch(bytes, envelope, from: index, to: receiver)
     }
 
-    /// Records a reply to a client, which may rely on any lease in it.
+    /// Remembers a reply to a client, and tells the lease checker about any lease that the reply
+    /// reports.
     private mutating func noteReply(_ bytes: [UInt8], from index: Int) {
         lastReply = bytes
         guard let lease = Wire.lease(in: bytes) else { return }
         checker.leases.noteTold(lease, of: index, at: now)
     }
 
-    /// Sends a datagram from the sender's current incarnation or from an earlier one.
+    /// Wraps a datagram in an `InFlightPacket` and sends it from one machine to another.
+    ///
+    /// The packet belongs to the sender's current incarnation unless `incarnation` names an earlier
+    /// one. If `Settings.changesMachines` is set, the packet waits in `pendingPackets` until the
+    /// driver of the run dispatches it.
     mutating func launch(
         _ bytes: [UInt8], _ envelope: Envelope?, from sender: Int, to receiver: Int,
         inIncarnation incarnation: Int? = nil
     ) {
         serial += 1
-        var flight = Flight(
+        var packet = Flight(
             sender: sender, receiver: receiver,
             input: .datagram(ArrivedDatagram(bytes, from: network.addresses[sender])),
             envelope: envelope, serial: serial,
             senderIncarnation: incarnation ?? peers[sender].incarnation)
-        flight.senderID = peers[sender].id
+        packet.senderID = peers[sender].id
         if let id = envelope?.to {
-            flight.twin =
+            packet.twin =
                 id == peers[receiver].id ? receiver : peers.lastIndex { $0.id == id } ?? receiver
         }
-        flight.receiverIncarnation = peers[flight.addressee].incarnation
-        guard settings.changesMachines else { return dispatch(flight) }
+        packet.receiverIncarnation = peers[packet.addressee].incarnation
+        guard settings.changesMachines else { return dispatch(packet) }
         if envelope != nil, peers[sender].disk.record != nil {
-            flight.recordedDisk = peers[sender].disk.id
+            packet.recordedDisk = peers[sender].disk.id
         }
-        departures.append(flight)
+        departures.append(packet)
     }
 
-    /// Puts a datagram on the network, which may take this many microseconds longer than usual.
-    mutating func dispatch(_ flight: Flight, delay: Int64 = 0) {
-        var flight = flight
-        let sender = flight.sender
-        let receiver = flight.receiver
-        let bytes = flight.bytes
-        if suffers(.adversary), settings.hasKeys { network.adversary.heard.keep(flight) }
-        let isReply = flight.envelope?.message.isReplyAboutVotes == true
-        if suffers(.staleReply), isReply { network.replies[receiver].keep(flight) }
+    /// Puts a packet on the network, which decides whether, when and how often it arrives.
+    ///
+    /// The packet takes `delay` microseconds longer than it otherwise would.
+    mutating func dispatch(_ packet: Flight, delay: Int64 = 0) {
+        var packet = packet
+        let sender = packet.sender
+        let receiver = packet.receiver
+        let bytes = packet.bytes
+        if suffers(.adversary), settings.hasKeys { network.adversary.heard.keep(packet) }
+        let isReply = packet.envelope?.message.isReplyAboutVotes == true
+        if suffers(.staleReply), isReply { network.replies[receiver].keep(packet) }
         var times: [TrueTime] = []
         if let departure = network.departure(of: bytes.count, from: sender, at: now) {
             times = network.arrivals(
@@ -88,9 +99,11 @@ extension SimulatedCluster {
         if bytes.count > Link.narrowBytes, now < network[sender, receiver].narrowUntil {
             times = []
         }
-        times = network.applyRules(to: flight, times)
-        if settings.changesMachines, times.first ?? .never > now + settings.latency.upperBound {
-            noteMiss(between: sender, and: receiver)
+        times = network.applyRules(to: packet, times)
+        if settings.changesMachines {
+            let firstArrival = times.first ?? .never
+            let isLostOrLate = firstArrival > now + settings.latency.upperBound
+            if isLostOrLate { noteMiss(between: sender, and: receiver) }
         }
         if times.isEmpty {
             statistics[.lost] += 1
@@ -99,63 +112,71 @@ extension SimulatedCluster {
                 bytes, from: sender, to: receiver, at: now, arrival: nil, isCut: isCut)
         }
         for time in times {
-            flight.datagram = trace.recorder?.noteSent(
+            packet.datagram = trace.recorder?.noteSent(
                 bytes, from: sender, to: receiver, at: now, arrival: time)
-            plan(flight, at: time)
+            plan(packet, at: time)
         }
     }
 
-    /// Notes that two machines are not in reach of each other, which excuses a founding.
+    /// Records that two machines have failed to reach each other in time.
+    ///
+    /// The checker then accepts it if either machine bootstraps a new cluster while the other is a
+    /// member of an existing one.
     mutating func noteMiss(between one: Int, and other: Int) {
         checker.machines[one].missed.insert(other)
         checker.machines[other].missed.insert(one)
     }
 
-    mutating func plan(_ flight: Flight, at time: TrueTime) {
+    mutating func plan(_ packet: Flight, at time: TrueTime) {
         if isFaulty { network.lastFaultyArrival = max(network.lastFaultyArrival, time) }
-        plan(at: time) { $0.reach(flight) }
+        plan(at: time) { $0.reach(packet) }
     }
 
-    /// Queues a datagram at its host, which processes datagrams one at a time.
-    private mutating func reach(_ flight: Flight) {
-        guard settings.datagramCost > 0 else { return arrive(flight) }
-        occupy(flight.receiver)
-        plan(at: peers[flight.receiver].busyUntil) { $0.arrive(flight) }
+    /// Queues an arriving packet at its host, which processes datagrams one at a time.
+    private mutating func reach(_ packet: Flight) {
+        guard settings.datagramCost > 0 else { return arrive(packet) }
+        occupy(packet.receiver)
+        plan(at: peers[packet.receiver].busyUntil) { $0.arrive(packet) }
     }
 
-    /// A host is busy with one more datagram.
+    /// Keeps a host busy for the time that it needs to send or receive one more datagram.
     private mutating func occupy(_ index: Int) {
         peers[index].busyUntil = max(now, peers[index].busyUntil) + settings.datagramCost
     }
 
-    /// Sometimes delivers replies meant for an earlier incarnation of a peer that has just started.
+    /// Sometimes redelivers old vote and probe replies to a peer that has just restarted.
+    ///
+    /// The replies were meant for an earlier incarnation of the peer.
     mutating func deliverStaleReplies(to receiver: Int) {
         guard suffers(.staleReply), chance.faults.oneIn(2) else { return }
         let archive = network.replies[receiver]
-        for flight in chance.faults.oneIn(2) ? archive.first : archive.latestInOrder
+        for packet in chance.faults.oneIn(2) ? archive.first : archive.latestInOrder
         where !chance.faults.oneIn(3) {
             statistics.faults[.staleReply] += 1
-            plan(flight, at: now + chance.faults.longTailed(from: 100, doublings: 12))
+            plan(packet, at: now + chance.faults.longTailed(from: 100, doublings: 12))
         }
     }
 
-    /// A datagram has reached its host.
-    private mutating func arrive(_ flight: Flight) {
-        let receiver = flight.receiver
+    /// Puts a packet into the inbox of the receiving daemon, or refuses the packet if no process on
+    /// the host has the socket open.
+    private mutating func arrive(_ packet: Flight) {
+        let receiver = packet.receiver
         switch peers[receiver].process {
         case .running, .paused, .leaving:
-            peers[receiver].inbox.append(flight)
+            peers[receiver].inbox.append(packet)
             alert(receiver)
         case .down(let isHostUp):
-            if isHostUp, peers[receiver].guardian?.holdsSocket != true { refuse(flight) }
+            if isHostUp, peers[receiver].guardian?.holdsSocket != true { refuse(packet) }
         }
     }
 
-    /// Sends a refusal from a host on which no process listens; the refusal can be lost.
-    private mutating func refuse(_ flight: Flight) {
-        guard case .datagram = flight.input, flight.sender >= 0 else { return }
-        let host = flight.receiver
-        let sender = flight.sender
+    /// Returns a "connection refused" error to the sender of a packet.
+    ///
+    /// The refusal travels over the network, so it can be lost too.
+    private mutating func refuse(_ packet: Flight) {
+        guard case .datagram = packet.input, packet.sender >= 0 else { return }
+        let host = packet.receiver
+        let sender = packet.sender
         let times = network.arrivals(
             from: host, to: sender, isReply: false, at: now, &statistics.faults)
         guard times.count == 1 else { return }
@@ -163,23 +184,24 @@ extension SimulatedCluster {
         var refusal = Flight(
             sender: host, receiver: sender, input: .refused(by: network.addresses[host]))
         refusal.datagram = trace.recorder?.noteRefusal(
-            of: flight.datagram, until: times[0], at: now)
+            of: packet.datagram, until: times[0], at: now)
         plan(refusal, at: times[0])
     }
 
-    /// Starts resolving a peer's name.
+    /// Starts resolving the host name of another peer, which takes a random time.
     mutating func startLookup(of id: NodeID, _ name: String, at index: Int) {
-        let span = chance.processes.longTailed(from: 100, doublings: isFaulty ? 12 : 1)
+        let delay = chance.processes.longTailed(from: 100, doublings: isFaulty ? 12 : 1)
         if isFaulty, let other = network.addresses.names[name] {
             noteMiss(between: index, and: other)
         }
-        plan(inIncarnationOf: index, after: span) { $0.finishLookup(of: id, name, at: index) }
+        plan(inIncarnationOf: index, after: delay) { $0.finishLookup(of: id, name, at: index) }
     }
 
-    /// Whether a peer's host is down, in which case its name does not resolve.
+    /// Returns whether a peer's host is down, in which case its name does not resolve.
     func isHostGone(_ index: Int) -> Bool { peers[index].process == .down(isHostUp: false) }
 
-    /// Completes or fails a name lookup; a paused process has to retry.
+    /// Reports the result of a name lookup to a daemon, or starts the lookup again if the daemon is
+    /// not running.
     private mutating func finishLookup(of id: NodeID, _ name: String, at index: Int) {
         guard peers[index].isRunning else { return startLookup(of: id, name, at: index) }
         if let endpoint = SimulatedAddresses.endpoint(spelled: name) {
@@ -217,19 +239,21 @@ extension Message {
         }
     }
 
-    /// Whether it says that the follower has the entries, but not yet on its disk.
+    /// Whether this message is a follower's reply that it has received the entries but has not
+    /// saved them yet.
     fileprivate var awaitsDisk: Bool {
         guard case .appendEntriesReply(let reply) = self else { return false }
         return !reply.isSuccess && reply.match != nil
     }
 
-    /// Whether it grants a real vote, not a pre-vote.
+    /// Whether this message grants a real vote, as opposed to a pre-vote.
     var grantsVote: Bool {
         guard case .requestVoteReply(let reply) = self else { return false }
         return reply.isGranted && !reply.isPreVote
     }
 
-    /// Whether it answers a request on which votes depend.
+    /// Whether this message is a reply that can influence an election, namely a vote reply or a
+    /// probe reply.
     fileprivate var isReplyAboutVotes: Bool {
         switch self {
         case .requestVoteReply, .probeReply: true

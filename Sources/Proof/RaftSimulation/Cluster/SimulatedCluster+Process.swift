@@ -4,20 +4,23 @@ internal import RaftServer
 internal import RaftService
 
 extension SimulatedCluster {
-    /// The way in which a process dies.
+    /// The way in which a daemon crashes.
     enum End {
-        /// The process dies, its host lives and refuses datagrams for it.
+        /// Only the daemon's process dies, so its host stays up and refuses the datagrams that are
+        /// sent to it.
         case process
-        /// The host dies with it: nobody answers.
+        /// The whole host dies, so datagrams to it get no response at all.
         case host
     }
 
-    /// Schedules the server's next wake-up, unless an earlier one is scheduled.
+    /// Schedules a wake-up for the next deadline of a peer's event loop, unless an earlier wake-up
+    /// is already scheduled.
     mutating func planWake(of index: Int) {
         plan(wakeOf: index, at: look(at: index, { $0.loop.deadline }))
     }
 
-    /// Schedules a wake-up at this instant of the peer's clock, unless there is an earlier one.
+    /// Schedules a wake-up for the moment when the peer's own clock shows `instant`, unless an
+    /// earlier wake-up is already scheduled.
     mutating func plan(wakeOf index: Int, at instant: Instant) {
         let time = peers[index].clock.time(of: instant)
         guard time < peers[index].wakeTime else { return }
@@ -25,7 +28,8 @@ extension SimulatedCluster {
         plan(at: max(time, now)) { $0.wake(index) }
     }
 
-    /// Handles a scheduled wake-up; the deadline might have moved in the meantime.
+    /// Handles a peer's scheduled wake-up, unless that wake-up has been rescheduled in the
+    /// meantime.
     private mutating func wake(_ index: Int) {
         guard peers[index].wakeTime == now else { return }
         peers[index].wakeTime = .never
@@ -36,19 +40,23 @@ extension SimulatedCluster {
         }
     }
 
+    /// Lets a daemon's guard supervisor and event loop act on any deadlines that have passed.
     private mutating func lookAtClock(_ index: Int) {
         supervise(.clockAdvanced, at: index)
         takeTurn(at: index)
     }
 
-    /// Lets a process notice new inputs: at once, or after a while if its machine is busy.
+    /// Makes a daemon handle its new inputs, either at once or after a random delay that simulates
+    /// a busy machine.
     mutating func alert(_ index: Int) {
         guard isFaulty, settings.wakeDelay > 0 else { return takeTurn(at: index) }
         let delay = chance.processes.number(in: 0...settings.wakeDelay)
         plan(inIncarnationOf: index, after: delay) { $0.takeTurn(at: index) }
     }
 
-    /// Stops a running process; its clock runs on, its inbox fills.
+    /// Suspends a running daemon for this many microseconds.
+    ///
+    /// The machine's clock keeps running, and datagrams pile up in the daemon's inbox.
     mutating func pause(_ index: Int, for span: Int64) {
         guard peers[index].isRunning else { return }
         peers[index].process = .paused
@@ -68,8 +76,10 @@ extension SimulatedCluster {
         if peers[index].isRunning { lookAtClock(index) }
     }
 
-    /// Ends a process; unflushed writes might or might not reach the disk.
-    mutating func crash(_ index: Int, _ end: End) {
+    /// Kills a daemon, alone or together with its host.
+    ///
+    /// A disk write that is in progress may reach the disk completely, partly or not at all.
+    mutating func crash(_ index: Int, _ kind: End) {
         guard peers[index].isUp else { return }
         if peers[index].node.isLeader { statistics.noteVacancy(at: now) }
         if let change = peers[index].written { peers[index].disk.write(change, randomExtent()) }
@@ -85,9 +95,9 @@ extension SimulatedCluster {
         peers[index].crashPoint = nil
         closeSocket(of: index)
         peers[index].incarnation += 1
-        peers[index].process = .down(isHostUp: end == .process)
-        record(end == .process ? .killed : .lostPower, at: index)
-        switch end {
+        peers[index].process = .down(isHostUp: kind == .process)
+        record(kind == .process ? .killed : .lostPower, at: index)
+        switch kind {
         case .process:
             write(.daemonDied, toGuardOf: index)
             excuseCommand(of: index)
@@ -98,25 +108,26 @@ extension SimulatedCluster {
         }
     }
 
-    /// Ends a process; a service manager starts it again.
-    mutating func restart(_ index: Int, after end: End = .process) {
-        crash(index, end)
+    /// Crashes a daemon and schedules its restart, as a service manager would.
+    mutating func restart(_ index: Int, after kind: End = .process) {
+        crash(index, kind)
         planRestart(of: index)
     }
 
-    /// Simulates a disk error: the process reports it, and exits once its command has ended.
+    /// Simulates a disk error, which makes the daemon exit as soon as its command has ended.
     mutating func failDisk(of index: Int) {
         record(.diskFailed, at: index)
         leave(index)
     }
 
-    /// Schedules the start of a dead process in this many microseconds, or after a random pause.
-    mutating func planRestart(of index: Int, after pause: Int64? = nil) {
-        let pause = pause ?? chance.faults.longTailed(from: 2_000, doublings: 10)
-        plan(inIncarnationOf: index, after: pause) { $0.start(index) }
+    /// Schedules the start of a dead daemon after `delay` microseconds, or after a random delay if
+    /// `delay` is `nil`.
+    mutating func planRestart(of index: Int, after delay: Int64? = nil) {
+        let delay = delay ?? chance.faults.longTailed(from: 2_000, doublings: 10)
+        plan(inIncarnationOf: index, after: delay) { $0.start(index) }
     }
 
-    /// Resets the clock of a host that lost power.
+    /// Gives a host that has lost power a clock with a new reading and a new drift.
     private mutating func boot(_ index: Int) {
         guard settings.hasSkewedClocks, isHostGone(index) else { return }
         peers[index].clock = SimulatedClock(
@@ -124,10 +135,10 @@ extension SimulatedCluster {
             partsPerMillion: randomDrift())
     }
 
-    /// Picks the clock reading after a boot.
+    /// Picks what a machine's clock shows after a boot.
     ///
-    /// The reading is close to that of the last boot (as with an uptime clock), slightly before the
-    /// current reading, or arbitrary.
+    /// The new reading is close to the reading at the previous boot (as with an uptime clock),
+    /// slightly before the current reading, or arbitrary.
     private mutating func readingAtBoot(of clock: SimulatedClock) -> Int64 {
         let difference = chance.faults.longTailed(from: 1_000, doublings: 14)
         switch chance.faults.below(3) {
@@ -137,7 +148,10 @@ extension SimulatedCluster {
         }
     }
 
-    /// Restarts a process from its disk, once the previous guard has released the disk's lock.
+    /// Starts a machine's daemon from the contents of its disk.
+    ///
+    /// If the previous daemon's guard process still holds the lock on the disk, the start is
+    /// postponed until that guard exits.
     mutating func start(_ index: Int) {
         boot(index)
         let peer = peers[index]
@@ -152,7 +166,8 @@ extension SimulatedCluster {
         peers[index].firstFile = peer.file
         peers[index].process = .running
         peers[index].wakeTime = .never
-        // Without a saved span, nobody can know of a longer lease that the dead process had.
+        // If the disk does not say how long the peer's promises last, the new process cannot know
+        // that the dead process had a longer lease.
         if peer.disk.promiseSpan == nil, peers[index].node.timing != earlierTiming {
             checker.leases.noteEnd(of: index, at: now)
         }
@@ -163,7 +178,8 @@ extension SimulatedCluster {
         deliverStaleReplies(to: index)
     }
 
-    /// The first steps of a process that has just started.
+    /// Starts the guard process of a newly started daemon, and runs the first iterations of the
+    /// daemon's event loop.
     mutating func begin(_ index: Int) {
         let plan = settings.guardPlan(at: peers[index].firstFile.timing)
         peers[index].supervisor = GuardSupervisor(plan, at: clock(index))
@@ -183,22 +199,26 @@ extension SimulatedCluster {
         if peers[index].isRunning { lookAtClock(index) }
     }
 
-    /// The longest that hooks can take: one running and two pending, each until it is killed.
+    /// The longest time for which hooks can delay a daemon's exit, in microseconds.
+    ///
+    /// One hook can be running and two can be pending, and each may run until it is killed.
     var hookTime: Int64 { settings.mix[.hook] > 0 ? 33_000_000 : 0 }
 
-    /// Reports a violation if the peer does not exit in time.
+    /// Reports a violation if a daemon is still running after `delay` microseconds plus the time
+    /// that a shutdown may take.
     ///
-    /// A transfer takes at most an election timeout. A stalled guard is replaced half a second
-    /// after its deadline, which includes the clean-up and its last attempt. An unkillable command gets its grace period
-    /// plus one second.
+    /// A leadership transfer takes at most an election timeout. A stalled guard process is replaced
+    /// half a second after its deadline, which includes the cleanup and its last attempt. A command
+    /// that cannot be killed gets its grace period plus one second.
     ///
-    /// The peer is excused if its count of hindrances has grown beyond `hindrances`.
-    mutating func expectExit(of index: Int, after span: Int64, _ hindrances: Int) {
+    /// The check is skipped if the peer's `stallCount` no longer equals the given `stallCount`,
+    /// because a fault has then held the daemon up.
+    mutating func expectExit(of index: Int, after delay: Int64, _ stallCount: Int) {
         let cleanup = guardPlan.hasCleanup ? 2 * guardPlan.longestEnd.microseconds : 0
         let timeout = peers[index].node.timing.electionTimeout.upperBound.microseconds
-        let patience = max(settings.longestTimeout, timeout) * 2 + cleanup + 3_000_000
-        plan(inIncarnationOf: index, after: span + patience) { cluster in
-            guard cluster.peers[index].hindrances == hindrances, cluster.peers[index].isRunning
+        let shutdownTime = max(settings.longestTimeout, timeout) * 2 + cleanup + 3_000_000
+        plan(inIncarnationOf: index, after: delay + shutdownTime) { cluster in
+            guard cluster.peers[index].hindrances == stallCount, cluster.peers[index].isRunning
             else { return }
             cluster.report("\(cluster.trace.subject(index)) does not stop when asked to")
         }

@@ -1,17 +1,18 @@
 internal import RaftGuard
 
-// The health check and the clean-up, which the guard starts and kills if they take too long.
+// Health checks and cleanups are shell commands that the guard process starts, and kills if they
+// take too long.
 extension SimulatedCluster {
     private enum ShellFault: CaseIterable { case failure, hanging, slowness, noStart }
 
     mutating func startCheck(at index: Int) -> GuardInput {
-        let share = isFaulty ? peers[index].command?.failingChecks ?? 0 : 0
+        let failuresInEight = isFaulty ? peers[index].command?.failingChecks ?? 0 : 0
         let fault: ShellFault? =
             switch peers[index].defect {
             case .failsCheck: .failure
             case .hangsCheck: .hanging
             case nil, .lacksProgram, .exits:
-                randomFault(if: share > 0 && chance.processes.below(8) < share)
+                randomFault(if: failuresInEight > 0 && chance.processes.below(8) < failuresInEight)
             }
         if fault != nil { statistics.faults[.check] += 1 }
         let span = chance.processes.longTailed(from: 200, doublings: fault == .slowness ? 14 : 4)
@@ -34,7 +35,10 @@ extension SimulatedCluster {
         return start(.cleanup, fault, at: index, taking: span)
     }
 
-    /// Runs the clean-up before a process listens, and returns how it has failed, if it has.
+    /// Simulates the cleanup that a daemon runs before it starts listening.
+    ///
+    /// - Returns: A description of the failure, or `nil` if the cleanup succeeded or was not
+    ///   needed.
     mutating func cleanUpAtStart(of index: Int) -> String? {
         guard guardPlan.hasCleanup, suffers(.commandEnd), chance.processes.oneIn(4) else {
             checker.commands.dirty.remove(index)
@@ -43,7 +47,8 @@ extension SimulatedCluster {
         return "exited with status 1"
     }
 
-    /// The peers that run no command, but still have what the last one left behind.
+    /// The indices of the peers that run no active command, but have not successfully cleaned up
+    /// after their last one.
     var dirtyPeers: [Int] {
         peers.indices.filter {
             checker.commands.dirty.contains($0) && peers[$0].command?.isStandingBy != false
@@ -61,48 +66,56 @@ extension SimulatedCluster {
         return .spawned(task, process: UInt32(children))
     }
 
-    private mutating func randomFault(if isStruck: Bool) -> ShellFault? {
-        isStruck ? chance.processes.pick(ShellFault.allCases) : nil
+    private mutating func randomFault(if shouldFail: Bool) -> ShellFault? {
+        shouldFail ? chance.processes.pick(ShellFault.allCases) : nil
     }
 
-    private mutating func planShellEnd(of index: Int, after span: Int64) {
+    private mutating func planShellEnd(of index: Int, after delay: Int64) {
         guard let run = peers[index].guardian?.shell?.run else { return }
-        plan(after: span) { $0.endShell(index, run) }
+        plan(after: delay) { $0.endShell(index, run) }
     }
 
-    /// Postpones the end of a check or clean-up; a new number cancels the end that was planned.
+    /// Makes the running health check or cleanup end this many microseconds from now.
+    ///
+    /// The process gets a new number, which cancels the end that was scheduled before.
     mutating func pauseShell(of index: Int, for span: Int64) {
         children += 1
         peers[index].guardian?.shell?.run = children
         planShellEnd(of: index, after: span)
     }
 
-    /// Kills a check or clean-up; if blocked on a disk, it exits much later despite further kills.
+    /// Kills the running health check or cleanup.
+    ///
+    /// Occasionally the process acts as if it were blocked on a disk, and exits much later however
+    /// often it is killed.
     mutating func killShell(of index: Int) {
         guard let shell = peers[index].guardian?.shell, shell.end != .signal(9) else { return }
         peers[index].guardian?.shell?.end = .signal(9)
-        let span =
+        let delay =
             suffers(.check) && chance.processes.oneIn(8)
             ? chance.processes.longTailed(from: 5_000, doublings: 12)
             : chance.processes.number(in: 10...1_000)
-        planShellEnd(of: index, after: span)
+        planShellEnd(of: index, after: delay)
     }
 
-    /// Ends a check or clean-up now, even if it hangs or is blocked on a disk.
+    /// Ends the running health check or cleanup immediately, even if it hangs or is blocked on a
+    /// disk.
     mutating func releaseShell(of index: Int) {
         if let shell = peers[index].guardian?.shell { endShell(index, shell.run) }
     }
 
-    /// Ends a check or clean-up, which is the last descendant if the command has already ended.
-    private mutating func endShell(_ index: Int, _ run: Int) {
-        guard let shell = peers[index].guardian?.shell, shell.run == run else { return }
+    /// Ends the health check or cleanup with this process number, and notifies the guard.
+    ///
+    /// If the service's command has already ended, this process was the guard's last descendant.
+    private mutating func endShell(_ index: Int, _ processNumber: Int) {
+        guard let shell = peers[index].guardian?.shell, shell.run == processNumber else { return }
         peers[index].guardian?.shell = nil
         if shell.task == .cleanup, shell.end == .status(0) { checker.commands.dirty.remove(index) }
         write(.taskEnded(shell.task, shell.end), toGuardOf: index)
         tellIfAllGone(index)
     }
 
-    /// Notifies a guard if it has no descendants left.
+    /// Notifies a machine's guard process if all its descendant processes have ended.
     mutating func tellIfAllGone(_ index: Int) {
         if !hasDescendants(index) { write(.descendantsGone, toGuardOf: index) }
     }

@@ -6,24 +6,32 @@ internal import RaftService
 internal import RaftStore
 internal import RaftStoreHTTP
 
-/// A command that has started without a lease, as a client of its socket.
+/// The state of a standby, which is a service command that starts without a lease and asks the
+/// daemon for the leadership over a socket.
 struct SimulatedStandby: Sendable {
-    /// The number of the run, as the daemon counts.
+    /// The number by which the daemon identifies this run of the command.
     let number: UInt64
 
-    /// The connection on which its question waits, if any.
+    /// The connection on which the standby's `POST /lead` request is waiting for a response.
+    ///
+    /// This is `nil` if no such request is pending.
     var question: Int?
 
-    /// Whether a signal has stopped it.
+    /// Whether a signal has suspended the standby's process.
     var isFrozen = false
 
-    /// The term whose lease the guard has confirmed, and the term that the standby was told.
-    var leased: Term?, token: Term?
+    /// The term of the lease under which the guard process has put the standby, or `nil` if the
+    /// standby has no lease yet.
+    var leased: Term?
+
+    /// The fencing token that the standby has received from the daemon, or `nil` if it has none yet.
+    var token: Term?
 }
 
-// A standby warms up, asks, withdraws, freezes and writes at any moment.
+// At any moment, a standby may warm up, request the leadership, withdraw its request, freeze, or
+// write to the store.
 extension SimulatedCluster {
-    /// Lets the process that was just started act as a standby.
+    /// Makes the command that was just started behave as a standby.
     mutating func beginStandby(_ number: UInt64, at index: Int) {
         peers[index].command?.standby = SimulatedStandby(number: number)
         planMove(ofStandbyOf: index)
@@ -31,33 +39,40 @@ extension SimulatedCluster {
 
     private mutating func planMove(ofStandbyOf index: Int) {
         guard let run = peers[index].command?.run else { return }
-        let pause = chance.processes.longTailed(from: 1_000, doublings: isFaulty ? 10 : 7)
-        plan(after: pause) { $0.moveStandby(index, run) }
+        let delay = chance.processes.longTailed(from: 1_000, doublings: isFaulty ? 10 : 7)
+        plan(after: delay) { $0.moveStandby(index, run) }
     }
 
+    /// Lets a standby take one action, which is random while faults are injected.
+    ///
+    /// Action 0 withdraws the request for the leadership, 1 freezes the standby, 2 writes to the
+    /// store, and 3 to 7 request the leadership.
     private mutating func moveStandby(_ index: Int, _ run: Int) {
         guard let command = peers[index].command, command.run == run, !command.isMainGone,
             let standby = command.standby, isFaulty || standby.token == nil
         else { return }
         planMove(ofStandbyOf: index)
-        let move = isFaulty ? chance.processes.below(8) : peers[index].holdsStandbyBack ? 0 : 7
-        peers[index].command?.standby?.isFrozen = move == 1
+        let healedAction = peers[index].holdsStandbyBack ? 0 : 7
+        let action = isFaulty ? chance.processes.below(8) : healedAction
+        peers[index].command?.standby?.isFrozen = action == 1
         guard peers[index].isRunning, peers[index].standbySocket?.run == standby.number else {
             return
         }
-        switch (move, standby.question) {
-        case (0, let question?):
-            peers[index].standbySocket?.service.forget(question)
+        switch (action, standby.question) {
+        case (0, let connection?):
+            peers[index].standbySocket?.service.forget(connection)
             peers[index].command?.standby?.question = nil
         case (2, _): _ = send(Request.Method.put.request("/store/standby"), byStandbyOf: index)
         case (3..., nil):
-            let question = send(Request.Method.post.request("/lead"), byStandbyOf: index)
-            peers[index].command?.standby?.question = question
+            let connection = send(Request.Method.post.request("/lead"), byStandbyOf: index)
+            peers[index].command?.standby?.question = connection
         default: return
         }
         takeRequests(ofStandbyOf: index, token: standby.token)
     }
 
+    /// Sends an HTTP request from a standby on a new connection, and returns the number of that
+    /// connection.
     private mutating func send(_ request: [UInt8], byStandbyOf index: Int) -> Int {
         serial += 1
         let connection = serial
@@ -67,9 +82,10 @@ extension SimulatedCluster {
         return connection
     }
 
-    /// Passes a standby's requests to the server, and checks that each change names its token.
+    /// Passes a standby's requests to the server, and checks that each write carries the standby's
+    /// fencing token.
     ///
-    /// The ``StoreChecker`` sees to it that such a change has no effect in a later term.
+    /// The `StoreChecker` verifies that such a write has no effect in a later term.
     private mutating func takeRequests(ofStandbyOf index: Int, token: Term?) {
         let time = clock(index)
         for input in peers[index].standbySocket?.service.takeRequests(
@@ -82,8 +98,9 @@ extension SimulatedCluster {
                 peers[index].loop.add([input])
                 continue
             }
-            let named = StoreTransaction(bytes)?.term
-            if named == nil || named != token ?? peers[index].command?.standby?.leased {
+            let namedTerm = StoreTransaction(bytes)?.term
+            let expectedTerm = token ?? peers[index].command?.standby?.leased
+            if namedTerm == nil || namedTerm != expectedTerm {
                 report("a change of its standby gets through without its token", by: index)
             }
             // No other client has this ticket.
@@ -92,7 +109,9 @@ extension SimulatedCluster {
         alert(index)
     }
 
-    /// Answers a standby's question and closes its socket, as the daemon does.
+    /// Answers a standby's pending request for the leadership, as the daemon does.
+    ///
+    /// The standby's socket is closed once its run or its leadership is over.
     mutating func serveStandby(at index: Int) {
         guard let socket = peers[index].standbySocket else { return }
         let server = peers[index].server
@@ -107,12 +126,14 @@ extension SimulatedCluster {
         if isOver || isDeposed == true { peers[index].standbySocket = nil }
     }
 
+    /// Lets a standby read the response to its request for the leadership, and checks the fencing
+    /// token in that response.
     private mutating func readAnswer(of index: Int) {
-        guard let standby = peers[index].command?.standby, let question = standby.question,
+        guard let standby = peers[index].command?.standby, let connection = standby.question,
             let socket = peers[index].standbySocket, socket.run == standby.number,
-            let response = ReceivedResponse(Array(socket.service.server.output(of: question)))
+            let response = ReceivedResponse(Array(socket.service.server.output(of: connection)))
         else { return }
-        peers[index].standbySocket?.service.forget(question)
+        peers[index].standbySocket?.service.forget(connection)
         peers[index].command?.standby?.question = nil
         guard response.status == 200 else { return }
         let text = String(decoding: response.body, as: UTF8.self)
@@ -123,7 +144,9 @@ extension SimulatedCluster {
         peers[index].command?.standby?.token = term
     }
 
-    /// Notes that the guard has put a standby under a lease; from then on it counts as the command.
+    /// Records that the guard process has put a standby under a lease.
+    ///
+    /// From then on, the checks treat the standby as the running service.
     mutating func noteLease(ofStandbyOf index: Int, in term: Term) {
         guard term != .zero, peers[index].command?.isStandingBy == true else { return }
         peers[index].command?.standby?.leased = term
@@ -136,9 +159,10 @@ extension SimulatedCluster {
 }
 
 extension SimulatedCommand {
-    /// Whether the command has no lease yet.
+    /// Whether the command is a standby that has no lease yet.
     var isStandingBy: Bool { standby != nil && standby?.leased == nil }
 
-    /// Whether the command knows its token, and so does the service's work.
+    /// Whether the command is doing the service's work, which a standby does only after it has
+    /// received its fencing token.
     var isWorking: Bool { !isMainGone && (standby == nil || standby?.token != nil) }
 }

@@ -5,7 +5,7 @@ internal import RaftSafetyChecker
 internal import RaftWire
 
 extension SimulatedCluster {
-    /// Gives a process an input, which it handles at once with everything else that has come.
+    /// Adds an input to a daemon's event loop, and runs the loop on all pending inputs.
     mutating func take(_ input: ServiceInput, at index: Int) {
         peers[index].loop.add([input])
         takeTurn(at: index)
@@ -13,7 +13,10 @@ extension SimulatedCluster {
 
     mutating func take(_ input: ServerInput, at index: Int) { take(.peer(input), at: index) }
 
-    /// Runs the daemon's loop until a process has nothing left to do, or fails.
+    /// Runs a daemon's event loop until the daemon has nothing left to do or stops running.
+    ///
+    /// If the run simulates processor time (`Settings.stepCost`), the loop stops after one
+    /// iteration and continues when that time has passed.
     mutating func takeTurn(at index: Int) {
         let incarnation = peers[index].incarnation
         guard !peers[index].isInTurn, isGoing(index, in: incarnation),
@@ -40,47 +43,53 @@ extension SimulatedCluster {
         plan(at: now + cost) { $0.takeTurn(at: index) }
     }
 
+    /// Hands the event loop the outcome of a finished disk write, and as many waiting datagrams as
+    /// one iteration may read.
     private mutating func gather(at index: Int) {
         if let outcome = peers[index].writeOutcome.take() {
             peers[index].loop.endWrite(outcome, at: clock(index))
         }
-        let flights = peers[index].inbox.prefix(ServerInput.datagramsPerTurn)
-        peers[index].inbox.removeFirst(flights.count)
-        peers[index].reading += flights
-        peers[index].loop.add(flights.map { .peer($0.input) })
+        let packets = peers[index].inbox.prefix(ServerInput.datagramsPerTurn)
+        peers[index].inbox.removeFirst(packets.count)
+        peers[index].reading += packets
+        peers[index].loop.add(packets.map { .peer($0.input) })
     }
 
     private mutating func nextEffect(at index: Int) -> EventLoop<SimulatedServer>.Effect? {
         if !checker.leases.isRunning(for: index, at: now), look(at: index, { $0.node.isLeader }) {
             report(checker.noteLease(of: index, peers, at: now), by: index)
         }
-        var stepChance = chance.steps
-        let effect = peers[index].loop.next(at: clock(index), using: &stepChance)
-        // A completed write does not count as a step: none of its random draws are used.
+        var stepGenerator = chance.steps
+        let effect = peers[index].loop.next(at: clock(index), using: &stepGenerator)
+        // The confirmation of a disk write does not count as a step, so the generator is not
+        // advanced for it.
         if case .step(let inputs, _) = effect, !inputs.allSatisfy(\.isConfirmation) {
-            chance.steps = stepChance
+            chance.steps = stepGenerator
             statistics[.steps] += 1
             if inputs.count > 1 { statistics[.batches] += 1 }
         }
         return effect
     }
 
-    /// Checks a step, input by input, and sends its requests unless the process dies first.
+    /// Traces and checks a server's step one input at a time, and then sends the step's requests
+    /// unless the daemon crashes first.
     private mutating func carryOut(_ inputs: [ServiceInput], _ output: ServiceOutput, at index: Int)
     {
         let record = recordInUse(at: index)
-        for (place, input) in inputs.enumerated() {
-            let isFlight = peers[index].reading.first.map { .peer($0.input) } == input
-            let flight = isFlight ? peers[index].reading.removeFirst() : nil
-            // The steps that follow from all inputs together count for the last one.
-            // A filter copies both nodes of each step, so the usual single input does without it.
+        for (position, input) in inputs.enumerated() {
+            let isPacket = peers[index].reading.first.map { .peer($0.input) } == input
+            let packet = isPacket ? peers[index].reading.removeFirst() : nil
+            // Node steps that result from all inputs together are attributed to the last input.
+            // Filtering copies both nodes of each step, so the common case of a single input skips
+            // the filter.
             let steps =
                 inputs.count == 1
-                ? output.steps : output.steps.filter { min($0.input, inputs.count - 1) == place }
-            trace.recorder?.noteReading(of: flight?.datagram)
+                ? output.steps : output.steps.filter { min($0.input, inputs.count - 1) == position }
+            trace.recorder?.noteReading(of: packet?.datagram)
+            // An input without steps leaves the node as the next step finds it.
             trace.recorder?.noteStep(
                 of: index, by: input, steps,
-                to: steps.last?.new ?? output.steps.first { $0.input > place }?.old
+                to: steps.last?.new ?? output.steps.first { $0.input > position }?.old
                     ?? peers[index].node, peers[index].clock, at: now)
             for step in steps {
                 followHistory(through: step, at: index)
@@ -94,16 +103,16 @@ extension SimulatedCluster {
             if input.isAboutFiles, inputs.count == 1 {
                 report(checker.noteReload(steps, output.log), by: index)
             }
-            guard let flight else { continue }
-            if let disk = flight.recordedDisk {
-                checker.machines[index].heard[flight.sender] = (disk, now)
+            guard let packet else { continue }
+            if let disk = packet.recordedDisk {
+                checker.machines[index].heard[packet.sender] = (disk, now)
             }
             let events = steps.indices.compactMap {
-                inputs.count == 1 || steps[$0].input == place ? steps[$0].event : nil
+                inputs.count == 1 || steps[$0].input == position ? steps[$0].event : nil
             }
             let incarnation = peers[index].incarnation
             report(
-                checker.beliefs.note(events, of: index, in: incarnation, from: flight), by: index)
+                checker.beliefs.note(events, of: index, in: incarnation, from: packet), by: index)
         }
         if let record { follow(record, at: index) }
         if settings.changesMachines { keep(output.log, of: index) }
@@ -112,7 +121,10 @@ extension SimulatedCluster {
         if !sendAll(output.requests, from: index) { tearStep(of: index) }
     }
 
-    /// Tells the checker to which history a step belongs.
+    /// Tells the checker which cluster a machine belongs to after a step of its node.
+    ///
+    /// A run can contain several clusters, because every bootstrap and every recovery creates a new
+    /// cluster id. This method also records a new candidacy as an opportunity for a fault.
     private mutating func followHistory(
         through step: NodeStep, at index: Int
     ) {
@@ -129,6 +141,8 @@ extension SimulatedCluster {
         }
     }
 
+    /// Passes a peer's membership record to the checker if the record has changed since the last
+    /// step.
     private mutating func follow(_ record: MembershipRecord, at index: Int) {
         guard record.stamp != checker.machines[index].version else { return }
         checker.machines[index].version = record.stamp
@@ -137,7 +151,8 @@ extension SimulatedCluster {
         if settings.changesMachines { openings.append(.record(of: index)) }
     }
 
-    /// Keeps the log for a story, and puts the server's warnings into the trace.
+    /// Keeps a server's log lines for scripted tests to inspect, and copies its warnings and errors
+    /// into the trace.
     private mutating func keep(_ log: [LogLine], of index: Int) {
         for line in log where line.level <= .info {
             peers[index].log.append(line)
@@ -150,13 +165,15 @@ extension SimulatedCluster {
         peers[index].incarnation == incarnation && peers[index].process == .running
     }
 
-    /// The process dies between two effects of a step.
+    /// Crashes a daemon between two effects of a step, and schedules its restart.
     mutating func tearStep(of index: Int) {
         statistics.faults[.tornStep] += 1
         restart(index)
     }
 
-    /// Executes the actions of a persisted step; the process can die partway through.
+    /// Performs the actions of a step whose state has been saved.
+    ///
+    /// The daemon crashes partway through if the peer has a `crashPoint`.
     private mutating func perform(_ actions: ServiceActions, at index: Int) {
         if let memory = actions.peer.memory { write(memory, at: index) }
         if let record = actions.peer.record {
@@ -164,8 +181,8 @@ extension SimulatedCluster {
         }
         report(checker.noteSaved(index, peers, at: now), by: index)
         if settings.hasStateMachine || !clients.isEmpty {
-            let machine = look(at: index) { $0.server.peer.machine }
-            report(checker.noteClients(actions, machine, of: index), by: index)
+            let stateMachine = look(at: index) { $0.server.peer.machine }
+            report(checker.noteClients(actions, stateMachine, of: index), by: index)
         }
         give(actions.guardOrders, at: index)
         sendAll(actions.peer.datagrams, from: index)
@@ -180,7 +197,8 @@ extension SimulatedCluster {
         }
     }
 
-    /// Sends the datagrams in order, and returns whether the process lived to send them all.
+    /// Sends the datagrams in order, and returns `false` if the daemon reaches its crash point
+    /// before it has sent them all.
     @discardableResult
     private mutating func sendAll(_ datagrams: [OutgoingDatagram], from index: Int) -> Bool {
         for (sent, datagram) in datagrams.enumerated() {
@@ -193,6 +211,7 @@ extension SimulatedCluster {
         return true
     }
 
+    /// Performs the actions of a step that come after its datagrams have been sent.
     private mutating func finish(_ actions: ServiceActions, at index: Int) {
         serve(actions.answers, at: index)
         serveStandby(at: index)
@@ -211,12 +230,14 @@ extension SimulatedCluster {
         if let job = actions.listingJob { beside(index) { $0.take(job.run(), at: index) } }
     }
 
-    /// Simulates the thread beside the loop; a paused process gets the result later.
+    /// Runs a job after a random delay, as the daemon's background thread would.
+    ///
+    /// A suspended daemon handles the result when it resumes.
     private mutating func beside(_ index: Int, _ job: @escaping Action) {
         plan(inIncarnationOf: index, after: chance.disks.longTailed(from: 10, doublings: 14), job)
     }
 
-    /// Crashes the host and replaces its disk.
+    /// Crashes a host that has just granted a vote, and restarts it with an empty disk.
     private mutating func forgetVote(of index: Int) {
         statistics.faults[.forgottenVote] += 1
         crash(index, .host)
@@ -230,7 +251,8 @@ extension ServiceInput {
         if case .peer(.event(.persisted)) = self { true } else { false }
     }
 
-    /// Whether it is part of reloading the configuration and the keys.
+    /// Whether this input is part of a reload that does not deliver a new cluster file to the
+    /// server.
     fileprivate var isAboutFiles: Bool {
         switch self {
         case .peer(.configurationRead(let change)): change.file == nil

@@ -1,29 +1,38 @@
 internal import Raft
 internal import RaftGuard
 
-/// A unit with `Restart=always` on one machine, as systemd and the kernel see it.
+/// A systemd unit with `Restart=always` on one machine, as systemd and the kernel see it.
 struct SimulatedUnit: Sendable {
     var state = UnitStatus.State.inactive
 
-    /// The term in the open gate; `nil` while the gate is shut.
+    /// The term for which the gate is open, or `nil` while the gate is shut.
+    ///
+    /// The gate is the condition that lets systemd start the unit only while this machine holds the
+    /// lease.
     var gate: Term?
 
     var hasProcesses = false
     var restarts: UInt32 = 0
 
-    /// Whether its processes ignore SIGTERM, even in a run without faults.
+    /// Whether the unit's processes ignore SIGTERM, even in a run without faults.
     var ignoresStop = false
 
-    /// The number of systemd's present job; the steps of earlier ones are dropped.
+    /// The number of systemd's current job for the unit.
+    ///
+    /// Scheduled steps that belong to an earlier job are dropped.
     var job = 0
 
-    /// The number of the present connection of the guard, and of the peer.
+    /// The numbers of the current connections to systemd, for the guard process and for the daemon.
+    ///
+    /// A request that was sent on an earlier connection is dropped.
     var connections = (ofGuard: 0, ofPeer: 0)
 }
 
-// The unit: systemd starts it behind a gate, and answers late. The kernel kills it at once.
+// The simulated systemd starts a unit only while its gate is open, and answers requests after a
+// delay. Killing the unit goes through the kernel, and takes effect at once.
 extension SimulatedCluster {
-    /// Performs an action of the guard or of the peer, and returns its immediate results.
+    /// Performs an action on the systemd unit for the guard process or the daemon, and returns the
+    /// events that result immediately.
     mutating func perform(_ action: UnitAction, at index: Int, byGuard: Bool) -> [UnitEvent] {
         switch action {
         case .openGate(let term): peers[index].unit.gate = term
@@ -37,14 +46,15 @@ extension SimulatedCluster {
             let guardian = peers[index].guardian?.incarnation
             let connection = peers[index].unit.connections
             plan(after: systemdDelay()) { cluster in
-                let present = cluster.peers[index]
-                guard
+                let current = cluster.peers[index]
+                let isSameProcess =
                     byGuard
-                        ? present.guardian?.incarnation == guardian
-                            && present.unit.connections.ofGuard == connection.ofGuard
-                        : present.incarnation == incarnation
-                            && present.unit.connections.ofPeer == connection.ofPeer
-                else { return }
+                    ? current.guardian?.incarnation == guardian : current.incarnation == incarnation
+                let isSameConnection =
+                    byGuard
+                    ? current.unit.connections.ofGuard == connection.ofGuard
+                    : current.unit.connections.ofPeer == connection.ofPeer
+                guard isSameProcess, isSameConnection else { return }
                 cluster.tell(cluster.answer(request, at: index), at: index, toGuard: byGuard)
             }
         case .inspect: break
@@ -62,16 +72,18 @@ extension SimulatedCluster {
         if toGuard { write(.unit(event), toGuardOf: index) } else { say(.unit(event), to: index) }
     }
 
+    /// Handles a request as systemd would, and returns systemd's response.
     mutating func answer(_ request: UnitRequest, at index: Int) -> UnitEvent {
         if suffers(.commandEnd), chance.processes.oneIn(32) { return .disconnected }
         if request == .start { peers[index].unit.restarts = 0 }
         switch (request, peers[index].unit.state) {
         case (.start, .inactive): startUnit(at: index)
         case (.stop, .active), (.stop, .changing), (.stop, .awaitingRestart):
-            // A unit that ignores SIGTERM ends only by a kill, at the latest after its own time.
-            let isDeaf = suffers(.commandEnd) && chance.processes.oneIn(4)
+            // A unit that ignores SIGTERM ends only when it is killed, at the latest when systemd's
+            // own stop timeout expires.
+            let ignoresSignal = suffers(.commandEnd) && chance.processes.oneIn(4)
             enter(.changing, at: index) { cluster in
-                if !isDeaf, !cluster.peers[index].unit.ignoresStop {
+                if !ignoresSignal, !cluster.peers[index].unit.ignoresStop {
                     cluster.endProcesses(at: index)
                 }
                 let job = cluster.peers[index].unit.job
@@ -88,7 +100,8 @@ extension SimulatedCluster {
         return .answered([status])
     }
 
-    /// Changes the state, tells those who listen, and schedules the next step of systemd.
+    /// Changes the unit's state, notifies the guard process and the daemon, and schedules systemd's
+    /// next step.
     private mutating func enter(_ state: UnitStatus.State, at index: Int, then step: Action? = nil)
     {
         peers[index].unit.state = state
@@ -99,16 +112,21 @@ extension SimulatedCluster {
         plan(after: systemdDelay()) { if $0.peers[index].unit.job == job { step(&$0) } }
     }
 
+    /// Polls every 5 ms until the unit has no processes left, and then makes the unit inactive.
     private mutating func awaitEmptyUnit(at index: Int) {
         guard peers[index].unit.hasProcesses else { return enter(.inactive, at: index) }
         let job = peers[index].unit.job
         plan(after: 5_000) { if $0.peers[index].unit.job == job { $0.awaitEmptyUnit(at: index) } }
     }
 
-    /// Starts the unit if the gate is open; the start then goes on, even if the gate is shut.
+    /// Starts the systemd unit if its gate is open, which means that the guard has allowed the
+    /// start.
+    ///
+    /// Once the start has passed the gate, it continues even if the gate is shut afterwards.
     private mutating func startUnit(at index: Int) {
         guard let term = peers[index].unit.gate else { return enter(.inactive, at: index) }
-        // The simulator treats the passage of the gate as the first process of the start.
+        // The simulator counts the unit as having a process from the moment that it passes the
+        // gate.
         peers[index].unit.hasProcesses = true
         statistics[.commands] += 1
         record(.commandStarted(term), at: index)
@@ -151,7 +169,8 @@ extension SimulatedCluster {
         report(checker.commands.noteUnitEnd(of: index, at: clock(index)), by: index)
     }
 
-    /// Ends the address and the unit, as the start of a peer and the loss of power do.
+    /// Removes the floating address and stops the systemd unit, as happens when a daemon starts or
+    /// a machine loses power.
     mutating func clearResources(at index: Int) {
         removeAddress(at: index)
         endProcesses(at: index)
@@ -160,7 +179,8 @@ extension SimulatedCluster {
         peers[index].unit.job += 1
     }
 
-    /// Whether a machine's service does its work.
+    /// Returns whether the service is working on a machine, be it a command, a systemd unit or only
+    /// a floating address.
     func hasWorkingService(_ index: Int) -> Bool {
         switch guardPlan.service {
         case .command: peers[index].command?.isWorking == true

@@ -3,11 +3,28 @@ internal import RaftService
 internal import RaftGuard
 internal import RaftServer
 
-/// A cluster in one thread, under one seed, on simulated time.
+/// A deterministic simulation of a whole cluster, which runs on one thread and in simulated time.
 ///
-/// The peers are the servers that the daemon runs: bytes go in, and bytes come out. The network,
-/// disks, clocks and processes are simulated. An `Operator` or a `ScriptedCluster` drives the
-/// cluster. After every step, the `SimulationChecker` checks the whole history for violations.
+/// Each peer runs the same event loop, server and guard logic as `raftd`, and the peers exchange
+/// encoded datagrams. Everything around that code is simulated: the network, the disks, the clocks,
+/// the child processes and systemd. All randomness comes from the seed in the ``Settings``, so the
+/// same settings always produce the same run.
+///
+/// The simulation is a queue of scheduled actions, such as the arrival of a datagram or the end of
+/// a disk write. `advance(by:)` jumps to the time of the next action and runs it. That usually
+/// gives an input to a peer, whose outputs schedule further actions. The extensions in this folder
+/// each simulate one part of the world.
+///
+/// A driver decides what happens to the cluster. `Operator` injects random faults and then heals
+/// them, `MembersOperator` changes the members, and `ScriptedCluster` follows the script of a test.
+/// After every step of a peer, the `SimulationChecker` compares the peer with everything that has
+/// happened so far. The first violation ends the run.
+///
+/// Methods identify a machine by its index in `peers`, and take durations as `Int64` microseconds.
+/// "The daemon" is the simulated `raftd` process on a machine. "The guard" is the separate process
+/// that runs the service for the daemon, and stops it before the leader's lease expires.
+///
+/// The cluster is a value, so a driver can try something out on a copy without affecting the run.
 package struct SimulatedCluster: Sendable {
     let settings: Settings
 
@@ -15,79 +32,110 @@ package struct SimulatedCluster: Sendable {
 
     private var queue = EventQueue<Action>()
 
-    /// The machines, in the order in which they came; the first ones have the ids from 1 on.
+    /// The machines, in the order in which they were added.
+    ///
+    /// The initial machines have the peer ids 1, 2, 3 and so on. A machine that is added later can
+    /// have any id.
     var peers: [SimulatedPeer] = []
 
     var network: SimulatedNetwork
 
     var keyFiles: SimulatedKeyFiles
 
-    /// The `cluster.json` that the operator is putting on all machines, and that clients use.
+    /// The `cluster.json` that the operator is rolling out to all machines, and that the clients
+    /// use.
     var file: SimulatedFile
 
-    /// The disks that are in no machine, but may come back.
+    /// The disks that have been removed from their machines but may be put back.
     var shelf: [SimulatedDisk] = []
 
-    /// The datagrams and the moments that wait for a driver, if ``Settings/changesMachines``.
+    /// The packets that peers have sent and that the driver of the run has yet to dispatch.
     ///
-    /// So a fault can strike between a step and the departure of its datagrams.
-    var departures: [Flight] = [], openings: [Opening] = []
+    /// Packets wait here only if `Settings.changesMachines` is set. This lets the driver inject a
+    /// fault between a step and the departure of its datagrams.
+    var departures: [Flight] = []
 
-    /// The programs that use the store.
+    /// The critical moments that have just occurred, at which the driver may inject a fault.
+    ///
+    /// They are collected only if `Settings.changesMachines` is set.
+    var openings: [Opening] = []
+
+    /// The simulated programs that read and write the key-value store.
     var clients: [SimulatedClient] = []
 
-    /// The machine to which clients send for the floating address: the last one that claimed it.
+    /// The index of the machine that last claimed the floating address, and to which the clients
+    /// therefore send.
+    ///
+    /// This is `nil` until a machine has claimed the address.
     var neighbourCache: Int?
 
-    /// The last reply to a client other than a store client.
+    /// The most recent reply that a peer has sent to a client other than the store's clients.
     var lastReply: [UInt8] = []
 
     var chance: Chances
 
-    /// The last number of a guard, a connection or a datagram.
+    /// The most recently assigned serial number, from a sequence shared by guard processes,
+    /// connections, datagrams and disks.
     var serial = 0
 
-    /// The last number of a command, check, clean-up or hook, and those of a proposal and a query.
-    var children = 0, proposals: UInt64 = 0, questions: UInt64 = 0
+    /// The number of the most recently started child process, which is a command, a health check, a
+    /// cleanup or a hook.
+    var children = 0
 
-    /// Whether disks, processes and the network still fail by themselves.
+    /// The number of the most recent proposal or read, from which its ticket is derived.
+    var proposals: UInt64 = 0
+
+    /// The sequence number of the most recent query that a client has sent to a peer.
+    var questions: UInt64 = 0
+
+    /// Whether random faults are still being injected, which ends when the cluster is healed.
     var isFaulty = true
 
-    /// Whether the clients go on while nothing fails, and whether they pause for now.
-    var keepsClients = false, areClientsIdle = false
+    /// Whether the store's clients keep working even while no faults are being injected.
+    var keepsClients = false
+
+    /// Whether the store's clients are temporarily kept from starting new operations.
+    var areClientsIdle = false
 
     var checker: SimulationChecker
 
-    /// The violations found; the first one ends the run.
+    /// The violations that have been found, the first of which ends the run.
     package private(set) var violations: [Violation] = []
 
-    /// The events so far, or the most recent ones.
+    /// The events of the run so far, or only the most recent events unless the settings ask for the
+    /// whole trace.
     package internal(set) var trace: Trace
 
     package internal(set) var statistics = RunStatistics()
 
-    /// An action that can be scheduled.
+    /// A change to the cluster that can be scheduled for a later time.
     typealias Action = @Sendable (inout SimulatedCluster) -> Void
 
-    /// One random generator for each part of the world, so that the parts do not affect each other.
+    /// A separate random generator for each part of the simulated world.
+    ///
+    /// An additional draw in one part then does not change the numbers that the other parts get.
     struct Chances: Sendable {
-        /// For servers when they start, and in each step.
-        var starts, steps: SeededGenerator
+        /// The generator that a server uses when it starts.
+        var starts: SeededGenerator
+
+        /// The generator that the servers use in their steps.
+        var steps: SeededGenerator
 
         var faults, disks, processes, clients: SeededGenerator
     }
 
-    /// A cluster whose peers all start now, with empty disks.
+    /// Creates a cluster whose peers have empty disks, and starts the peers unless the settings
+    /// delay their start.
     package init(_ settings: Settings) {
         self.settings = settings
         file = settings.file(of: nil)
         var seeds = SeededGenerator(seed: settings.seed)
         network = SimulatedNetwork(settings, chance: SeededGenerator(seed: seeds.next()))
         let nodeSeed = seeds.next()
-        let hasChance = !settings.leavesNothingToChance
+        let isRandomized = !settings.leavesNothingToChance
         chance = Chances(
-            starts: hasChance ? SeededGenerator(seed: nodeSeed) : .none,
-            steps: hasChance ? SeededGenerator(seed: ~nodeSeed) : .noneInSteps,
+            starts: isRandomized ? SeededGenerator(seed: nodeSeed) : .none,
+            steps: isRandomized ? SeededGenerator(seed: ~nodeSeed) : .noneInSteps,
             faults: SeededGenerator(seed: seeds.next()), disks: SeededGenerator(seed: seeds.next()),
             processes: SeededGenerator(seed: seeds.next()),
             clients: SeededGenerator(seed: settings.seed ^ 0x434C_4945_4E54_0000))
@@ -99,40 +147,44 @@ package struct SimulatedCluster: Sendable {
         startClients()
     }
 
-    /// An arbitrary clock reading for a boot.
+    /// Returns an arbitrary value for a machine's clock to show when the machine boots.
     mutating func randomReading() -> Int64 { chance.faults.longTailed(from: 1_000, doublings: 40) }
 
-    /// A random clock drift, which is at the permitted limit half of the time.
+    /// Returns a random clock drift in parts per million, which is at the permitted limit half of
+    /// the time.
     mutating func randomDrift() -> Int64 {
         let drift = SimulatedClock.greatestDrift
         guard chance.faults.oneIn(2) else { return chance.faults.number(in: -drift...drift) }
         return chance.faults.oneIn(2) ? drift : -drift
     }
 
-    /// The reading of a peer's own clock.
+    /// Returns the current time on a peer's own clock.
     func clock(_ index: Int) -> Instant { peers[index].clock.instant(at: now) }
 
-    /// Accesses a peer in place, because calling its server directly would copy the whole peer.
+    /// Calls `body` with in-place access to a peer, because calling the peer's server directly
+    /// would copy the whole peer.
     mutating func look<Value>(at index: Int, _ body: (inout SimulatedPeer) -> Value) -> Value {
         body(&peers[index])
     }
 
-    /// Whether this kind of fault still happens.
+    /// Returns whether faults of this kind are enabled in this run and are still being injected.
     func suffers(_ kind: FaultKind) -> Bool { isFaulty && settings.mix[kind] > 0 }
 
-    /// Records what the world does to a peer, or to the network.
+    /// Adds an external event to the trace, for the given peer or, if `peer` is `nil`, for the
+    /// network.
     mutating func record(_ event: WorldEvent, at peer: Int? = nil) {
         trace.add(event, by: peer, at: now)
     }
 
-    /// Records violations by a peer, or by the whole cluster.
-    mutating func report(_ broken: [String], by peer: Int? = nil) {
-        for text in broken {
+    /// Records violations that the given peer has committed or, if `peer` is `nil`, that concern
+    /// the whole cluster.
+    mutating func report(_ messages: [String], by peer: Int? = nil) {
+        for text in messages {
             violations.append(Violation(time: now, subject: peer.map(trace.subject), text: text))
         }
     }
 
-    mutating func report(_ broken: String, by peer: Int? = nil) { report([broken], by: peer) }
+    mutating func report(_ message: String, by peer: Int? = nil) { report([message], by: peer) }
 }
 
 // MARK: Time
@@ -142,17 +194,19 @@ extension SimulatedCluster {
         queue.plan(action, at: time)
     }
 
-    mutating func plan(after span: Int64, _ action: @escaping Action) {
-        plan(at: now + span, action)
+    mutating func plan(after delay: Int64, _ action: @escaping Action) {
+        plan(at: now + delay, action)
     }
 
-    /// Schedules an action that is dropped if the peer's process dies first.
-    mutating func plan(inIncarnationOf index: Int, after span: Int64, _ action: @escaping Action) {
+    /// Schedules an action that is dropped if the peer's current daemon process dies before the
+    /// action is due.
+    mutating func plan(inIncarnationOf index: Int, after delay: Int64, _ action: @escaping Action) {
         let incarnation = peers[index].incarnation
-        plan(after: span) { if $0.peers[index].incarnation == incarnation { action(&$0) } }
+        plan(after: delay) { if $0.peers[index].incarnation == incarnation { action(&$0) } }
     }
 
-    /// Runs the next scheduled action, and returns whether one was due by this time.
+    /// Runs the next scheduled action if it is due by `end`, and returns whether there was such an
+    /// action.
     @discardableResult
     mutating func advance(by end: TrueTime = .never) -> Bool {
         guard let (time, action) = queue.next(by: end) else { return false }
@@ -161,19 +215,22 @@ extension SimulatedCluster {
         return true
     }
 
-    /// Runs the next scheduled action if it is due by this time, or else lets that time come.
+    /// Runs the next scheduled action if it is due by `end`, and otherwise moves the time forward
+    /// to `end`.
     mutating func advance(orReach end: TrueTime) {
         if !advance(by: end) { now = max(now, end) }
     }
 
-    /// Runs for this span of true time, or until a violation.
+    /// Runs the cluster for this much simulated time, or until a violation is found.
     package mutating func run(for span: Duration) {
         let end = now + span.microseconds
         while violations.isEmpty, advance(by: end) {}
         if violations.isEmpty { now = max(now, end) }
     }
 
-    /// Runs until a condition holds, and returns `false` after a violation or `limit` microseconds.
+    /// Runs the cluster until a condition holds, and returns `true` if it does.
+    ///
+    /// The result is `false` if a violation is found or `limit` microseconds pass first.
     @discardableResult
     mutating func run(within limit: Int64, until isDone: (SimulatedCluster) -> Bool) -> Bool {
         let end = now + limit
@@ -185,20 +242,24 @@ extension SimulatedCluster {
     }
 }
 
-/// A peer, by its index, and the term that it leads.
+/// A leader, identified by the index of its machine, and the term in which it leads.
 struct Leadership: Hashable, Sendable {
     let peer: Int
     let term: Term
 }
 
 extension SimulatedCluster {
-    /// The first running peer that believes that it leads.
+    /// The index of the first running peer that considers itself the leader, or `nil` if there is
+    /// none.
     var leader: Int? { peers.firstIndex(where: \.isLeading) }
 
-    /// The leader that all peers agree on, if they do.
+    /// The leader and term on which all peers agree, or `nil` if they do not agree.
     var agreedLeader: Leadership? { agreedLeader(among: Array(peers.indices)) }
 
-    /// The leader that these peers agree on; `nil` if they disagree or it is not one of them.
+    /// Returns the leader and term on which the given peers agree.
+    ///
+    /// The result is `nil` if the peers disagree, if any of them is not running, or if the leader
+    /// is not one of them.
     func agreedLeader(among indices: [Int]) -> Leadership? {
         guard let first = indices.first, let leader = peers[first].node.leader,
             indices.contains(leader.index), peers[leader.index].isLeading

@@ -2,9 +2,10 @@ internal import RaftAuthentication
 internal import Raft
 internal import RaftServer
 
-/// An attacker on the network who sees every datagram but has no key.
+/// A simulated attacker on the network who sees every datagram but has no key.
 ///
-/// It replays datagrams, intact or altered, at any later time, to any peer and as any sender.
+/// The attacker replays datagrams, intact or altered, at any later time, to any peer and as any
+/// sender.
 struct Adversary: Sendable {
     var heard = Archive(capacity: 48)
 
@@ -13,18 +14,21 @@ struct Adversary: Sendable {
         case bitFlip, recombination, truncation, removalOfSignature, composition
     }
 
-    /// Builds an attack datagram, which counts as genuine only if a peer sent those exact bytes to
-    /// this receiver.
+    /// Builds a replayed or forged packet from the captured datagrams, or returns `nil` if no
+    /// suitable datagram was drawn.
+    ///
+    /// The packet counts as genuine only if a peer really sent exactly those bytes to this
+    /// receiver.
     func attack(_ addresses: SimulatedAddresses, using chance: inout SeededGenerator) -> Flight? {
         let size = Authenticator.signatureBytes + 1
-        guard let flight = pick(&chance), let other = pick(&chance), flight.bytes.count > size,
+        guard let packet = pick(&chance), let other = pick(&chance), packet.bytes.count > size,
             other.bytes.count > size
         else { return nil }
-        var bytes = flight.bytes
-        var sender = flight.sender
-        var receiver = flight.receiver
+        var bytes = packet.bytes
+        var sender = packet.sender
+        var receiver = packet.receiver
         switch chance.pick(Attack.allCases) {
-        case .replay: return flight
+        case .replay: return packet
         case .redirection: receiver = other.receiver
         case .reflection: swap(&sender, &receiver)
         case .impersonation: sender = other.sender
@@ -33,17 +37,17 @@ struct Adversary: Sendable {
         case .truncation: bytes = Array(bytes.prefix(chance.below(bytes.count)))
         case .removalOfSignature: bytes = bytes.dropLast(size) + [UInt8(ascii: "}")]
         case .composition:
-            bytes = composed(flight, &chance)
+            bytes = composed(packet, &chance)
             if !chance.oneIn(2) { bytes = Array(bytes.dropLast() + other.bytes.suffix(size)) }
         }
         return forged(bytes, from: sender, to: receiver, addresses)
     }
 
-    /// Invents a message from a datagram's sender, in the highest possible term or the captured
-    /// one.
-    private func composed(_ flight: Flight, _ chance: inout SeededGenerator) -> [UInt8] {
-        let sender = NodeID(at: flight.sender)
-        let term = chance.oneIn(2) ? Term.last : flight.envelope?.message.term ?? .zero
+    /// Encodes an invented message from a captured packet's sender, in the captured term or in the
+    /// highest possible term.
+    private func composed(_ packet: Flight, _ chance: inout SeededGenerator) -> [UInt8] {
+        let sender = NodeID(at: packet.sender)
+        let term = chance.oneIn(2) ? Term.last : packet.envelope?.message.term ?? .zero
         let messages: [Message] = [
             .appendEntries(
                 AppendEntries(term: term, leader: sender, previous: .zero, commit: .zero)),
@@ -54,21 +58,22 @@ struct Adversary: Sendable {
             .timeoutNow(TimeoutNow(term: term, leader: sender, lease: .zero)),
         ]
         let envelope = Envelope(
-            to: NodeID(at: flight.receiver), sequence: flight.envelope?.sequence ?? 0,
+            to: NodeID(at: packet.receiver), sequence: packet.envelope?.sequence ?? 0,
             message: chance.pick(messages))
         return Wire.bytes(of: envelope, from: sender)
     }
 
     private func pick(_ chance: inout SeededGenerator) -> Flight? {
-        let flights = chance.oneIn(2) || heard.latest.isEmpty ? heard.first : heard.latest
-        return flights.isEmpty ? nil : chance.pick(flights)
+        let packets = chance.oneIn(2) || heard.latest.isEmpty ? heard.first : heard.latest
+        return packets.isEmpty ? nil : chance.pick(packets)
     }
 
-    /// Returns a forged datagram, or the original if the same bytes were really sent.
+    /// Returns a packet with these bytes, which is marked as the original if a peer really sent the
+    /// same bytes.
     ///
-    /// The original can come from its sender's new address. Recombining two copies of one message
-    /// also yields an original. So does forwarding a datagram that went to its addressee's former
-    /// address.
+    /// An attack can reproduce a genuine datagram in several ways. It may replay the datagram from
+    /// its sender's new address, recombine two copies of one message, or forward a datagram that
+    /// went to its addressee's former address.
     private func forged(
         _ bytes: [UInt8], from sender: Int, to receiver: Int, _ addresses: SimulatedAddresses
     ) -> Flight {
@@ -83,19 +88,26 @@ struct Adversary: Sendable {
     }
 }
 
-/// The first and the latest datagrams of a run, `capacity` of each.
+/// Keeps the first `capacity` packets and the latest `capacity` packets of a run, so that they can
+/// be replayed.
 struct Archive: Sendable {
     let capacity: Int
 
-    /// `latest` is a ring, whose oldest datagram is at `next`.
-    private(set) var first: [Flight] = [], latest: [Flight] = [], next = 0
+    /// The first packets that were added.
+    private(set) var first: [Flight] = []
+
+    /// A ring buffer of the most recent packets that did not fit into `first`.
+    private(set) var latest: [Flight] = []
+
+    /// The position of the oldest packet in `latest`, which is overwritten next.
+    private(set) var next = 0
 
     var latestInOrder: [Flight] { Array(latest[next...] + latest[..<next]) }
 
-    mutating func keep(_ flight: Flight) {
-        guard first.count >= capacity else { return first.append(flight) }
-        guard latest.count >= capacity else { return latest.append(flight) }
-        latest[next] = flight
+    mutating func keep(_ packet: Flight) {
+        guard first.count >= capacity else { return first.append(packet) }
+        guard latest.count >= capacity else { return latest.append(packet) }
+        latest[next] = packet
         next = (next + 1) % capacity
     }
 }

@@ -1,19 +1,24 @@
 internal import RaftServer
 
-/// The addresses of the machines and their clients, and the name server.
+/// The network addresses of the simulated machines and their clients, and the name server that
+/// resolves host names.
+///
+/// A host is identified by a number. For example, host 3 has the address `10.0.0.3:7001` and the
+/// name `peer3:7001`.
 struct SimulatedAddresses: Sendable {
-    /// The machines' addresses now, by their indices.
+    /// The current address of each machine, by machine index.
     private(set) var endpoints: [SocketAddress] = []
 
-    /// The machine that each name leads to.
+    /// The index of the machine to which each host name resolves.
     var names: [String: Int] = [:]
 
+    /// The number of address changes so far, from which unused addresses are derived.
     private var moves: UInt32 = 0
 
-    /// A client on the peer's own machine.
+    /// The address of a client that runs on the same machine as the peer.
     static let local = SocketAddress(.ipv4(0x7F00_0001), port: 40_000)
 
-    /// The addresses of this many machines, on the hosts from 1 on.
+    /// Creates the addresses of this many machines, on hosts 1, 2, 3 and so on.
     init(peers: Int) { for index in 0..<peers { add(host: index + 1) } }
 
     static func endpoint(_ host: UInt32) -> SocketAddress {
@@ -24,26 +29,28 @@ struct SimulatedAddresses: Sendable {
 
     subscript(index: Int) -> SocketAddress { endpoints[index] }
 
-    /// The number of the host whose address a machine has.
+    /// Returns the number of the host whose address a machine currently has.
     func host(of index: Int) -> Int {
         guard case .ipv4(let bits) = endpoints[index].host else { return 0 }
         return Int(bits & 0xFF_FFFF)
     }
 
-    /// The machine that currently has this address, if any.
+    /// Returns the index of the machine that currently has this address, if any.
     func peer(at endpoint: SocketAddress) -> Int? { endpoints.firstIndex(of: endpoint) }
 
-    /// The machine whose address has this text form, if any.
+    /// Returns the index of the machine whose address is written as this UTF-8 text, if any.
     func peer(at text: [UInt8]) -> Int? { endpoints.firstIndex { Array("\($0)".utf8) == text } }
 
-    /// The machine that a file means by an id, if there is one.
+    /// Returns the index of the machine that a cluster file lists under this id, if that machine
+    /// exists.
     func peer(_ id: Int, in file: SimulatedFile) -> Int? {
         file.hosts[id].flatMap { host in
             file.usesNames ? names[Self.name(host)] : peer(at: Self.endpoint(UInt32(host)))
         }
     }
 
-    /// The address that a text spells out; `nil` for a name.
+    /// Parses a numeric address such as `10.0.0.3:7001`, or returns `nil` if the text is a host
+    /// name.
     static func endpoint(spelled text: String) -> SocketAddress? {
         let parts = text.split { $0 == "." || $0 == ":" }.compactMap { UInt32($0) }
         return parts.count == 5 ? endpoint(parts[1] << 16 | parts[2] << 8 | parts[3]) : nil
@@ -54,17 +61,21 @@ struct SimulatedAddresses: Sendable {
         endpoints.append(Self.endpoint(UInt32(host)))
     }
 
-    /// Gives a machine the address of a host; its names follow it.
+    /// Gives a machine the address of the host with this number.
+    ///
+    /// The machine's host names then resolve to the new address.
     mutating func move(_ index: Int, to host: Int) {
         endpoints[index] = Self.endpoint(UInt32(host))
     }
 
-    /// Gives a peer an unused address, or the address of a dead host, which then gets the unused
-    /// one.
-    mutating func move(_ index: Int, inPlaceOf gone: Int?) {
+    /// Gives a machine a new address.
+    ///
+    /// If `deadMachine` is `nil`, the new address is an unused one. Otherwise, the machine takes
+    /// over the address of that dead machine, which gets the unused address instead.
+    mutating func move(_ index: Int, inPlaceOf deadMachine: Int?) {
         moves += 1
         let fresh = Self.endpoint(moves << 8 | UInt32(index + 1))
-        endpoints[index] = gone.map { endpoints[$0] } ?? fresh
-        if let gone { endpoints[gone] = fresh }
+        endpoints[index] = deadMachine.map { endpoints[$0] } ?? fresh
+        if let deadMachine { endpoints[deadMachine] = fresh }
     }
 }

@@ -1,30 +1,43 @@
 internal import Raft
 internal import RaftServer
 
-/// The links between all peers, and what they do to a datagram.
+/// The simulated network between the peers, which decides whether and when each datagram arrives.
+///
+/// There is one `Link` for each direction between two machines, so a connection can fail in one
+/// direction only. The driver of the run cuts or clogs links for a while. In addition, each
+/// datagram can be lost, delayed, reordered or duplicated at random, as often as the run's
+/// `FaultMix` says.
+///
+/// The network does not hold the datagrams. `SimulatedCluster` asks it when a datagram leaves its
+/// host and when the datagram arrives, and then schedules the deliveries itself.
+///
+/// After `heal()`, the links that are not severed lose nothing and deliver in order.
 struct SimulatedNetwork: Sendable {
     private var size: Int
     private let mix: FaultMix
     private var links: [Link]
     private var chance: SeededGenerator
 
-    /// The uplink of each host; empty if the bandwidth has no limit.
+    /// The uplink of each host, or an empty array if the bandwidth is unlimited.
     private var uplinks: [Uplink]
 
-    /// The peers that are sure to hear each other when the network is healed: a majority.
+    /// The indices of a majority of the peers, between which no link is severed.
+    ///
+    /// These peers are sure to reach each other once the network is healed.
     private(set) var core: [Int]
 
-    /// Whether the faults of the mix still happen.
+    /// Whether datagrams are still being lost, delayed, reordered and duplicated at random.
     var isFaulty = true
 
     var addresses: SimulatedAddresses
 
     var adversary = Adversary()
 
-    /// By receiver, the replies about votes, kept for redelivery after it restarts.
+    /// The vote and probe replies that were sent to each machine, which are kept for redelivery
+    /// after it restarts.
     var replies: [Archive]
 
-    /// A script's rules for individual datagrams.
+    /// The rules with which a scripted test controls the fate of individual datagrams.
     var rules: [PacketRule] = []
 
     init(_ settings: Settings, chance: SeededGenerator) {
@@ -40,7 +53,7 @@ struct SimulatedNetwork: Sendable {
         if settings.severedShare > 0 { sever(settings.severedShare) }
     }
 
-    /// Connects one more machine.
+    /// Adds a machine, with links to and from all other machines.
     mutating func addHost(_ host: Int, latency: ClosedRange<Int64>) {
         let link = Link(latency: latency)
         for sender in (0..<size).reversed() { links.insert(link, at: (sender + 1) * size) }
@@ -50,27 +63,30 @@ struct SimulatedNetwork: Sendable {
         replies.append(Archive(capacity: 8))
     }
 
-    /// Gives every pair of peers a distance of its own.
+    /// Gives every pair of peers its own latency, by dividing `latency` by a random power of two up
+    /// to 64.
     private mutating func bringNearer(_ latency: ClosedRange<Int64>) {
         for one in 0..<size {
             for other in 0..<one {
-                let share = Int64(chance.below(7))
-                let range = max(1, latency.lowerBound >> share)...(latency.upperBound >> share) + 1
+                let halvings = Int64(chance.below(7))
+                let range =
+                    max(1, latency.lowerBound >> halvings)...(latency.upperBound >> halvings) + 1
                 self[one, other] = Link(latency: range)
                 self[other, one] = Link(latency: range)
             }
         }
     }
 
-    /// When the last datagram arrives that a fault has delayed.
+    /// The latest arrival time of any datagram that was sent while faults were being injected.
     var lastFaultyArrival = TrueTime.zero
 
-    /// Severs links, but none within a majority.
-    private mutating func sever(_ share: Int) {
+    /// Severs about this percentage of the links, but spares the links within one randomly chosen
+    /// majority.
+    private mutating func sever(_ percentage: Int) {
         core = Array(core.shuffled(using: &chance).prefix(size / 2 + 1)).sorted()
         for sender in 0..<size {
             for receiver in 0..<size where !(core.contains(sender) && core.contains(receiver)) {
-                self[sender, receiver].isSevered = chance.below(100) < share
+                self[sender, receiver].isSevered = chance.below(100) < percentage
             }
         }
     }
@@ -85,23 +101,29 @@ struct SimulatedNetwork: Sendable {
         set { links[sender * size + receiver] = newValue }
     }
 
-    /// Mends every link that is not severed: it loses nothing, and keeps the order of its datagrams.
+    /// Ends all faults on the links that are not severed, so that they lose nothing and deliver
+    /// datagrams in order.
     mutating func heal() {
         isFaulty = false
         links = links.map { Link(latency: $0.latency, isSevered: $0.isSevered) }
     }
 
-    /// Ends all cuts; datagrams can still be lost.
+    /// Ends all temporary cuts of links, although datagrams can still be lost at random.
     mutating func mendAll() { for link in links.indices { links[link].cutUntil = .zero } }
 
-    /// When a datagram of this size has left its host; `nil` if the host's queue is full.
+    /// Queues a datagram of this size at its host, and returns the time at which it will have left
+    /// the host.
+    ///
+    /// The result is `nil` if the host's queue is full, so that the datagram is dropped.
     mutating func departure(of bytes: Int, from sender: Int, at now: TrueTime) -> TrueTime? {
         uplinks.isEmpty ? now : uplinks[sender].departure(of: bytes, at: now)
     }
 
-    /// When a datagram that is sent now arrives: never, once or twice.
+    /// Returns the arrival times of a datagram that is sent now.
     ///
-    /// `isReply` marks a reply about a vote, which can be redelivered much later.
+    /// The result is empty if the datagram is lost, and has two elements if it is duplicated.
+    /// `isReply` marks a vote or probe reply, which can be delivered a second time much later. Any
+    /// faults that occur are added to `counts`.
     mutating func arrivals(
         from sender: Int, to receiver: Int, isReply: Bool, at now: TrueTime,
         _ counts: inout Counts<FaultKind>
@@ -126,7 +148,10 @@ struct SimulatedNetwork: Sendable {
         return [arrival, arrival + chance.longTailed(from: 10, doublings: 17)]
     }
 
-    /// Decides whether a fault hits a datagram: one in three at the greatest strength.
+    /// Decides at random whether a fault of this kind affects a datagram, and counts the fault if
+    /// it does.
+    ///
+    /// At the fault's greatest strength, the probability is one in three.
     private mutating func happens(_ kind: FaultKind, _ counts: inout Counts<FaultKind>) -> Bool {
         guard chance.happens(inTenThousand: mix[kind] * 52) else { return false }
         counts[kind] += 1
@@ -139,26 +164,28 @@ struct Link: Hashable, Sendable {
     /// The latency without faults, in microseconds.
     var latency: ClosedRange<Int64>
 
-    /// Whether nothing gets through in the whole run.
+    /// Whether the link drops everything, until `restoreSeveredLinks()` is called on the network.
     var isSevered = false
 
-    /// Until when nothing gets through.
+    /// The time until which the link drops all datagrams.
     var cutUntil = TrueTime.zero
 
-    /// Until when everything is held back.
+    /// The time until which the link holds back all datagrams, to deliver them afterwards.
     var cloggedUntil = TrueTime.zero
 
-    /// Until when datagrams of more than ``narrowBytes`` are dropped, as by a tunnel.
+    /// The time until which the link drops datagrams of more than `narrowBytes` bytes, as a tunnel
+    /// with a small MTU would.
     var narrowUntil = TrueTime.zero
     static let narrowBytes = 1_000
 
-    /// Until when the link goes up and down.
+    /// The time until which the link alternates between being up and being down.
     var flapsUntil = TrueTime.zero
 
-    /// For how long it stays up, and then down, while it flaps, in microseconds.
+    /// How long a flapping link stays up, and then stays down, in microseconds.
     var flapSpan: Int64 = 1
 
-    /// The arrival time of the last datagram since the link was healed; no later one overtakes it.
+    /// The arrival time of the last datagram since the link was healed, which no later datagram may
+    /// overtake.
     var lastArrival = TrueTime.zero
 
     func isOpen(at now: TrueTime) -> Bool {
@@ -167,39 +194,56 @@ struct Link: Hashable, Sendable {
     }
 }
 
-/// A datagram or a refusal in transit.
+/// A datagram or a "connection refused" error that is traveling through the simulated network.
+///
+/// Besides the input for the receiver, a packet carries facts about its origin that only the
+/// simulator sees.
 struct Flight: Sendable {
-    /// The sender's index; negative if the sender is not in the cluster.
+    /// The index of the sending machine, or a negative number if the sender is not one of the
+    /// machines.
     let sender: Int
 
     var receiver: Int
 
     var input: ServerInput
 
-    /// The message that its sender put into it, if that is a peer.
+    /// The Raft message that the sender put into the datagram, or `nil` if no peer sent such a
+    /// message.
     var envelope: Envelope?
 
     /// The datagram's serial number, shared by all its copies.
     var serial = 0
 
-    /// The incarnations of the sender and the addressee when it was sent.
-    var senderIncarnation = 0, receiverIncarnation = 0
+    /// The incarnation of the sender's daemon when the packet was sent.
+    var senderIncarnation = 0
 
-    /// Its number in the recording, if there is one.
+    /// The incarnation of the addressee's daemon when the packet was sent.
+    var receiverIncarnation = 0
+
+    /// The packet's number in the recording of the run, or `nil` if the run is not being recorded.
     var datagram: Int?
 
-    /// The id of the sender, if that is not the one of its index.
+    /// The peer id of the sender, or `nil` if the id follows from the sender's index.
     var senderID: NodeID?
 
-    /// The sender's disk, if that has a record and the datagram has a message.
+    /// The id of the sender's disk.
+    ///
+    /// This is set only in runs that change their machines, if the disk has a membership record and
+    /// the datagram contains a Raft message.
     var recordedDisk: UInt64?
 
-    /// The machine that it is meant for, whose address another one may have taken.
+    /// The index of the machine that the packet is meant for.
+    ///
+    /// This differs from `receiver` if another machine has taken over the addressee's network
+    /// address.
     var addressee: Int { twin ?? envelope?.to.index ?? receiver }
 
-    /// That machine, if it is not the first one with its id.
+    /// The index of the addressee as determined when the packet was sent, which matters if several
+    /// machines have had the same peer id.
+    ///
+    /// If this is `nil`, the addressee is derived from the envelope.
     var twin: Int?
 
-    /// Empty for a refusal.
+    /// The bytes of the datagram, or an empty array if the packet is a refusal.
     var bytes: [UInt8] { if case .datagram(let datagram) = input { datagram.bytes } else { [] } }
 }

@@ -1,14 +1,16 @@
-/// The link through which a host sends to all other peers: it has a bandwidth and a queue.
+/// The link through which a host sends to all other peers, with a limited bandwidth and a queue.
 struct Uplink: Hashable, Sendable {
     let kilobitsPerSecond: Int64
 
-    /// A datagram that would wait longer than this is dropped, in microseconds.
+    /// The longest time that a datagram may wait in the queue, in microseconds.
+    ///
+    /// A datagram that would have to wait longer is dropped.
     let longestQueue: Int64
 
-    /// When the last datagram in the queue has left.
+    /// The time at which the last datagram in the queue will have been sent.
     private var freeFrom = TrueTime.zero
 
-    /// The headers of Ethernet, IPv4 and UDP, in bytes.
+    /// The combined size of the Ethernet, IPv4 and UDP headers, in bytes.
     private static let headerBytes = 42
 
     init(kilobitsPerSecond: Int64, longestQueue: Int64) {
@@ -16,7 +18,9 @@ struct Uplink: Hashable, Sendable {
         self.longestQueue = longestQueue
     }
 
-    /// Queues a datagram, and returns when it has left; `nil` if the queue is full.
+    /// Queues a datagram of this size, and returns the time at which it will have been sent.
+    ///
+    /// The result is `nil` if the queue is full, so that the datagram is dropped.
     mutating func departure(of bytes: Int, at now: TrueTime) -> TrueTime? {
         let start = max(now, freeFrom)
         guard start - now <= longestQueue else { return nil }

@@ -1,13 +1,15 @@
 internal import Raft
 internal import RaftWire
 
-/// Encodes and decodes datagrams for everything in the simulation except the peers.
+/// Encodes and decodes datagrams for the simulator's own use, such as for its clients and checkers.
+///
+/// The simulated peers use their own codecs.
 enum Wire {
     static let cluster = "simulation"
 
     private static let codec = DatagramCodec(cluster: cluster)
 
-    /// The peer message in these bytes, if any.
+    /// Returns the Raft message in a datagram, or `nil` if the datagram contains none.
     static func envelope(in bytes: [UInt8]) -> Envelope? {
         guard case .peer(_, let to, let sequence, let message, _)? = try? codec.decode(bytes) else {
             return nil
@@ -15,13 +17,17 @@ enum Wire {
         return Envelope(to: to, sequence: sequence, message: message)
     }
 
-    /// The lease that these bytes report to a client, if any.
+    /// Returns the remaining lease that a datagram reports to a client, or `nil` if it reports
+    /// none.
     static func lease(in bytes: [UInt8]) -> Duration? {
         guard case .reply(.state(let report), _, _)? = try? codec.decode(bytes) else { return nil }
         return report.lease
     }
 
-    /// Encodes a message as an older peer does; the oldest version sends no configuration digest.
+    /// Encodes a Raft message as an older version of `raftd` would.
+    ///
+    /// The oldest version sends no configuration digest, which corresponds to a `configuration` of
+    /// `nil`.
     static func bytes(
         of envelope: Envelope, from sender: NodeID, configuration: ConfigurationDigest? = nil,
         in cluster: String = cluster

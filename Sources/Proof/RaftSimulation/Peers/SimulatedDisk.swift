@@ -2,42 +2,56 @@ internal import RaftAuthentication
 internal import Raft
 internal import RaftWire
 
-/// The flushed contents of a peer's disk.
+/// The contents of a simulated peer's disk, which survive a crash.
 struct SimulatedDisk: Hashable, Sendable {
-    /// The term, the vote and the right to vote.
+    /// The saved term, vote and voting rights.
     private(set) var state = DurableState.empty
 
     /// The newest snapshot, if there is one.
     private(set) var snapshot: Snapshot?
 
-    /// The log after it.
+    /// The log entries that follow the snapshot.
     private(set) var log = Log()
 
-    /// Whether the peer is drained or paused, and the span of its promises; saved together with the state.
-    var isDrained = false, isPaused = false
+    /// Whether an operator has drained the peer, which is saved together with `state`.
+    var isDrained = false
+
+    /// Whether `raftctl pause` is in effect, which is saved together with `state`.
+    var isPaused = false
+    /// How long the peer's acknowledgements to a leader bind the peer, which is saved together with
+    /// `state`.
+    ///
+    /// This is `nil` if no duration has been saved.
     var promiseSpan: Duration?
 
-    /// The peer's memory of the other peers; stored in a separate file that is not flushed.
+    /// What the peer remembers about the other peers, which is stored in a separate file that is
+    /// not flushed.
     var memory = ClusterMemory()
 
-    /// The id that the first start has drawn, and the membership record; `nil` in a fixed cluster.
+    /// The id that distinguishes this disk from all others, or `nil` if the peer does not record
+    /// the members.
     var id: UInt64?
+    /// The saved membership record, or `nil` if none has been saved, as in a fixed cluster.
     var record: MembershipRecord?
 
-    /// Whether the snapshot and the log cannot be read; they stay until the peer replaces them.
+    /// Whether the snapshot and the log are unreadable.
+    ///
+    /// The damaged data stays on the disk until the peer overwrites it.
     var isLogDamaged = false
 
-    /// The ends of the logs that were copied before a later history replaced them.
+    /// The last position of each log that the peer backed up before a recovered cluster replaced
+    /// that log.
     private(set) var logsAside: [LogPosition] = []
 
     mutating func setLogAside() { logsAside.append(log.last) }
 
-    /// How much of a change survives a power loss.
+    /// How much of a change reaches the disk when its write is interrupted.
     ///
-    /// The state is written first, then the snapshot and the log. Each record is atomic.
+    /// The term and the vote are written first, followed by the snapshot and the log. Each record
+    /// is written atomically.
     enum Extent: CaseIterable { case nothing, stateOnly, everything }
 
-    /// Writes a change, or the part of it that a crash leaves.
+    /// Writes a change to the disk, or only the part that `extent` specifies.
     mutating func write(_ change: DurableChange, _ extent: Extent = .everything) {
         guard extent != .nothing else { return }
         if let state = change.state { self.state = state }
@@ -55,59 +69,76 @@ struct SimulatedDisk: Hashable, Sendable {
         log = log.saving(change)
     }
 
-    /// The snapshot and the log that a process finds at its start.
+    /// The snapshot and the log that a daemon can read when it starts, which are empty if the log
+    /// is damaged.
     var readable: (snapshot: Snapshot?, log: Log) { isLogDamaged ? (nil, Log()) : (snapshot, log) }
 
-    /// What a node believes to be saved although this disk does not hold it.
+    /// Returns a violation for everything that a node believes to be saved but that is not on this
+    /// disk.
     func contradictions(of node: RaftNode) -> [String] {
-        var broken: [String] = []
+        var violations: [String] = []
         if !node.isSavingState, node.durable != state {
-            broken.append("it believes that its term and its vote are saved, but they are not")
+            violations.append("it believes that its term and its vote are saved, but they are not")
         }
-        // A snapshot hides the terms of its entries, which are committed.
+        // The terms of the entries in a snapshot cannot be compared, but those entries are
+        // committed anyway.
         let last = node.persisted
         let isHidden = last < log.base.index || last < node.log.base.index
-        if last > log.last.index || !isHidden && log.term(at: last) != node.log.term(at: last) {
-            broken.append("it believes that entry \(last) is saved, but it is not")
+        let isMissing = last > log.last.index
+        let hasOtherTerm = !isMissing && !isHidden && log.term(at: last) != node.log.term(at: last)
+        if isMissing || hasOtherTerm {
+            violations.append("it believes that entry \(last) is saved, but it is not")
         }
-        return broken
+        return violations
     }
 
-    /// Whether a peer with this disk can vote in any majority.
+    /// Whether a peer with this disk can contribute its vote to any majority.
     ///
-    /// It must know its voting rights, and have all entries that it might have acknowledged and
-    /// lost.
+    /// The peer must know its voting rights, and must have regained all entries that it might have
+    /// acknowledged and then lost.
     var canElect: Bool {
         guard let votingRights = state.votingRights, !isLogDamaged else { return false }
         return state.term >= votingRights.floor && log.last >= votingRights.log
     }
 
-    /// Whether the disk holds state that the cluster relies on; only a minority may lack it.
+    /// Whether the disk holds all the state that the cluster relies on it for.
+    ///
+    /// Only a minority of the disks may lack that state at any time.
     var hasRecovered: Bool { canElect && state.term > .zero }
 }
 
-/// The peers' key files, which the operator rotates one at a time as "Operating" describes.
+/// The key files of all peers, which the operator rotates one machine at a time, as the manual
+/// describes.
 ///
-/// First every peer accepts the new key, then signs with it, then drops the old key.
+/// A rotation has three stages. First every peer accepts the new key, then every peer signs with
+/// it, and finally every peer drops the old key.
+///
+/// No file may get more than one stage ahead of any peer. Suppose that peer 1 already signed with
+/// the new key while peer 2 had loaded only the old one. Peer 2 would then reject every datagram
+/// from peer 1.
 struct SimulatedKeyFiles: Sendable {
-    /// The rotation step of each file, and the step that each process has read.
-    private var written: [Int], read: [Int]
+    /// The number of rotation stages that each machine's key file has gone through.
+    private var written: [Int]
+
+    /// The rotation stage that each machine's daemon has most recently loaded.
+    private var read: [Int]
 
     init(peers: Int) {
         written = Array(repeating: 0, count: peers)
         read = written
     }
 
-    /// A key that is not the cluster's.
+    /// A key ring whose only key is not one of the cluster's keys.
     static var foreignRing: KeyRing { KeyRing([key(-1)]) }
 
-    /// Adds the file of a new machine, which is as far as the last of the others.
+    /// Adds the key file of a new machine, at the rotation stage of the file that is furthest
+    /// behind.
     mutating func add() {
         written.append(written.min() ?? 0)
         read.append(written.min() ?? 0)
     }
 
-    /// The keys that a process has read.
+    /// Returns the keys that a machine's daemon has loaded.
     func ring(of index: Int) -> KeyRing {
         let old = Self.key(read[index] / 3)
         let new = Self.key(read[index] / 3 + 1)
@@ -118,7 +149,8 @@ struct SimulatedKeyFiles: Sendable {
 
     func isRead(by index: Int) -> Bool { read[index] == written[index] }
 
-    /// Takes a file one step further, unless a peer is a step behind.
+    /// Advances a machine's key file by one rotation stage, unless any file or daemon is still at
+    /// an earlier stage.
     mutating func change(of index: Int) {
         guard min(written.min() ?? 0, read.min() ?? 0) == written[index] else { return }
         written[index] += 1

@@ -3,30 +3,32 @@ internal import RaftServer
 
 /// The `cluster.json` of one machine.
 struct SimulatedFile: Hashable, Sendable {
-    /// The host of each id: the number in its address, or in its name.
+    /// The host number for each peer id, from which the peer's address or host name is derived.
     var hosts: [Int: Int]
 
     var usesNames = false
 
-    /// The priorities that are not the default, by id.
+    /// The priorities that differ from the default, by peer id.
     var priorities: [Int: Int] = [:]
 
     var mayBootstrap = true
 
-    /// A process keeps the timing and the keys with which it has started.
+    /// The timing, which a daemon reads only when it starts.
     var timing = Timing()
+    /// The policy for signing datagrams, which a daemon reads only when it starts.
     var keys = Keys.none
 
+    /// Whether a peer signs its datagrams and requires signatures from others.
     enum Keys: CaseIterable {
         case none
-        /// The peer signs, and accepts unsigned datagrams too.
+        /// The peer signs its datagrams, but also accepts unsigned ones.
         case optional
         case required
-        /// The peer requires a key that is not the cluster's.
+        /// The peer requires signatures, but has a different key than the rest of the cluster.
         case foreign
     }
 
-    /// The file in which each of these ids is on the host of the same number.
+    /// Creates a cluster file that puts each of these peer ids on the host with the same number.
     init(ids: some Sequence<Int>) {
         hosts = Dictionary(uniqueKeysWithValues: ids.map { ($0, $0) })
     }
@@ -47,28 +49,29 @@ struct SimulatedFile: Hashable, Sendable {
 
     func lists(_ id: NodeID) -> Bool { hosts[Int(id.number)] != nil }
 
-    /// This file with only some of its ids.
+    /// Returns a copy of this cluster file that lists only the given peer ids.
     func keeping(_ ids: some Sequence<Int>) -> SimulatedFile {
         var file = self
         file.hosts = hosts.filter { ids.contains($0.key) }
         return file
     }
 
-    /// This file with an id on this host.
+    /// Returns a copy of this cluster file in which the given peer id is on the given host.
     func putting(_ id: Int, on host: Int) -> SimulatedFile {
         var file = self
         file.hosts[id] = host
         return file
     }
 
-    /// Whether a process that has started with the other file must restart to use this one.
+    /// Returns whether a daemon that was started with the cluster file `other` must restart to use
+    /// this file.
     func needsRestart(after other: SimulatedFile) -> Bool {
         timing != other.timing || keys != other.keys
     }
 }
 
 extension SimulatedFile: CustomStringConvertible {
-    /// For example `1, 2, 3 at 13`.
+    /// A summary of the file for the trace, such as `1, 2, 3 at 13` if peer 3 is on host 13.
     var description: String {
         let peers = ids.map { id in
             "\(id)" + (hosts[id] == id ? "" : " at \(hosts[id] ?? id)")

@@ -1,80 +1,96 @@
 internal import Raft
 internal import RaftGuard
 
-/// The process that runs a peer's `Guard`.
+/// A simulated guard process, which runs the service for a daemon and stops it before the lease
+/// expires.
 struct SimulatedGuard: Sendable {
+    /// The production logic that makes the guard's decisions.
     var subject: Guard
 
-    /// The guard's serial number; actions scheduled for another guard are dropped.
+    /// The serial number of this guard process.
+    ///
+    /// Actions that were scheduled for an earlier guard on the same machine are dropped.
     let incarnation: Int
 
+    /// The incarnation of the daemon that started this guard.
     let peerIncarnation: Int
 
-    /// Whether it is paused, so that inputs queue up in its inbox.
+    /// Whether the guard process is suspended, so that inputs queue up in its inbox.
     var isStopped = false
 
-    /// Whether it holds a copy of the peer's socket, so that the host refuses nothing.
+    /// Whether the guard holds a copy of the daemon's socket, which keeps the host from refusing
+    /// datagrams after the daemon has died.
     var holdsSocket = true
 
-    /// The running check or clean-up, if any.
+    /// The health check or cleanup that is currently running, if any.
     var shell: SimulatedShell?
 
     /// The time of the most recently scheduled wake-up.
     var wakeTime = TrueTime.zero
 
-    /// Unread orders and child process events.
+    /// The daemon's orders and the events of child processes that the guard has not read yet.
     var inbox = EventQueue<GuardInput>()
 }
 
-/// A command that runs on the leader, as a process.
+/// The simulated processes of the service's command, which consist of a main process and possibly
+/// its descendants.
 struct SimulatedCommand: Sendable {
-    /// The serial numbers of this run, its guard and the peer's incarnation.
-    let run: Int, guardian: Int, peerIncarnation: Int
+    /// The number that identifies this run of the command among all simulated child processes.
+    let run: Int
 
-    /// How long after SIGTERM its main process exits, in microseconds; `nil` if it never does.
+    /// The serial number of the guard process that started the command.
+    let guardian: Int
+
+    /// The incarnation of the daemon whose guard started the command.
+    let peerIncarnation: Int
+
+    /// How many microseconds the main process takes to exit after SIGTERM, or `nil` if it ignores
+    /// the signal.
     var terminationDelay: Int64?
 
-    /// The running descendants that the main process does not wait for.
+    /// The running descendants that the main process does not wait for, or `nil` if there are none.
     var rest: Rest?
 
-    /// Whether the main process has ended, and only the rest is left.
+    /// Whether the main process has ended, so that only its descendants are left.
     var isMainGone = false
 
-    /// `nil` unless the command has started without a lease.
+    /// The command's state as a standby, or `nil` if the command was started under a lease.
     var standby: SimulatedStandby?
 
-    /// Whether its guard has killed it before.
+    /// Whether the guard has already made one attempt to kill the command.
     var wasKilled = false
 
-    /// Processes that the main one has started.
+    /// The processes that the command's main process has started.
     struct Rest: Sendable {
-        /// How long after SIGTERM they exit, in microseconds; `nil` if they never do.
+        /// How many microseconds the descendants take to exit after SIGTERM, or `nil` if they
+        /// ignore the signal.
         var terminationDelay: Int64?
     }
 
-    /// How long after SIGKILL it is gone, in microseconds.
+    /// How many microseconds the command takes to end after SIGKILL.
     var death: Int64
 
-    /// The exit status or signal that it will end with.
+    /// The exit status or signal with which the main process will end.
     var end = ProcessEnd.status(1)
 
-    /// Whether the peer has tried to kill it itself, and missed it.
+    /// Whether the daemon has already tried to kill the command directly, and missed it.
     var wasMissed = false
 
-    /// How many out of eight health checks go wrong.
+    /// How many out of every eight health checks of this command go wrong, on average.
     var failingChecks = 0
 
-    /// Whether killing it takes so long that no guarantee applies.
+    /// Whether the command takes so long to end after SIGKILL that it is exempt from the lease
+    /// checks.
     var cannotBeKilled: Bool { death > 2_000 }
 }
 
-/// A check of the command's health, or its clean-up, as a process.
+/// The simulated process of a health check or a cleanup, which the guard process runs.
 struct SimulatedShell: Sendable {
     let task: GuardTask
 
-    /// The serial number of the process.
+    /// The number that identifies this process among all simulated child processes.
     var run: Int
 
-    /// The exit status or signal that it will end with.
+    /// The exit status or signal with which the process will end.
     var end = ProcessEnd.status(0)
 }

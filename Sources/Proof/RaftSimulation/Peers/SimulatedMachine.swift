@@ -2,10 +2,11 @@ internal import Raft
 internal import RaftService
 internal import RaftStore
 
-/// The composition that `raftd` runs, around either state machine of the simulator.
+/// The server that `raftd` runs, with the simulator's state machine in place of the plain store.
 typealias SimulatedServer = ServiceServer<SimulatedMachine>
 
-/// The store of `raftd`, or a ledger that takes any command.
+/// The state machine of a simulated peer, which is either the key-value store of `raftd` or a
+/// ledger that accepts any command.
 enum SimulatedMachine: StoreKeeper {
     case ledger(Ledger)
     case store(Store)
@@ -14,7 +15,9 @@ enum SimulatedMachine: StoreKeeper {
 
     var store: Store? { if case .store(let store) = self { store } else { nil } }
 
-    /// A ledger's snapshot is shorter than that of any store.
+    /// Restores a ledger or a store from a snapshot.
+    ///
+    /// The two cannot be confused, because a ledger's snapshot is shorter than that of any store.
     init?(snapshot: [UInt8]) {
         let ledger = Ledger(snapshot: snapshot).map { Self.ledger($0) }
         guard let machine = ledger ?? Store(snapshot: snapshot).map({ Self.store($0) }) else {
@@ -29,7 +32,8 @@ enum SimulatedMachine: StoreKeeper {
             defer { self = .ledger(ledger) }
             return ledger.apply(command, at: position)
         case .store(var store):
-            // Otherwise, the change would copy the whole store.
+            // Drop the other reference to the store, or applying the command would copy the whole
+            // store.
             self = .ledger(Ledger())
             defer { self = .store(store) }
             return store.apply(command, at: position)
@@ -46,7 +50,7 @@ enum SimulatedMachine: StoreKeeper {
 
 /// A simple state machine that keeps the last command's index and a digest of all commands.
 struct Ledger: StateMachine {
-    /// The index of the last command.
+    /// The log index of the last applied command.
     private(set) var last: UInt64 = 0
 
     private(set) var digest: UInt64 = 0xCBF2_9CE4_8422_2325

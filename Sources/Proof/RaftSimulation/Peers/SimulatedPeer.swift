@@ -4,130 +4,165 @@ internal import RaftGuard
 internal import RaftServer
 internal import RaftStoreHTTP
 
-/// One peer: the production server, and the machine that it runs on.
+/// A simulated machine and the peer that runs on it.
+///
+/// The `loop` is the production code of the daemon. The other properties simulate its surroundings,
+/// which are the clock, the disk, the socket, the guard process and the service, together with the
+/// faults that currently affect them.
+///
+/// The value lasts for the whole run. When the daemon restarts, `SimulatedCluster` builds a new
+/// `loop` from `disk` and `file`, so the peer forgets everything that it had not saved.
+///
+/// The value is large and is accessed in every step. Several accessors are therefore inlined to
+/// avoid copies.
 struct SimulatedPeer: Sendable {
     let id: NodeID
 
-    /// The daemon's loop and its server, or their last state if the process is down.
+    /// The daemon's event loop with its server, or their last state if the daemon is down.
     var loop: EventLoop<SimulatedServer>
 
     var clock: SimulatedClock
 
     var disk: SimulatedDisk
 
-    /// The machine's `cluster.json`, and the one with which the process has started.
-    var file, firstFile: SimulatedFile
+    /// The `cluster.json` that is currently on the machine.
+    var file: SimulatedFile
 
-    /// What its processes have logged, if ``Settings/changesMachines``.
+    /// The `cluster.json` with which the daemon was last started.
+    var firstFile: SimulatedFile
+
+    /// The lines that the daemons on this machine have logged, which are kept only if
+    /// `Settings.changesMachines` is set.
     var log: [LogLine] = []
 
     var process = Process.running
 
-    /// Datagrams received but not yet read.
+    /// The packets that have arrived but that the daemon has not read yet.
     var inbox: [Flight] = []
 
-    /// Whether a process was ever started here.
+    /// Whether a daemon has ever been started on this machine.
     var hasStarted = true
 
-    /// The number of the process's current incarnation; actions scheduled in earlier incarnations
-    /// are dropped.
+    /// The number of the daemon's current incarnation, which increases with every crash.
+    ///
+    /// Actions that were scheduled in an earlier incarnation are dropped.
     var incarnation = 0
 
-    /// Until when the host is busy with the datagrams that have reached it, or that it has sent.
+    /// The time until which the host is busy sending and receiving datagrams.
     var busyUntil = TrueTime.zero
 
-    /// Until when the process is busy with its last steps.
+    /// The time until which the daemon is busy computing its most recent steps.
     var computingUntil = TrueTime.zero
 
     /// The time of the server's next wake-up.
     var wakeTime = TrueTime.never
 
-    /// Whether the process is carrying out effects, so that new inputs join the present turn.
+    /// Whether the daemon's event loop is currently being run, in which case a new input is only
+    /// queued for that run.
     var isInTurn = false
 
-    /// The datagrams that were added to the loop for its next step.
+    /// The packets that have been handed to the event loop for its next step.
     var reading: [Flight] = []
 
-    /// The change that the disk is writing, and the end of a write that the loop has not seen yet.
-    var written: DurableChange?, writeOutcome: WriteOutcome?
+    /// The change that the disk is currently writing, or `nil` if no write is in progress.
+    var written: DurableChange?
 
-    /// The duration of the next flush in microseconds, if a script sets it.
+    /// The outcome of a finished disk write that the event loop has not seen yet, if any.
+    var writeOutcome: WriteOutcome?
+
+    /// The duration of the next disk flush in microseconds, or `nil` unless a scripted test has set
+    /// it.
     var nextFlush: Int64?
 
-    /// Until when the disk has no room for the log.
+    /// The time until which the disk has no room for the log.
     var fullUntil = TrueTime.zero
 
-    /// Until when the disk ends no write, and whether it has no room for a record.
-    var stalledUntil = TrueTime.zero, refusesRecords = false
+    /// The time until which the disk completes no write.
+    var stalledUntil = TrueTime.zero
 
-    /// How many of the next snapshots find no room, although there is room for entries.
+    /// Whether the disk has no room for a membership record.
+    var refusesRecords = false
+
+    /// The number of upcoming snapshots for which the disk will have no room, although it has room
+    /// for log entries.
     var refusedSnapshots = 0
 
-    /// Whether the last write found the disk full, so that the next one repeats it.
+    /// Whether the last write failed because the disk was full, so that the next write is a retry.
     var isRepeatingWrite = false
 
-    /// The memory of the other peers that the disk has yet to write.
+    /// The `ClusterMemory` that a slow disk has yet to write, if any.
     var unwrittenMemory: ClusterMemory?
 
-    /// Where in its next step the process will die.
+    /// The point in its next step at which the daemon will crash, or `nil` if no crash is planned.
     var crashPoint: CrashPoint?
 
     var guardian: SimulatedGuard?
 
-    /// The process's end of the connection to its guard.
+    /// The daemon's end of the connection to its guard process.
     var supervisor = GuardSupervisor(GuardPlan(), at: .zero)
 
-    /// Unread reports from the guard, and the notice of its exit.
+    /// The reports from the guard process that the daemon has not read yet, including the notice of
+    /// the guard's exit.
     var guardEvents = EventQueue<GuardSupervisor.Input>()
 
     var command: SimulatedCommand?
     var unit = SimulatedUnit()
     var address: SimulatedFloatingAddress?
 
-    /// Until when the machine lacks the network of the floating address.
+    /// The time until which the network of the floating address is down on this machine.
     var offlineUntil = TrueTime.zero
 
-    /// The socket for the service of the leadership that this peer has, or has just had.
+    /// The HTTP socket through which the service reaches the store during this peer's current or
+    /// most recent leadership, if any.
     var storeService: StoreService?
 
-    /// The socket of a standby, and the number of its run.
+    /// The HTTP socket of the standby command and the number of the standby's run, or `nil` if no
+    /// such socket is open.
     var standbySocket: (run: UInt64, service: StoreService)?
 
-    /// How the service fails on this machine, even after the healing; `nil` if it works.
+    /// The way in which the service fails on this machine even after the cluster is healed, or
+    /// `nil` if the service works.
     var defect: Defect?
 
-    /// Whether a healed standby stays warming.
+    /// Whether this machine's standby keeps warming up after the cluster is healed, and so never
+    /// requests the leadership.
     var holdsStandbyBack = false
 
-    /// The serial number of the running hook, if any.
+    /// The process number of the running leader-change hook, if any.
     var hook: Int?
 
-    /// Whether the process starts as soon as the previous process's guard has exited.
+    /// Whether a new daemon is waiting to start until the previous daemon's guard process has
+    /// exited.
     var awaitsGuard = false
 
-    /// How often a fault has kept the process from responding in time.
+    /// The number of times that a fault, such as a suspension or a slow disk, has kept the daemon
+    /// from responding in time.
     var hindrances = 0
 
+    /// The state of the daemon's process.
     enum Process: Hashable, Sendable {
-        /// It takes events as they come.
+        /// The daemon handles events as they arrive.
         case running
-        /// It is stopped; datagrams pile up in its socket, its clock runs on.
+        /// The daemon is suspended, while its clock keeps running and datagrams pile up in its
+        /// socket.
         case paused
-        /// It has taken its last step, and waits for its guard to end.
+        /// The daemon has taken its last step, and is waiting for its guard process to exit.
         case leaving
-        /// It is dead; if its host is up, senders get a refusal.
+        /// The daemon is dead, and senders get a "connection refused" error if its host is still
+        /// up.
         case down(isHostUp: Bool)
     }
 
     @inline(__always) var server: SimulatedServer { loop.server }
 
-    // Otherwise, each call would copy the whole peer.
+    // Without inlining, each access would copy the whole peer.
     @inline(__always) var node: RaftNode { loop.server.peer.node }
 
-    /// Whether there is a process.
+    /// Whether the daemon's process exists, even if it is suspended or exiting.
     @inline(__always) var isUp: Bool { if case .down = process { false } else { true } }
 
-    /// Whether the process has something to read in another turn.
+    /// Whether a datagram or the outcome of a disk write is waiting for the next iteration of the
+    /// event loop.
     @inline(__always) var hasNews: Bool { writeOutcome != nil || !inbox.isEmpty }
 
     @inline(__always) var isRunning: Bool { process == .running }
@@ -136,7 +171,13 @@ struct SimulatedPeer: Sendable {
 
     @inline(__always) var isCleaningUp: Bool { guardian?.shell?.task == .cleanup }
 
-    /// Whether the term, vote, promise and entries that this message acknowledges are on disk.
+    /// Returns whether the disk holds everything that this message promises, such as the term, the
+    /// vote and the acknowledged entries.
+    ///
+    /// Requests and pre-vote grants promise nothing. Suppose that peer 2 acknowledges entry 7 in
+    /// term 3 while its disk ends at entry 6. The leader may then commit entry 7, and a crash of
+    /// peer 2 would leave that entry on a minority of the disks. This method detects the early
+    /// reply even if no crash follows.
     @inline(__always)
     func hasSaved(before message: Message, to receiver: NodeID) -> Bool {
         guard message.kind != .request, !message.grantsPreVote else { return true }
@@ -146,25 +187,30 @@ struct SimulatedPeer: Sendable {
             return disk.state.term > reply.term || disk.state.vote == receiver
         case .appendEntriesReply(let reply):
             let promised = node.timing.electionTimeout.lowerBound
-            guard disk.promiseSpan ?? Timing.longestPromise >= promised else { return false }
-            return disk.state.term > reply.term || reply.match ?? .zero <= disk.log.last.index
+            let savedDuration = disk.promiseSpan ?? Timing.longestPromise
+            guard savedDuration >= promised else { return false }
+            let acknowledged = reply.match ?? .zero
+            return disk.state.term > reply.term || acknowledged <= disk.log.last.index
         default: return true
         }
     }
 
     @inline(__always) var isLeading: Bool { isRunning && loop.server.peer.node.isLeader }
 
-    /// What is left of its lease, by its own clock.
+    /// Returns how much of the peer's lease remains at this time, measured by its own clock, or
+    /// `nil` if it has no lease.
     @inline(__always)
     func lease(at time: TrueTime) -> Duration? { node.lease(at: clock.instant(at: time)) }
 }
 
-/// Where within a step a process dies.
+/// The point within a step at which a daemon crashes.
 enum CrashPoint: Hashable, Sendable {
-    /// While the step's changes are written: this much of them is on the disk.
+    /// The daemon crashes while it saves the step's changes, of which only this much reaches the
+    /// disk.
     case writing(SimulatedDisk.Extent)
-    /// After this many of the step's datagrams have left.
+    /// The daemon crashes after it has sent this many of the step's datagrams.
     case sending(Int)
-    /// After granting a vote: the host crashes too, and its disk is replaced.
+    /// The whole host crashes right after the peer has granted a vote, and its disk is replaced by
+    /// an empty one.
     case forgettingVote
 }

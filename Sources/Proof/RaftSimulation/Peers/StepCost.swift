@@ -2,13 +2,18 @@ internal import Raft
 internal import RaftServer
 internal import RaftService
 
-/// How long a processor needs for a step of a peer; the peer takes no other step meanwhile.
+/// The processor time that a simulated peer needs for a step, during which it takes no other step.
 struct StepCost: Hashable, Sendable {
-    /// For the step itself, for each input and each datagram, and for a KiB that reaches the state
-    /// machine; in microseconds.
-    let step, item, kibibyte: Int64
+    /// The fixed cost of a step, in microseconds.
+    let step: Int64
 
-    /// The time for a step with this many inputs and this output, in microseconds.
+    /// The cost of each input and each outgoing datagram, in microseconds.
+    let item: Int64
+
+    /// The cost of each KiB of commands that is applied to the state machine, in microseconds.
+    let kibibyte: Int64
+
+    /// Returns the time that a step with this many inputs and this output takes, in microseconds.
     func time(forInputs inputs: Int, _ output: ServiceOutput) -> Int64 {
         let actions = output.actions.peer
         let items = inputs + output.requests.count + actions.datagrams.count

@@ -1,4 +1,4 @@
-/// A count for each kind, zero by default.
+/// A counter for each value of `Kind`, all of which start at zero.
 struct Counts<Kind: Hashable & Sendable>: Hashable, Sendable {
     private var numbers: [Kind: Int] = [:]
 
@@ -9,14 +9,15 @@ struct Counts<Kind: Hashable & Sendable>: Hashable, Sendable {
 
     mutating func add(_ other: Self) { numbers.merge(other.numbers, uniquingKeysWith: +) }
 
-    /// For example `crash=2,loss=7`.
+    /// The nonzero counts as text, such as `crash=2,loss=7`.
     var text: String { numbers.map { "\($0)=\($1)" }.sorted().joined(separator: ",") }
 
-    /// Takes the counts of a ``text``, and returns whether it could read all of it.
+    /// Sets the counts from a string in the format of `text`, and returns whether the whole string
+    /// was valid.
     mutating func read(_ text: Substring, _ kind: (String) -> Kind?) -> Bool {
         text.split(separator: ",").allSatisfy { pair in
-            let words = pair.split(separator: "=").map(String.init)
-            guard words.count == 2, let kind = kind(words[0]), let count = Int(words[1]) else {
+            let parts = pair.split(separator: "=").map(String.init)
+            guard parts.count == 2, let kind = kind(parts[0]), let count = Int(parts[1]) else {
                 return false
             }
             self[kind] = count
@@ -25,18 +26,21 @@ struct Counts<Kind: Hashable & Sendable>: Hashable, Sendable {
     }
 }
 
-// A histogram of durations in whole milliseconds.
+// With integer keys, the counts form a histogram of durations in whole milliseconds.
 extension Counts<Int> {
-    /// The duration that a share of all, from 0 to 1, does not exceed; `nil` if there is none.
-    func quantile(_ share: Double) -> Int? {
-        var left = Int((Double(numbers.values.reduce(0, +)) * share).rounded(.up))
+    /// Returns the duration that this fraction of all samples does not exceed, or `nil` if there
+    /// are no samples.
+    ///
+    /// The fraction is between 0 and 1.
+    func quantile(_ fraction: Double) -> Int? {
+        var remaining = Int((Double(numbers.values.reduce(0, +)) * fraction).rounded(.up))
         return numbers.keys.sorted().first { milliseconds in
-            left -= self[milliseconds]
-            return left <= 0
+            remaining -= self[milliseconds]
+            return remaining <= 0
         }
     }
 
-    /// For example `median 61 ms, 99 % within 110 ms, worst 140 ms`.
+    /// A summary of the histogram, such as `median 61 ms, 99 % within 110 ms, worst 140 ms`.
     var summary: String {
         guard let median = quantile(0.5), let most = quantile(0.99), let worst = quantile(1) else {
             return "never needed"

@@ -1,33 +1,35 @@
 internal import Raft
 
-/// The statistics of one or more runs.
+/// The statistics of one or more simulation runs.
 package struct RunStatistics: Hashable, Sendable {
     var faults = Counts<FaultKind>()
 
-    /// The changes of the members that have come to their end.
+    /// The number of completed membership changes of each kind.
     var changes = Counts<ChangeKind>()
 
     private var counts = Counts<Count>()
 
-    /// The times from the loss of a leader to the next successful election, in milliseconds.
+    /// A histogram of the times from the loss of a leader to the next successful election, in
+    /// milliseconds.
     var vacancies = Counts<Int>()
 
-    /// How long healed majorities took to agree on a leader.
+    /// A histogram of the times that a healed majority took to agree on a leader, in milliseconds.
     var recoveries = Counts<Int>()
 
-    /// When the current vacancy began.
+    /// The time at which the cluster lost its leader, or `nil` if a leader has been elected since.
     private var vacantSince: TrueTime? = .zero
 
-    /// The counters, named and ordered as in the summary.
+    /// The kinds of events that are counted, with the names and in the order in which the summary
+    /// prints them.
     package enum Count: String, Hashable, Sendable, CaseIterable, CustomStringConvertible {
         case runs
         case simulatedMilliseconds = "simulated milliseconds"
-        /// Steps that the nodes took.
+        /// The steps that the servers have taken.
         case steps
         case batches = "steps with several inputs"
         case datagrams = "datagrams sent"
         case lost = "datagrams lost"
-        /// Datagrams that came back because nobody listened.
+        /// The datagrams that were refused because no process was listening.
         case refusals = "connections refused"
         case proposals = "commands proposed"
         case applied = "commands applied"
@@ -35,22 +37,25 @@ package struct RunStatistics: Hashable, Sendable {
         case snapshots = "snapshots taken"
         case reads
         case operations = "store operations"
-        /// Operations whose clients never learned the outcome.
+        /// The store operations whose clients never learned the outcome.
         case unansweredOperations = "of unknown outcome"
-        /// Changes that came after the end of the leadership that they belong to.
+        /// The writes to the store that were refused because the leadership that they belong to had
+        /// ended.
         case fencedOperations = "changes fenced"
         case elections = "elections held"
         case won = "elections won"
-        /// Elections that their candidates saw fail.
+        /// The elections whose candidates saw them fail.
         case split = "elections lost or split"
         case terms
         case transfers = "leadership transfers begun"
         case commands = "commands started"
-        /// Orders of guards whose peer was dead.
+        /// The orders to take over that guard processes sent after their daemon had died.
         case wills = "orders of dead leaders"
         case sickCommands = "commands ended by a check"
-        /// Verdicts that say that the cluster can lose a peer, and those that do not.
-        case goodVerdicts = "good verdicts", badVerdicts = "other verdicts"
+        /// The health verdicts which say that the cluster can survive the loss of a peer.
+        case goodVerdicts = "good verdicts"
+        /// The health verdicts which do not say that the cluster can survive the loss of a peer.
+        case badVerdicts = "other verdicts"
         case lossesSurvived = "losses survived after a good verdict"
 
         package var description: String { rawValue }
@@ -71,6 +76,8 @@ package struct RunStatistics: Hashable, Sendable {
         recoveries.add(other.recoveries)
     }
 
+    /// Updates the counts of elections, terms and leadership transfers for something that a peer
+    /// has observed.
     mutating func note(_ observation: Observation, at now: TrueTime) {
         switch observation.election {
         case .started: self[.elections] += 1
@@ -88,10 +95,10 @@ package struct RunStatistics: Hashable, Sendable {
         if case .transferStarted = observation { self[.transfers] += 1 }
     }
 
-    /// Starts timing a vacancy, which lasts until a leader is elected.
+    /// Starts measuring a period without a leader, unless such a period has already begun.
     mutating func noteVacancy(at now: TrueTime) { vacantSince = vacantSince ?? now }
 
-    /// The statistics, one per line.
+    /// The statistics as text for people to read, with one statistic per line.
     package var summary: String {
         var lines = Count.allCases.map { row($0.rawValue, self[$0]) }
         lines += [
@@ -108,18 +115,19 @@ package struct RunStatistics: Hashable, Sendable {
 
     package var changeCount: Int { ChangeKind.allCases.reduce(0) { $0 + changes[$1] } }
 
-    /// A name and a number, which end in the same column on every line.
+    /// Formats one line of the summary, so that the numbers of all lines end in the same column.
     private func row(_ name: String, _ number: Int) -> String {
         name + " " + "\(number)".leftPadded(to: 40 - name.count)
     }
 
-    /// All numbers in one line, for passing to another process.
+    /// All statistics encoded in one line of text, for passing to another process.
     package var line: String {
         [counts.text, faults.text, vacancies.text, recoveries.text, changes.text].joined(
             separator: ";")
     }
 
-    /// Parses the ``line`` of another process; anything else gives `nil`.
+    /// Parses the ``line`` that another process has produced, or returns `nil` if the text has any
+    /// other format.
     package init?(line: String) {
         let parts = line.split(separator: ";", omittingEmptySubsequences: false)
         guard parts.count == 5, counts.read(parts[0], Count.init),

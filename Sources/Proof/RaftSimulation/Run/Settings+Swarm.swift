@@ -5,13 +5,14 @@ internal import RaftServer
 internal import RaftWire
 
 extension Settings {
-    /// A cluster with the mix of faults, the network, the disks and the timing that this seed draws.
+    /// Returns the settings for a swarm test, in which the seed determines the mix of faults, the
+    /// network, the disks and the timing.
     static func swarm(peers: Int, seed: UInt64) -> Settings {
         var settings = Settings(peers: peers, seed: seed)
-        // A separate generator, so that appending a kind of fault changes no other draw.
-        var mixChance = SeededGenerator(seed: seed ^ 0x4D49_5800_0000_0000)
+        // The mix has its own generator, so that adding a kind of fault changes no other draw.
+        var mixGenerator = SeededGenerator(seed: seed ^ 0x4D49_5800_0000_0000)
         var chance = SeededGenerator(seed: seed ^ 0x5357_4152_4D00_0000)
-        settings.mix.draw(using: &mixChance)
+        settings.mix.draw(using: &mixGenerator)
         settings.latency = randomLatency(&chance)
         settings.hasNeighbours = chance.oneIn(2)
         settings.severedShare = chance.oneIn(4) ? 25 * (1 + chance.below(3)) : 0
@@ -27,32 +28,34 @@ extension Settings {
         let trials = Trial.allCases.filter { $0 != .firstStart && $0.applies(toPeers: peers) }
         settings.trial = chance.pick(trials)
         if settings.mix[.priority] > 0 { settings.drawPriorities() }
-        var diskChance = SeededGenerator(seed: seed ^ 0x4449_534B_0000_0000)
-        if diskChance.oneIn(16) {
-            settings.voteFlush = diskChance.number(in: 300_000...2_000_000)
+        var diskGenerator = SeededGenerator(seed: seed ^ 0x4449_534B_0000_0000)
+        if diskGenerator.oneIn(16) {
+            settings.voteFlush = diskGenerator.number(in: 300_000...2_000_000)
         }
-        if diskChance.oneIn(2) { settings.wakeDelay = 50 << Int64(diskChance.below(10)) }
-        var logChance = SeededGenerator(seed: seed ^ 0x4C4F_4700_0000_0000)
-        settings.leastLogBytes = logChance.pick([0, 0, 500, 5_000, 1 << 20])
-        if logChance.oneIn(64) {
+        if diskGenerator.oneIn(2) { settings.wakeDelay = 50 << Int64(diskGenerator.below(10)) }
+        var logGenerator = SeededGenerator(seed: seed ^ 0x4C4F_4700_0000_0000)
+        settings.leastLogBytes = logGenerator.pick([0, 0, 500, 5_000, 1 << 20])
+        if logGenerator.oneIn(64) {
             settings.longestCommand = Applier.longestCommand
             settings.proposalsPerSecond = min(settings.proposalsPerSecond, 2)
         }
-        var clientChance = SeededGenerator(seed: seed ^ 0x5354_4F52_4500_0000)
-        if clientChance.oneIn(2) { settings.storeClients = 1 + clientChance.below(8) }
-        settings.clientPause = 1_000 << Int64(clientChance.below(8))
-        if !settings.hasKeys, logChance.oneIn(4) {
-            settings.oldPeers = 1 + logChance.below(peers)
+        var clientGenerator = SeededGenerator(seed: seed ^ 0x5354_4F52_4500_0000)
+        if clientGenerator.oneIn(2) { settings.storeClients = 1 + clientGenerator.below(8) }
+        settings.clientPause = 1_000 << Int64(clientGenerator.below(8))
+        if !settings.hasKeys, logGenerator.oneIn(4) {
+            settings.oldPeers = 1 + logGenerator.below(peers)
             // Old peers do not support snapshots.
             settings.leastLogBytes = .max
         }
-        // A ledger's snapshot has 16 bytes.
-        if logChance.oneIn(3) { settings.appliedBytesPerTurn = 15 }
-        if logChance.oneIn(8) { settings.useTimeout(Timing.recommendedTimeout) }
+        // A ledger's snapshot has 16 bytes, so this limit makes the peers decode it in the
+        // background.
+        if logGenerator.oneIn(3) { settings.appliedBytesPerTurn = 15 }
+        if logGenerator.oneIn(8) { settings.useTimeout(Timing.recommendedTimeout) }
         return settings
     }
 
-    /// A cluster as `raftctl init` installs it on a local network, with any kind of service.
+    /// Returns the settings for a cluster as `raftctl init` installs it on a local network, with a
+    /// kind of service that the seed determines.
     static func installed(peers: Int, seed: UInt64) -> Settings {
         var settings = Settings(peers: peers, seed: seed)
         var chance = SeededGenerator(seed: seed ^ 0x494E_4954_0000_0000)
@@ -69,7 +72,10 @@ extension Settings {
         return settings
     }
 
-    /// An installed cluster with faults, whose service resigns or is checked on every machine.
+    /// Returns the settings for an installed cluster with faults, in which the service moves to
+    /// another machine when it fails.
+    ///
+    /// The leader resigns when its service exits, or the health check runs on every machine.
     static func resigning(peers: Int, seed: UInt64) -> Settings {
         var settings = installed(peers: peers, seed: seed)
         var chance = SeededGenerator(seed: seed ^ 0x4252_4F4B_0000_0000)
@@ -96,9 +102,10 @@ extension Settings {
         timing = Timing(shortestTimeout: timeout)
     }
 
-    /// A cluster for random changes of its members, with a command, drift, and mostly clients.
+    /// Returns the settings for a run with random membership changes.
     ///
-    /// The machines are near each other, so that a change takes little simulated time.
+    /// The cluster has a command and drifting clocks, and in most runs also store clients. The
+    /// machines are close to each other, so that a change takes little simulated time.
     static func changing(peers: Int, seed: UInt64) -> Settings {
         var settings = Settings(peers: peers, seed: seed)
         var chance = SeededGenerator(seed: seed ^ 0x4348_414E_4745_0000)
@@ -115,18 +122,21 @@ extension Settings {
         settings.clientPause = 100_000
         settings.hasKeys = chance.oneIn(4)
         settings.usesNames = chance.oneIn(3)
-        // Where the logs stay empty, no vote is refused for an outdated log, so more rests on the record.
+        // Without clients the logs stay empty and no vote is refused for an outdated log, so safety
+        // depends more on the membership record.
         if chance.oneIn(6) { settings.storeClients = 0 }
         return settings
     }
 
-    /// Lets clients propose up to `count` commands at once, which share one command's size limit.
+    /// Lets clients propose up to `count` commands at once, and divides the size limit of one
+    /// command among them.
     package mutating func proposeInBursts(of count: Int) {
         longestBurst = count
         longestCommand = max(4, longestCommand / count)
     }
 
-    /// Makes a kind of fault frequent, and enables what it needs, such as keys for the adversary.
+    /// Makes a kind of fault frequent, and enables whatever that fault needs, such as keys for the
+    /// adversary.
     package mutating func require(_ kind: FaultKind) {
         let isDrawn = mix[kind] > 0
         mix[kind] = max(mix[kind], FaultMix.greatestStrength / 2)
@@ -143,14 +153,19 @@ extension Settings {
         }
     }
 
-    /// Runs the command with `--standby`; under one seed in four, the first peer runs without it.
+    /// Makes the peers run the service's command with `--standby`.
+    ///
+    /// For one seed in four, the first peer runs the command without that option.
     package mutating func useStandbys() {
         requireCommand(hasCheck: false)
         command?.isStandby = true
         coldPeers = seed % 4 == 3 && peers > 1 ? 1 : 0
     }
 
-    /// Adds a floating address: to the command, to a unit in its place, or alone, as the seed says.
+    /// Gives the service a floating address.
+    ///
+    /// Depending on the seed, the address accompanies the command, accompanies a systemd unit that
+    /// replaces the command, or is the whole service.
     package mutating func useResources() {
         requireCommand(hasCheck: false)
         let services = isStandby ? [.command] : GuardPlan.Service.allCases
@@ -158,15 +173,23 @@ extension Settings {
         command = command?.adapted(to: timing, addressFor: service)
     }
 
+    /// Makes sure that the run has guard processes and a command, which also has a health check if
+    /// `hasCheck` is true.
     private mutating func requireCommand(hasCheck: Bool) {
         var chance = SeededGenerator(seed: seed ^ 0x434F_4D4D_0000_0000)
         hasGuards = true
-        while command == nil || hasCheck && command?.plan.check == nil { drawCommand(&chance) }
+        while !hasCommand(withCheck: hasCheck) { drawCommand(&chance) }
     }
 
-    /// Draws priorities from 1 to 3, or 0 for a witness.
+    private func hasCommand(withCheck needsCheck: Bool) -> Bool {
+        guard let command else { return false }
+        return !needsCheck || command.plan.check != nil
+    }
+
+    /// Gives each peer a random priority from 1 to 3, or priority 0 to make it a witness, which
+    /// votes but does not run the service.
     ///
-    /// Witnesses are a minority, so every majority includes a peer that may lead.
+    /// Witnesses are always a minority, so every majority includes a peer that may lead.
     private mutating func drawPriorities() {
         var chance = SeededGenerator(seed: seed ^ 0x5052_494F_0000_0000)
         isPreempting = chance.oneIn(3)
@@ -195,18 +218,21 @@ extension Settings {
             grace: .milliseconds(Int64(chance.below(3)) * 500))
     }
 
-    /// From neighbours in a rack, 0.02 ms one way, to the other side of the world, 300 ms.
+    /// Returns a random range of one-way latencies, from 0.02 ms as within a rack to 300 ms as
+    /// across the world.
     private static func randomLatency(_ chance: inout SeededGenerator) -> ClosedRange<Int64> {
         let fastest = Int64(20) << Int64(chance.below(15))
         let spread = chance.pick([fastest / 20, fastest / 2, fastest * 2])
         return min(fastest, 250_000)...min(fastest + spread, 300_000)
     }
 
-    /// The default timing, or another one that `cluster.json` may have; mostly one that fits the
-    /// distance, as "Operating" asks for.
+    /// Returns the default timing, or another random timing that is valid in `cluster.json`.
+    ///
+    /// In most runs the timing suits the round-trip time, as the manual asks of operators.
     private static func randomTiming(roundTrip: Int64, _ chance: inout SeededGenerator) -> Timing {
         let isProbing = !chance.oneIn(4)
         let fitting = 200 + roundTrip * 3 / 1_000
+        // The default timing is drawn less often if it is too short for the round trip.
         let isDefault = chance.oneIn(2) && (fitting < 300 || chance.oneIn(4))
         guard !isDefault else { return Timing(isProbing: isProbing) }
         let heartbeat = chance.pick([Int64(100), 125, 250, 500])
@@ -217,19 +243,22 @@ extension Settings {
             isProbing: isProbing)
     }
 
-    /// The longest round trip without faults, in microseconds.
+    /// The longest round-trip time without faults, including a disk flush at each end, in
+    /// microseconds.
     var longestRoundTrip: Int64 { 2 * (latency.upperBound + flush) }
 
-    /// Whether a lease lasts long enough at this distance for a command to start.
+    /// Whether a lease lasts long enough at this network latency for the service to start.
     var leavesTimeForService: Bool {
         var timing = timing
         timing.leaseNotice = guardPlan(at: timing).noticeBeforeEnd + .milliseconds(40)
         return isTimingFit && timing.fits(roundTrip: .microseconds(longestRoundTrip))
     }
 
-    /// Whether a leader can be heard in time at this distance, and keep a lease.
+    /// Whether the timing suits the network latency, so that a leader is heard in time and can keep
+    /// its lease.
     ///
-    /// A standby that keeps losing its lease is warming again, so its leader keeps handing over.
+    /// The condition is stricter with standbys. A standby that loses its lease has to warm up
+    /// again, so its leader would keep handing over.
     var isTimingFit: Bool {
         if isStandby {
             var timing = timing

@@ -3,24 +3,31 @@ internal import RaftGuard
 internal import RaftService
 internal import RaftServer
 
-/// All inputs of a run: the same settings give the same history, in every process.
+/// The complete configuration of a simulation run.
+///
+/// The same settings produce the same run in every process. The defaults describe a fast local
+/// network without faults. Factory methods such as `swarm(peers:seed:)` derive random settings from
+/// a seed.
 package struct Settings: Hashable, Sendable {
+    /// The number of machines with which the run begins.
     package var peers: Int
 
-    /// The source of all randomness.
+    /// The seed from which all random numbers of the run are derived.
     package var seed: UInt64
 
-    /// The kinds of faults and their frequencies.
+    /// The kinds of faults that are injected, and how frequent each kind is.
     package var mix = FaultMix.none
 
-    /// A multiplier for the mix's fault rate, to get more elections in less time.
+    /// A multiplier for the rate of scheduled faults, which yields more elections in less time.
     package var pace = 1
 
     var timing = Timing()
 
-    /// Per-peer timings, by index; peers without an entry use ``timing``.
+    /// The timings of individual peers by machine index, where a peer without an entry uses
+    /// `timing`.
     ///
-    /// Leases rely on the same timing everywhere, so they are checked only if this is empty.
+    /// Leases rely on all peers having the same timing, so they are checked only if this array is
+    /// empty.
     var timings: [Timing] = []
 
     /// The one-way latency without faults, in microseconds.
@@ -29,23 +36,26 @@ package struct Settings: Hashable, Sendable {
     /// The time that a host needs to send or receive one datagram, in microseconds.
     var datagramCost: Int64 = 0
 
-    /// The time that a process needs for each step; `nil` if it needs none.
+    /// The processor time that a daemon needs for each step, or `nil` if steps take no time.
     var stepCost: StepCost?
 
-    /// The bandwidth and the queue that each host has for sending; `nil` for no limit.
+    /// The bandwidth and the queue that each host has for sending, or `nil` if the bandwidth is
+    /// unlimited.
     var uplink: Uplink?
 
-    /// Whether some pairs of peers are nearer to each other than ``latency`` says, each pair at a
-    /// distance of its own.
+    /// Whether each pair of peers has its own latency, which can be much lower than `latency`.
     var hasNeighbours = false
 
-    /// The percentage of links severed for the whole run; each direction counts separately.
+    /// The percentage of links that are severed from the start of the run, where each direction
+    /// counts as a separate link.
     ///
-    /// A majority of the peers always hear each other.
+    /// The links within one majority of the peers are never severed.
     var severedShare = 0
 
-    /// The longest time until a busy process notices a datagram, a client or the end of a write, in
-    /// microseconds; everything that has come by then goes into one step.
+    /// The longest time that a busy daemon takes to notice a datagram, a client's request or a
+    /// finished disk write, in microseconds.
+    ///
+    /// The daemon handles everything that has arrived by then in one step.
     var wakeDelay: Int64 = 0
 
     /// The duration of each disk flush, in microseconds.
@@ -57,80 +67,108 @@ package struct Settings: Hashable, Sendable {
     /// leader would miss heartbeats with each entry.
     var voteFlush: Int64 = 0
 
-    /// How long commands may be, in bytes; most have four.
+    /// The maximum size of a proposed command in bytes, although most commands have only four
+    /// bytes.
     var longestCommand = 4
 
-    /// How often clients propose in a second, on average.
+    /// The average number of times per second that clients propose commands.
     var proposalsPerSecond = 0
 
-    /// The most commands that clients propose at the same instant.
+    /// The maximum number of commands that clients propose at the same instant.
     var longestBurst = 1
 
-    /// The number of store clients, and their minimum pause between operations in microseconds.
+    /// The number of clients that use the key-value store.
     ///
-    /// Without them, the peers have a simpler state machine.
-    package var storeClients = 0, clientPause: Int64 = 1_000
+    /// If there are none, the peers run the simpler `Ledger` state machine instead of the store.
+    package var storeClients = 0
 
-    /// The minimum log size before a snapshot, in bytes; 0 takes a snapshot after each entry.
+    /// The minimum time that a store client waits between two operations, in microseconds.
+    package var clientPause: Int64 = 1_000
+
+    /// The size in bytes that the log must reach before a peer takes a snapshot.
+    ///
+    /// With 0, a peer takes a snapshot after each entry.
     var leastLogBytes = 1 << 20
 
-    /// The most bytes to apply in one turn; a larger snapshot is decoded beside the loop.
+    /// The maximum number of bytes that a peer applies in one iteration of its event loop.
+    ///
+    /// A larger snapshot is decoded in the background.
     var appliedBytesPerTurn = 1 << 16
 
-    /// Whether the peers have a state machine: with one, a leader begins its term with an entry.
+    /// Whether the peers have a state machine, in which case a leader begins its term by appending
+    /// an entry.
     var hasStateMachine = true
 
-    /// How many of the first peers run an old version that lacks the newer datagram fields.
+    /// The number of peers, counted from the first, that simulate an old version without the newer
+    /// datagram fields.
     var oldPeers = 0
 
-    /// Each peer's priority, by index, and whether a leader yields to a higher priority.
-    ///
-    /// Both apply only if the mix has ``FaultKind/priority``.
-    var priorities: [Int] = [], isPreempting = false
+    /// The priority of each peer by machine index, which applies only if the mix includes
+    /// `FaultKind.priority`.
+    var priorities: [Int] = []
 
-    /// Whether every peer has a guard, which outlives it for a moment.
+    /// Whether a leader yields to a peer of higher priority.
+    ///
+    /// This applies only if the mix includes `FaultKind.priority`.
+    var isPreempting = false
+
+    /// Whether every daemon has a guard, which is a separate process that runs the service and
+    /// briefly outlives the daemon.
     var hasGuards = false
 
-    /// The command that runs on the leader, if there is one; it needs guards.
+    /// The service's command that runs on the leader, or `nil` if there is no service.
+    ///
+    /// A command requires `hasGuards`.
     var command: CommandSettings?
 
-    /// How many of the first peers run without `--standby`, although the command has it.
+    /// The number of peers, counted from the first, that run the command without `--standby`
+    /// although the other peers use that option.
     var coldPeers = 0
 
-    /// The indices of the machines that lack the command.
+    /// The indices of the machines on which no service command is configured.
     var commandless: Set<Int> = []
 
-    /// Whether the disks have ids, so that the peers record their members; otherwise they stay fixed.
+    /// Whether the disks have ids, so that the peers keep a membership record.
+    ///
+    /// If this is false, the members of the cluster are fixed.
     package var recordsMembers = true
 
-    /// Whether machines come and go, and their files differ; a driver must dispatch their datagrams.
+    /// Whether machines are added and removed during the run, and can have different cluster files.
+    ///
+    /// The driver of such a run must dispatch the peers' datagrams from
+    /// `SimulatedCluster.pendingPackets`.
     var changesMachines = false
 
-    /// How many of the last peers are in no file, and do not run, until a script adds them.
+    /// The number of peers, counted from the last, that stay stopped and out of the other peers'
+    /// cluster files until a scripted test adds them.
     var newcomers = 0
 
     /// Whether the peers sign their datagrams and accept only signed ones.
     var hasKeys = false
 
-    /// Whether the peers are configured by names, which are looked up.
+    /// Whether the cluster file lists the peers by host names, which have to be resolved, instead
+    /// of by addresses.
     var usesNames = false
 
-    /// The trial to run after the cluster is healed.
+    /// The final test to run after the cluster is healed, such as a crash of the leader, or `nil`
+    /// for none.
     var trial: Trial?
 
     /// Whether the peers' clocks have random readings and rates, drawn again after a power loss.
     var hasSkewedClocks = true
 
-    /// Whether the peers start seconds apart; some might not start until the faults end.
+    /// Whether the peers start seconds apart, in which case some might not start until the faults
+    /// end.
     var startsLate = false
 
     /// Whether the nodes' timeouts are fixed instead of random, so that a script is predictable.
     var leavesNothingToChance = false
 
-    /// Whether everything is kept: the whole trace, and a recording.
+    /// Whether the run keeps its whole trace, and also a recording of every datagram and step.
     package var recordsDatagrams = false
 
-    /// Whether the trace keeps all lines even without a recording, which needs far more memory.
+    /// Whether the trace keeps all its lines even without a recording, which would need far more
+    /// memory.
     package var keepsWholeTrace = false
 
     package init(peers: Int, seed: UInt64) {
@@ -141,11 +179,15 @@ package struct Settings: Hashable, Sendable {
 
     var isStandby: Bool { command?.isStandby == true }
 
+    /// Whether the health check runs on every machine, and not only on the leader.
     var checksMachines: Bool { command?.checkScope == .all }
 
     var preempts: Bool { mix[.priority] > 0 && isPreempting }
 
-    /// The file of all first machines, with the timing of one of them or with the usual one.
+    /// Returns the cluster file that lists all initial machines.
+    ///
+    /// The file has the timing of the machine at `index`, or the default `timing` if `index` is
+    /// `nil`.
     func file(of index: Int?) -> SimulatedFile {
         var file = SimulatedFile(ids: 1...peers)
         file.usesNames = usesNames
@@ -164,7 +206,10 @@ package struct Settings: Hashable, Sendable {
         return priorities[index]
     }
 
-    /// The command of a peer; an old version knows no standby.
+    /// Returns the service's command for the machine at this index, or `nil` if the machine has
+    /// none.
+    ///
+    /// A peer that simulates an old version never runs the command as a standby.
     func command(of index: Int) -> CommandSettings? {
         var command = commandless.contains(index) ? nil : command
         if index < max(coldPeers, oldPeers) { command?.isStandby = false }
@@ -181,7 +226,10 @@ package struct Settings: Hashable, Sendable {
 }
 
 extension CommandSettings {
-    /// The same command with the plan of a peer that has this timing, and perhaps with an address.
+    /// Returns a copy of these settings whose guard plan suits a peer with this timing.
+    ///
+    /// If `service` is not `nil`, the copy runs that kind of service together with a floating
+    /// address.
     func adapted(to timing: Timing, addressFor service: GuardPlan.Service? = nil) -> Self {
         let plan = GuardPlan(
             hasCleanup: plan.hasCleanup, check: plan.check, grace: plan.grace,
@@ -196,9 +244,10 @@ extension CommandSettings {
 }
 
 extension NodeID {
-    /// The number of the machine at this index, which is also the id of each first machine.
+    /// Creates the number of the machine at this index, which for an initial machine is also its
+    /// peer id.
     init(at index: Int) { self.init(UInt64(index + 1)) }
 
-    /// The index of the first machine with this id.
+    /// The index of the initial machine that has this peer id.
     var index: Int { Int(number) - 1 }
 }

@@ -1,64 +1,87 @@
 internal import Raft
 internal import RaftSafetyChecker
 
-/// One run: a cluster under one seed, first with faults, then healed.
+/// The description of one simulation run, which can be executed, repeated and shrunk.
+///
+/// `raftsim` creates one simulation for each seed. The initializer chooses the kind of run, and
+/// derives the ``Settings`` from the seed. ``run()`` then drives a new ``SimulatedCluster`` and
+/// returns it with its trace, its statistics and any violations.
+///
+/// The usual run injects random faults for `faultyMilliseconds`, heals a majority and expects a
+/// leader, and finally heals all peers and runs further tests on them. Other kinds of run change
+/// the members, inject only brief disturbances, break the service on most machines, or test the
+/// verdict of `raftctl check`.
+///
+/// A run is deterministic, so running the same value again reproduces a violation.
+/// ``shrunk(report:)`` searches for a simpler run that still fails.
 package struct Simulation: Hashable, Sendable {
     package var settings: Settings
 
-    /// For how many milliseconds faults strike before a majority is healed.
+    /// The number of milliseconds during which faults are injected before a majority is healed.
     package var faultyMilliseconds: Int64
 
-    /// How often the members change; `nil` if the machines stay the same.
+    /// The number of membership changes in the run, or `nil` if the machines stay the same.
     package private(set) var changes: Int?
 
-    /// Whether the run tests the verdict of `raftctl check`, in place of the trials.
+    /// Whether the run tests the health verdict of `raftctl check` instead of running the usual
+    /// tests after the healing.
     package var checksVerdict = false
 
-    /// Whether the run has only hiccups, which the service must survive.
+    /// Whether the run injects only hiccups, which are brief disturbances that the service must
+    /// survive.
     private var hasHiccups = false
 
-    /// Whether the service then fails on all machines except one, in place of the trials.
+    /// Whether the service is made to fail on all machines except one, instead of running the usual
+    /// tests after the healing.
     private var hasDefects = false
 
-    /// A run with faults for 5 s, and then with machines on which the service fails.
+    /// Creates a run with five seconds of faults, after which the service fails on all machines
+    /// except one.
     package init(defectsAmong peers: Int, seed: UInt64) {
         settings = .resigning(peers: peers, seed: seed)
         faultyMilliseconds = 5_000
         hasDefects = true
     }
 
-    /// A run with each kind of hiccup, and no other faults.
+    /// Creates a run with no faults except hiccups, which are brief disturbances that the service
+    /// must survive.
     package init(hiccupsAmong peers: Int, seed: UInt64) {
         settings = .installed(peers: peers, seed: seed)
         faultyMilliseconds = 0
         hasHiccups = true
     }
 
-    /// A run with the mix of faults that a seed draws, which strike for this many seconds.
+    /// Creates a run in which the mix of faults that the seed determines is injected for this many
+    /// seconds.
     package init(peers: Int, seed: UInt64, seconds: Double = 20) {
         settings = .swarm(peers: peers, seed: seed)
         faultyMilliseconds = Int64((seconds * 1_000).rounded())
     }
 
-    /// A run in which the members change this many times, among the faults that a seed draws.
+    /// Creates a run with this many membership changes, amid the faults that the seed determines.
     package init(peers: Int, seed: UInt64, changes: Int) {
         settings = .changing(peers: peers, seed: seed)
         faultyMilliseconds = 0
         self.changes = changes
     }
 
-    /// Runs to the end, or to the first violation.
+    /// Runs the simulation to its end or to the first violation, and returns the cluster in its
+    /// final state.
     package func run() -> SimulatedCluster {
-        var cluster =
-            changes.map(changeMembers)
-            ?? (hasHiccups ? testHiccups() : checksVerdict ? testVerdict() : strikeAndHeal())
+        var cluster = runScenario()
         cluster.statistics[.runs] = 1
         cluster.statistics[.simulatedMilliseconds] = Int(cluster.now.microseconds / 1_000)
-        for lineage in cluster.checker.lineages {
-            cluster.statistics[.committed] += lineage.entries.committed.count
-            cluster.statistics[.applied] += lineage.clients.appliedCommands
+        for tracked in cluster.checker.lineages {
+            cluster.statistics[.committed] += tracked.entries.committed.count
+            cluster.statistics[.applied] += tracked.clients.appliedCommands
         }
         return cluster
+    }
+
+    private func runScenario() -> SimulatedCluster {
+        if let changes { return changeMembers(changes) }
+        if hasHiccups { return testHiccups() }
+        return checksVerdict ? testVerdict() : strikeAndHeal()
     }
 
     private func strikeAndHeal() -> SimulatedCluster {
@@ -88,7 +111,8 @@ package struct Simulation: Hashable, Sendable {
 
     private func testVerdict() -> SimulatedCluster {
         var settings = settings
-        // No service would run at all, so no verdict could be good.
+        // If the lease were too short for the latency, the service would never run and no verdict
+        // could be good.
         if !settings.leavesTimeForService {
             settings.latency = 50...250
             settings.flush = 0
@@ -111,11 +135,13 @@ package struct Simulation: Hashable, Sendable {
         return run.cluster
     }
 
-    /// Shrinks the run to the shortest and simplest one that still has a violation, of any kind.
+    /// Returns the shortest and simplest variant of this run that the search finds to still have a
+    /// violation of any kind.
     ///
-    /// Kinds of faults are switched off one by one and the time with faults is cut, as long as a
-    /// violation remains. Each attempt is a separate run with the same seed. `report` gets each simpler
-    /// run that still fails. A run without a violation stays as it is.
+    /// The search shortens the time with faults and switches off kinds of faults one by one, as
+    /// long as a violation remains. Each attempt is a separate run with the same seed. `report` is
+    /// called with each simpler run that still fails. A run without a violation is returned
+    /// unchanged.
     package func shrunk(report: (Simulation) -> Void = { _ in }) -> Simulation {
         guard isBroken else { return self }
         var best = self
@@ -128,14 +154,15 @@ package struct Simulation: Hashable, Sendable {
 
     private var isBroken: Bool { !run().violations.isEmpty }
 
-    /// The runs that are one step simpler than this one.
+    /// The runs that are one step simpler than this run.
     ///
-    /// They differ only in what the flags of `raftsim` can express, so a command reproduces each.
+    /// They differ only in ways that the flags of `raftsim` can express, so that a command line can
+    /// reproduce each of them.
     private var simpler: [Simulation] {
         var candidates: [Simulation] = []
-        for share in [Int64(2), 4, 8] where faultyMilliseconds >= share && !hasDefects {
+        for divisor in [Int64(2), 4, 8] where faultyMilliseconds >= divisor && !hasDefects {
             var shorter = self
-            shorter.faultyMilliseconds -= faultyMilliseconds / share
+            shorter.faultyMilliseconds -= faultyMilliseconds / divisor
             candidates.append(shorter)
         }
         for kind in settings.mix.kinds {

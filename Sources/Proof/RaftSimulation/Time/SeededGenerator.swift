@@ -3,6 +3,7 @@ internal import Raft
 /// A random generator that gives the same numbers for the same seed, in every process.
 struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
     private var source: SplitMix64
+    /// The number that the generator always returns, or `nil` if it returns pseudorandom numbers.
     private var constant: UInt64?
 
     init(seed: UInt64, constant: UInt64? = nil) {
@@ -10,7 +11,7 @@ struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
         self.constant = constant
     }
 
-    /// A constant generator for starting a server in a script.
+    /// A generator that always returns the same number, for starting a server in a scripted test.
     ///
     /// The constant minimizes the nodes' jitter, and makes a run independent of the number of
     /// earlier draws.
@@ -19,14 +20,17 @@ struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
         return SeededGenerator(seed: 0, constant: inStep.next())
     }()
 
-    /// The constant generator for steps, from which a server draws the seed for its node.
+    /// A generator that always returns the same number, for the steps of a server in a scripted
+    /// test.
+    ///
+    /// In each step, the server draws the seed for its node from this generator.
     static let noneInSteps = SeededGenerator(seed: 0, constant: number)
 
     private static let number: UInt64 = 32
 
     mutating func next() -> UInt64 { constant ?? source.next() }
 
-    /// A number in `0..<limit`, as uniform as 64 bits allow.
+    /// Returns a random number in `0..<limit`, distributed as uniformly as 64 bits allow.
     mutating func below(_ limit: Int) -> Int {
         precondition(limit > 0, "there is a number below the limit")
         return Int(next().multipliedFullWidth(by: UInt64(limit)).high)
@@ -36,6 +40,7 @@ struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
         range.lowerBound + Int64(below(Int(range.upperBound - range.lowerBound) + 1))
     }
 
+    /// Returns `true` with a probability of one in `count`.
     mutating func oneIn(_ count: Int) -> Bool { below(count) == 0 }
 
     mutating func pick<Element>(_ elements: [Element]) -> Element {
@@ -45,9 +50,14 @@ struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
     /// Returns `true` with a probability of `times` in 10,000.
     mutating func happens(inTenThousand times: Int) -> Bool { times > 0 && below(10_000) < times }
 
-    /// A long-tailed number of at least `smallest`; each doubling is half as likely.
+    /// Returns a random number of at least `smallest` from a long-tailed distribution.
     ///
-    /// This avoids a logarithm, whose last bit can differ between machines.
+    /// The scale starts at `smallest` and is doubled up to `doublings` times, each further time
+    /// with a probability of one half. The result lies between the scale and twice the scale. For
+    /// example, `longTailed(from: 100, doublings: 2)` is in `100...200` half of the time, and in
+    /// `200...400` and `400...800` a quarter of the time each.
+    ///
+    /// This method avoids a logarithm, whose last bit can differ between machines.
     mutating func longTailed(from smallest: Int64, doublings: Int) -> Int64 {
         let scale = smallest << Int64(min(next().trailingZeroBitCount, doublings))
         return scale + Int64(below(Int(scale) + 1))

@@ -1,21 +1,27 @@
 internal import Raft
 
-/// One peer's own clock: it runs at its own rate, which may change, and never goes back.
+/// The clock of one simulated machine, which runs at its own changeable rate and never goes
+/// backwards.
 ///
-/// The rates of two clocks are never further apart than 1 %, the bound that the lease is built on.
+/// The rates of two clocks never differ by more than 1 %, which is the bound that leases rely on.
 struct SimulatedClock: Hashable, Sendable {
+    /// The reading with which the clock started when its machine booted, in microseconds.
     let firstReading: Int64
 
+    /// The true time at which the clock showed `reading`.
     private var anchor: TrueTime
     private var reading: Int64
     private var partsPerMillion: Int64
     private var isStopped = false
 
-    /// How far a rate may be from true time, in parts per million: two clocks that differ by this
-    /// much in opposite directions still agree within 1 %.
+    /// The greatest permitted difference between a clock's rate and true time, in parts per
+    /// million.
+    ///
+    /// Two clocks that drift this much in opposite directions still agree within 1 %.
     static let greatestDrift: Int64 = 4_500
 
-    /// A clock that shows `reading` at `time`, and runs `partsPerMillion` faster than true time.
+    /// Creates a clock that shows `reading` at `time`, and runs `partsPerMillion` faster than true
+    /// time.
     init(reading: Int64, at time: TrueTime = .zero, partsPerMillion: Int64 = 0) {
         precondition(abs(partsPerMillion) <= Self.greatestDrift, "clocks agree within 1 %")
         firstReading = reading
@@ -25,34 +31,34 @@ struct SimulatedClock: Hashable, Sendable {
     }
 
     func instant(at time: TrueTime) -> Instant {
-        let span = isStopped ? 0 : time - anchor
-        let shown = reading + span + span * partsPerMillion / 1_000_000
+        let elapsed = isStopped ? 0 : time - anchor
+        let shown = reading + elapsed + elapsed * partsPerMillion / 1_000_000
         return Instant(microseconds: UInt64(shown))
     }
 
-    /// The first moment at which the clock shows this instant or a later one.
+    /// Returns the first true time at which the clock shows this instant or a later one.
     func time(of instant: Instant) -> TrueTime {
         let missing = Int64(instant.microseconds) - reading
         guard missing > 0 else { return anchor }
-        var span = missing * 1_000_000 / (1_000_000 + partsPerMillion)
-        while span + span * partsPerMillion / 1_000_000 < missing { span += 1 }
-        return anchor + span
+        var elapsed = missing * 1_000_000 / (1_000_000 + partsPerMillion)
+        while elapsed + elapsed * partsPerMillion / 1_000_000 < missing { elapsed += 1 }
+        return anchor + elapsed
     }
 
-    /// Stands still until ``resume(at:)``, as in a paused virtual machine.
+    /// Stops the clock until `resume(at:)` is called, as happens in a suspended virtual machine.
     mutating func stop(at now: TrueTime) {
         reading = Int64(instant(at: now).microseconds)
         anchor = now
         isStopped = true
     }
 
-    /// Goes on from the reading at which it stopped.
+    /// Restarts a stopped clock from the reading at which it stopped.
     mutating func resume(at now: TrueTime) {
         anchor = now
         isStopped = false
     }
 
-    /// Runs at another rate from now on.
+    /// Changes the clock's rate from now on, without changing its current reading.
     mutating func drift(to partsPerMillion: Int64, at now: TrueTime) {
         precondition(abs(partsPerMillion) <= Self.greatestDrift, "clocks agree within 1 %")
         reading = Int64(instant(at: now).microseconds)

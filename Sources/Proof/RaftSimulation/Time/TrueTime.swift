@@ -1,12 +1,13 @@
-/// A moment of simulated true time, in whole microseconds since the simulation began.
+/// A moment on the simulation's global timeline, in whole microseconds since the simulation began.
 ///
-/// No peer can read it: each has a ``SimulatedClock`` of its own, and reads an `Instant` there.
+/// No peer can read the true time. Each peer has its own `SimulatedClock`, from which it reads an
+/// `Instant`.
 struct TrueTime: Hashable, Comparable, BitwiseCopyable, Sendable, CustomStringConvertible {
     let microseconds: Int64
 
     static let zero = TrueTime(microseconds: 0)
 
-    /// Later than anything that happens.
+    /// A time that is later than any event.
     static let never = TrueTime(microseconds: .max)
 
     static func < (one: TrueTime, other: TrueTime) -> Bool { one.microseconds < other.microseconds }
@@ -15,21 +16,23 @@ struct TrueTime: Hashable, Comparable, BitwiseCopyable, Sendable, CustomStringCo
         TrueTime(microseconds: time.microseconds + microseconds)
     }
 
-    /// The microseconds from one moment to another.
+    /// Returns the number of microseconds from `earlier` to `later`.
     static func - (later: TrueTime, earlier: TrueTime) -> Int64 {
         later.microseconds - earlier.microseconds
     }
 
-    /// Milliseconds, with three decimal places.
+    /// The time in milliseconds, with three decimal places.
     var description: String {
         let (whole, rest) = microseconds.quotientAndRemainder(dividingBy: 1_000)
         return "\(whole).\(String(String(rest + 1_000).dropFirst()))"
     }
 }
 
-/// Scheduled events, ordered by time and then by insertion.
+/// A queue of scheduled events, ordered by time and then by the order in which they were added.
 struct EventQueue<Element: Sendable>: Sendable {
-    /// Sorted latest first: most new events are due soon, so inserting them moves few entries.
+    /// The events, sorted with the latest first.
+    ///
+    /// Most new events are due soon, so inserting them moves few entries.
     private var entries: [(time: TrueTime, element: Element)] = []
 
     mutating func plan(_ element: Element, at time: TrueTime) {
@@ -42,7 +45,8 @@ struct EventQueue<Element: Sendable>: Sendable {
         entries.insert((time, element), at: start)
     }
 
-    /// Schedules an event behind all others, as a pipe would, and returns when it is due.
+    /// Schedules an event no earlier than all other events, as a pipe would deliver it, and returns
+    /// the time at which it is due.
     mutating func append(_ element: Element, at time: TrueTime) -> TrueTime {
         let time = max(time, entries.first?.time ?? time)
         entries.insert((time, element), at: 0)
@@ -51,8 +55,9 @@ struct EventQueue<Element: Sendable>: Sendable {
 
     var nextTime: TrueTime? { entries.last?.time }
 
-    /// Removes and returns the earliest event, if it is due by this time.
+    /// Removes and returns the earliest event, or returns `nil` if no event is due by `end`.
     mutating func next(by end: TrueTime = .never) -> (time: TrueTime, element: Element)? {
-        entries.last.map { $0.time <= end } == true ? entries.removeLast() : nil
+        guard let nextTime, nextTime <= end else { return nil }
+        return entries.removeLast()
     }
 }

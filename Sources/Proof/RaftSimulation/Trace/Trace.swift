@@ -1,11 +1,15 @@
 internal import Raft
 
-/// The events of a run in the words of the daemon's log, interleaved with the faults.
+/// The chronological record of a simulation run, which `raftsim --trace` prints.
+///
+/// It contains what the peers observed, worded as in the daemon's log, interleaved with the faults
+/// and other external events.
 package struct Trace: Sendable {
+    /// One event in a trace, with its time and the peer that it concerns.
     package struct Line: Hashable, Sendable {
         let time: TrueTime
 
-        /// The index of the affected peer; `nil` for the network.
+        /// The index of the affected machine, or `nil` if the event concerns the network.
         let peer: Int?
 
         let id: NodeID?
@@ -18,12 +22,14 @@ package struct Trace: Sendable {
         case world(WorldEvent)
     }
 
-    /// The lines in order; only the most recent ones unless the whole trace is kept.
+    /// The lines in chronological order, of which only the most recent are kept unless the settings
+    /// ask for the whole trace.
     package private(set) var lines: [Line] = []
 
+    /// The recorder of all datagrams and steps, or `nil` unless `Settings.recordsDatagrams` is set.
     var recorder: Recorder?
 
-    /// The id of each machine.
+    /// The peer id of each machine, by machine index.
     var ids: [NodeID] = []
 
     private let isWhole: Bool
@@ -36,13 +42,13 @@ package struct Trace: Sendable {
     /// The minimum number of recent lines to keep.
     static let lastPart = 200
 
-    /// The world did something to a peer, or to the network.
+    /// Adds an external event that affects the given peer or, if `peer` is `nil`, the network.
     mutating func add(_ event: WorldEvent, by peer: Int?, at time: TrueTime) {
         recorder?.note(event, to: peer, at: time)
         add(Line(time: time, peer: peer, id: peer.map { ids[$0] }, occurrence: .world(event)))
     }
 
-    /// A peer observed something in its last step.
+    /// Adds something that a peer has observed in its last step.
     mutating func add(_ observation: Observation, by peer: Int, at time: TrueTime) {
         recorder?.note(observation, by: peer)
         add(Line(time: time, peer: peer, id: ids[peer], occurrence: .observed(observation)))
@@ -56,29 +62,33 @@ package struct Trace: Sendable {
 
     func subject(_ index: Int) -> String { Self.subject(ids[index], at: index) }
 
-    /// Names a peer, and its machine too if that has another number.
+    /// Returns a peer's name for the trace, which includes the number of its machine if that
+    /// differs from its id.
+    ///
+    /// Examples are `peer 2` and `peer 3 (machine 7)`.
     fileprivate static func subject(_ id: NodeID, at index: Int) -> String {
         "peer \(id)" + (id.index == index ? "" : " (machine \(index + 1))")
     }
 
-    /// The lines as text, with or without debug-level events.
+    /// Returns the trace as text, which includes debug-level events if `withDetails` is true.
     package func text(withDetails: Bool = true) -> String {
         lines.filter { withDetails || !$0.isDetail }.map { "\($0)\n" }.joined()
     }
 }
 
 extension Trace.Line: CustomStringConvertible {
-    /// Whether it is a debug-level event.
+    /// Whether this line is a debug-level event.
     var isDetail: Bool {
         if case .observed(let observation) = occurrence { observation.isDetail } else { false }
     }
 
-    /// For example `  312.450  peer 2 votes for peer 1 in term 4`; the time is in milliseconds.
+    /// The line as text with the time in milliseconds, such as `  312.450  peer 2 votes for peer 1
+    /// in term 4`.
     package var description: String {
         "\(time)".leftPadded(to: 12) + "  \(subject) \(occurrence)"
     }
 
-    /// Who or what the line is about.
+    /// The name of the peer that the line is about, or "the network".
     var subject: String {
         guard let peer, let id else { return "the network" }
         return Trace.subject(id, at: peer)
@@ -86,7 +96,7 @@ extension Trace.Line: CustomStringConvertible {
 }
 
 extension Trace.Occurrence: CustomStringConvertible {
-    /// The event in words; a star marks external events.
+    /// The text of the event, in which a leading star marks an external event.
     var description: String {
         switch self {
         case .observed(let observation): "\(observation)"

@@ -7,14 +7,15 @@ enum WorldEvent: Hashable, Sendable {
     case wiped, diskFailed
     case linkStruck(FaultKind, with: NodeID, until: TrueTime)
     case partitioned(String, until: TrueTime)
-    /// Each link is the sender's index and the receiver's.
+    /// Links have been cut, each of which is given as the indices of its sender and its receiver.
     case linksCut([SIMD2<Int>])
     case linksMended
+    /// The guard process of a dead leader has ordered this peer to take over.
     case willSent(to: NodeID)
-    /// The command that runs for the leader, and the term that it is started with.
+    /// The service's command has started on the leader of this term.
     case commandStarted(Term)
     case commandEnded
-    /// An event whose text the caller supplies.
+    /// Any other event, with its kind for a recording and its text for the trace.
     case told(Recording.Cause.Kind, String)
 
     /// The event's kind in a recording, and its text in a trace.
